@@ -108,7 +108,10 @@ export interface ProposeOptions {
    * `request-canceled`. The proposal may still take effect.
    */
   readonly signal?: CancelSignal | undefined
-  /** Time limit for applying the proposal. Defaults to, and is capped at, `requestTimeoutMs`. */
+  /**
+   * Time limit for applying the proposal, including its wait for other writes. `requestTimeoutMs`
+   * applies too, but excludes that wait as long as entries are being applied.
+   */
   readonly timeoutMs?: number | undefined
   /**
    * Rejects with `not-leader` unless this member is the leader in the given term. By default, the

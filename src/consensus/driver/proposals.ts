@@ -53,6 +53,8 @@ export class Proposals {
   #appliedTerm = 0
   /** Number of proposals that failed for lack of a leader or timed out. */
   failedCount = 0
+  /** When entries were last applied while proposals were waiting. */
+  progressMs = Number.NEGATIVE_INFINITY
 
   constructor(options: ProposalsOptions) {
     this.#options = options
@@ -195,6 +197,7 @@ export class Proposals {
   }
 
   appliedTo({ index, term }: LogPosition): void {
+    if (this.hasWaiting) this.progressMs = this.#options.clock.nowMs()
     const { count } = this
     this.#inFlight.appliedTo(index)
     this.failedCount += count - this.count
@@ -267,6 +270,7 @@ export class Proposals {
   expire(nowMs: number): void {
     this.#paused = false
     const { count } = this
+    this.#throttle.tick(nowMs)
     this.#pending.expire(nowMs)
     this.failedCount += count - this.count
   }
@@ -351,6 +355,7 @@ const submitShare = 5 / 7
 
 interface ProposalOwner extends PendingRequestOwner {
   readonly hasLeader: boolean
+  readonly progressMs: number
 }
 
 /** A pending proposal. Once committed, it doubles as the entry passed to the state machine. */
@@ -379,7 +384,9 @@ export class PendingProposal
   envelope: Envelope
   /** Whether it has had to wait for other writes. */
   #isDelayed = false
-  readonly #submitDeadlineMs: number
+  #submitDeadlineMs: number
+  /** The end of the caller's own time limit, if it has one. */
+  readonly #callerDeadlineMs: number | undefined
   readonly #onlyInTerm: number | undefined
 
   constructor(
@@ -397,6 +404,7 @@ export class PendingProposal
     super(owner, sizeBytes, submitDeadlineMs, options.signal, fulfill, fail)
     this.#owner = owner
     this.#submitDeadlineMs = submitDeadlineMs
+    if (options.timeoutMs !== undefined) this.#callerDeadlineMs = nowMs + options.timeoutMs
     this.#onlyInTerm = options.onlyInTerm
     this.#timeoutMs = timeoutMs
     this.envelope = envelope
@@ -421,14 +429,26 @@ export class PendingProposal
 
   /** Marks the proposal as submitted and waiting to be committed and applied. */
   submitted(): void {
+    if (this.#isDelayed) this.#restartTimeout()
     this.isSubmitted = true
     this.deadlineMs = this.#finalDeadlineMs
   }
 
-  /** Marks the proposal as waiting for other writes, which may take its whole timeout. */
+  /** Marks the proposal as waiting for other writes, which may take as long as they progress. */
   delayed(): void {
     this.#isDelayed = true
     this.deadlineMs = this.#finalDeadlineMs
+  }
+
+  /** Moves the start of the timeout to the last progress. Returns false if there was none since. */
+  #restartTimeout(): boolean {
+    const callerDeadlineMs = this.#callerDeadlineMs ?? Number.POSITIVE_INFINITY
+    const startMs = Math.min(this.#owner.progressMs, callerDeadlineMs - this.#timeoutMs)
+    const submitDeadlineMs = startMs + this.#timeoutMs * submitShare
+    if (submitDeadlineMs <= this.#submitDeadlineMs) return false
+    this.#submitDeadlineMs = submitDeadlineMs
+    this.deadlineMs = this.#finalDeadlineMs
+    return true
   }
 
   get #finalDeadlineMs(): number {
@@ -452,6 +472,7 @@ export class PendingProposal
   }
 
   override expire(): void {
+    if (this.#isDelayed && !this.isSubmitted && this.#restartTimeout()) return
     const late = this.leaderFailed ? 'leader-failed' : 'request-timed-out'
     const hadLeader = this.isSubmitted || (this.#isDelayed && this.#owner.hasLeader)
     this.reject(new MetastoreError(hadLeader ? late : 'no-leader'))

@@ -5,8 +5,14 @@ import { type ClientId, FairQueue, type Ticket } from '../../base/fair-queue.js'
 /** The client of a member's own writes, which go first. */
 export const memberClient: ClientId = 'member'
 
-/** A new write waits for the disk behind all writes in flight, so they are kept few. */
-const windowBytes = 1024 * 1024
+/** Lets large writes share fsyncs and round trips. */
+const wideWindowBytes = 16 * 1024 * 1024
+/**
+ * A new write waits for the disk behind all writes in flight. So they are kept few for a while
+ * after a small write, unless it comes from the client that sends the large ones.
+ */
+const narrowWindowBytes = 1024 * 1024
+const narrowForMs = 5000
 const smallWriteBytes = 16 * 1024
 /** What small writes may add to a full window, or to congested storage. */
 const reserveBytes = 4 * 1024 * 1024
@@ -53,6 +59,10 @@ export class WriteThrottle<Write extends ThrottledWrite> {
   /** Admitted since the storage became congested. */
   #congestedBytes = 0
   #timer: Timer | undefined
+  #lastLargeClient: ClientId | undefined
+  #windowBytes = wideWindowBytes
+  /** When the window widens again. Undefined from a small write until the next tick. */
+  #widenAtMs: number | undefined
 
   constructor(options: WriteThrottleOptions) {
     this.#options = options
@@ -64,10 +74,20 @@ export class WriteThrottle<Write extends ThrottledWrite> {
 
   /** Returns true if the write is admitted now, or else queues it. {@link remove} must follow. */
   enter(write: Write, client: ClientId): boolean {
+    if (write.sizeBytes > smallWriteBytes) this.#lastLargeClient = client
+    else if (client !== this.#lastLargeClient && client !== memberClient) {
+      this.#windowBytes = narrowWindowBytes
+      this.#widenAtMs = undefined
+    }
     if (!this.hasWaiting && this.#tryAdmit(write)) return true
     const cost = client === memberClient ? 1 : write.sizeBytes + fixedCostBytes
     write.place = this.#waiting.push(client, cost, write)
     return false
+  }
+
+  tick(nowMs: number): void {
+    this.#widenAtMs ??= nowMs + narrowForMs
+    if (nowMs >= this.#widenAtMs) this.#windowBytes = wideWindowBytes
   }
 
   /** Appends the writes whose turn has come to `admitted`. */
@@ -110,7 +130,7 @@ export class WriteThrottle<Write extends ThrottledWrite> {
     const { sizeBytes } = write
     const extraBytes = sizeBytes <= smallWriteBytes ? reserveBytes : 0
     // The last write may overshoot, so that one of any size can pass beside small ones.
-    if (this.#bytes >= windowBytes + extraBytes) return false
+    if (this.#bytes >= this.#windowBytes + extraBytes) return false
     if (this.#count >= maxCount || isOverloaded()) return false
     if (storage?.congested !== true) this.#congestedBytes = 0
     else if (this.#congestedBytes >= extraBytes) return false

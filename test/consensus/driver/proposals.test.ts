@@ -109,6 +109,34 @@ test('a proposal that is not applied fails within its timeout', async () => {
   expect(node.pendingCount).toBe(0)
 })
 
+test('waiting for other writes counts against the timeout only while none is applied', async () => {
+  const proposalLimits = { count: 1, bytes: 1024 * 1024 }
+  const { node, clock, machine } = await startLeader({ proposalLimits })
+  const outcomes: unknown[] = []
+  for (const timeoutMs of [undefined, undefined, undefined, 9000, undefined, undefined]) {
+    node.propose(envelopeOf(payload), undefined, { timeoutMs }).then(
+      () => outcomes.push('applied'),
+      ({ code }) => outcomes.push(code),
+    )
+  }
+  let release = () => {}
+  for (let count = 0; count < 3; count++) {
+    const releasePrevious = release
+    machine.held = new Promise((resolve) => {
+      release = resolve
+    })
+    releasePrevious()
+    await clock.advance(4000)
+  }
+  expect(outcomes).toEqual(['applied', 'applied', 'request-timed-out'])
+  machine.held = never
+  release()
+  await clock.advance(6800)
+  expect(outcomes.slice(3)).toEqual(['applied'])
+  await clock.advance(500)
+  expect(outcomes.slice(4)).toEqual(['request-timed-out', 'request-timed-out'])
+})
+
 test('aborting rejects a proposal immediately, and leaves no listener on the signal', async () => {
   const { node, clock, machine } = await startLeader()
   const controller = new AbortController()

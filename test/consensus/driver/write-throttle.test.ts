@@ -28,18 +28,31 @@ function setUp(maxCount = 10_000) {
     throttle.remove(write)
     run()
   }
-  return { storage, clock, errors, write, finish, names: () => admitted.map(({ name }) => name) }
+  const names = () => admitted.map(({ name }) => name)
+  return { throttle, storage, clock, errors, write, finish, names }
 }
 
 test("a small write passes another client's large writes, but not its own client's", () => {
   const { write, finish, names } = setUp()
+  finish(write('b0', 10))
   const first = write('a1', megabyte)
   for (const name of ['a2', 'a3']) write(name, megabyte)
   write('a4', 10)
   write('b1', 10)
-  expect(names()).toEqual(['a1', 'a2', 'b1'])
+  expect(names()).toEqual(['b0', 'a1', 'a2', 'b1'])
   finish(first)
-  expect(names()).toEqual(['a1', 'a2', 'b1', 'a3', 'a4'])
+  expect(names()).toEqual(['b0', 'a1', 'a2', 'b1', 'a3', 'a4'])
+})
+
+test("large writes get 16 MiB, except for 5 s after another client's small write", () => {
+  const { throttle, write, finish, names } = setUp()
+  finish(write('b', 10))
+  for (const nowMs of [0, 4900]) throttle.tick(nowMs)
+  for (let count = 0; count < 20; count++) write('a', megabyte)
+  expect(names()).toHaveLength(1 + 2)
+  throttle.tick(5000)
+  write('a', 10)
+  expect(names()).toHaveLength(1 + 17)
 })
 
 test("the member's own writes go first, and a withdrawn write is skipped", () => {
