@@ -143,6 +143,12 @@ const temporaryName = 'next.tmp'
 const zeroingBytes = 64 * 1024
 /** Bytes to zero-fill between syncs. */
 const syncedBytes = 256 * 1024
+/**
+ * Those small steps take seconds for a whole segment on a busy member. Once a write waits for the
+ * file, it is cut short, though not below this size, and finished in large writes with one sync.
+ */
+const hurriedSegmentBytes = 8 * 1024 * 1024
+const hurriedZeroingBytes = 2 * 1024 * 1024
 
 /** A segment takes at most this share of the free space, unless it is already small. */
 const maxFreeShare = 1 / 8
@@ -164,6 +170,8 @@ function wholeBlocks(bytes: number): number {
 export class SegmentAllocator {
   #preallocated: Promise<ZeroedFile> | undefined
   #stopping = false
+  /** The file size that a waiting write needs, if there is one. */
+  #awaitedBytes: number | undefined
   readonly #fileSystem: FileSystem
   readonly #directory: string
   readonly #isSparse: boolean
@@ -182,14 +190,17 @@ export class SegmentAllocator {
   }
 
   /**
-   * Creates a segment of `wanted.segmentBytes`, or a smaller one if space is short, but with room for
-   * a write of `neededBytes`. It is durable when this resolves.
+   * Creates a segment of `wanted.segmentBytes`, or a smaller one if space or time is short, but with
+   * room for a write of `neededBytes`. It is durable when this resolves.
    * @throws MetastoreError `no-space`: nothing was created; `disk-failed`
    */
   async create(wanted: SegmentHeader, neededBytes: number): Promise<OpenSegment> {
     const path = segmentPath(this.#directory, wanted.sequence)
     const minBytes = wholeBlocks(encodeSegmentHeader(wanted).length + neededBytes)
-    const file = await this.#take(wanted.segmentBytes, minBytes)
+    this.#awaitedBytes = minBytes
+    const file = await this.#take(wanted.segmentBytes, minBytes).finally(() => {
+      this.#awaitedBytes = undefined
+    })
     const header = { ...wanted, segmentBytes: file.sizeBytes }
     const headerBytes = encodeSegmentHeader(header)
     try {
@@ -247,17 +258,29 @@ export class SegmentAllocator {
         await handle.sync()
         return { handle, sizeBytes }
       }
-      const zeros = Buffer.alloc(Math.min(zeroingBytes, sizeBytes))
-      for (let at = 0; at < sizeBytes && !this.#stopping; at += zeros.length) {
-        await handle.write(zeros.subarray(0, sizeBytes - at), at)
-        if ((at + zeros.length) % syncedBytes === 0) await handle.sync()
-      }
+      const filledBytes = await this.#fill(handle, sizeBytes)
       await handle.sync()
-      return { handle, sizeBytes }
+      return { handle, sizeBytes: filledBytes }
     } catch (error) {
       await this.#discard(handle)
       throw creationFailed(`creating ${this.#temporaryPath}`, error)
     }
+  }
+
+  /** Zero-fills up to `sizeBytes`, and returns the size of the file. */
+  async #fill(handle: FileHandle, sizeBytes: number): Promise<number> {
+    const zeros = Buffer.alloc(Math.min(zeroingBytes, sizeBytes))
+    for (let at = 0; at < sizeBytes && !this.#stopping; at += zeros.length) {
+      if (this.#awaitedBytes !== undefined && sizeBytes > hurriedSegmentBytes) {
+        const end = Math.min(sizeBytes, Math.max(at, hurriedSegmentBytes, this.#awaitedBytes))
+        const large = Buffer.alloc(hurriedZeroingBytes)
+        for (; at < end; at += large.length) await handle.write(large.subarray(0, end - at), at)
+        return end
+      }
+      await handle.write(zeros.subarray(0, sizeBytes - at), at)
+      if ((at + zeros.length) % syncedBytes === 0) await handle.sync()
+    }
+    return sizeBytes
   }
 
   async #discard(handle: FileHandle | undefined): Promise<void> {

@@ -303,3 +303,17 @@ test('a closed log rejects appends, and close is idempotent', async () => {
     code: 'server-stopped',
   })
 })
+
+test('a write that needs a new segment waits for only 8 MiB of it to be zero-filled', async () => {
+  const files = new MemoryFiles()
+  const mebibyte = 1024 * 1024
+  const { log } = await openLog(files, { segmentBytes: 64 * mebibyte })
+  for (const index of [1, 2]) {
+    await log.append(write({ entries: entries(index, index, 1, 2 * mebibyte) }))
+  }
+  await log.close()
+  const segment = await files.open(segmentName(2), 'read-write')
+  expect((await segment.read(64 * mebibyte, 0)).length).toBe(8 * mebibyte)
+  const { recovered } = await openLog(files)
+  expect(recovered.entries.map(({ index }) => index)).toEqual([1, 2])
+})
