@@ -39,6 +39,16 @@ export interface CommandDefinition {
 
 export const flag = (syntax: string, description: string) => new Option(syntax, description)
 
+const choices = new WeakMap<Option, readonly string[]>()
+
+/** Declares the values that the shell completes. The command's handler validates the value. */
+export function withChoices(option: Option, values: readonly string[]): Option {
+  choices.set(option, values)
+  return option
+}
+
+export const choicesOf = (option: Option): readonly string[] => choices.get(option) ?? []
+
 export const prefixFlag = flag('--prefix', 'Select all keys that start with the given key')
 export const ignoredPrefixFlag = flag('--prefix', 'Has no effect').hideHelp()
 export const jsonFlag = flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64')

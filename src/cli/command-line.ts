@@ -10,8 +10,10 @@ import {
   suggestion,
 } from '../member/configuration/index.js'
 import { type CommandDefinition, clientFlags, type Subcommand } from './command-definition.js'
+import { completionScript } from './completion.js'
 import { etcdctlAdvice, fromEtcdctlSyntax, outputFlags } from './etcdctl-syntax.js'
 import { fromGoSyntax } from './go-flags.js'
+import { groupFlag, overview, serverHelpFooter, serverTopic } from './help.js'
 import { serverFlags } from './server-flags.js'
 import { definitionsOf, subcommands } from './subcommands.js'
 
@@ -25,25 +27,6 @@ export interface InvocationSources extends Omit<ConfigurationSources, 'flags'> {
   /** Arguments, excluding the program name. */
   readonly words: readonly string[]
 }
-
-const footer = `
-Every setting is also an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
-over variables. With --config-file (YAML, with flag names as keys), both are ignored.
-
-Examples:
-  metastore
-  metastore --port 4000
-  metastore --name one --data-dir /var/lib/metastore --listen-client-urls http://0.0.0.0:2379
-  metastore --engine memory --listen-client-urls http://127.0.0.1:0
-  metastore --name a --listen-peer-urls http://10.0.0.1:2380 \\
-    --initial-advertise-peer-urls http://10.0.0.1:2380 \\
-    --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
-
-Keys: metastore get --help (also put, del, ls and watch)
-History: metastore history --help (also diff and rollback)
-Topics: metastore topic --help
-Backups: metastore snapshot --help
-Copy a running etcd or metastore: metastore mirror --help`
 
 /**
  * Builds the tree of commands, whose root runs the server. Given the first argument, it omits the
@@ -103,7 +86,7 @@ function subcommandOf(definition: CommandDefinition, isNeeded = true): Command {
     if (!option.hidden || distinct.get(option.long)?.hidden !== false)
       distinct.set(option.long, option)
   }
-  for (const option of distinct.values()) command.addOption(option)
+  for (const option of distinct.values()) command.addOption(groupFlag(option, commands))
   for (const each of commands) command.addCommand(subcommandOf(each))
   return command
 }
@@ -127,8 +110,13 @@ export function readInvocation(sources: InvocationSources): Invocation {
   if (command !== root) {
     const invocation = readSubcommand(command, words)
     if (first === 'version') return { kind: 'print', text: versionText() }
+    if (first === 'completion') {
+      return { kind: 'print', text: completionScript(command.args[0] ?? '', commandTree()) }
+    }
     if (first !== 'help') return invocation
-    return readInvocation({ environment, readFile, words: [...command.args, '--help'] })
+    if (command.args.length === 0) return { kind: 'print', text: overview(subcommands) }
+    const topic = command.args[0] === serverTopic ? [] : command.args
+    return readInvocation({ environment, readFile, words: [...topic, '--help'] })
   }
   const stray = root.args[0] ?? swallowedCommand(root)
   if (stray !== undefined && root.getOptionValue('config') !== undefined) {
@@ -136,7 +124,7 @@ export function readInvocation(sources: InvocationSources): Invocation {
   }
   if (stray !== undefined) throw strayError(stray, environment)
   const flags = flagsOf(root)
-  if (flags.has('help')) return { kind: 'print', text: root.helpInformation() + footer }
+  if (flags.has('help')) return { kind: 'print', text: root.helpInformation() + serverHelpFooter }
   if (flags.has('version')) return { kind: 'print', text: versionText() }
   return {
     kind: 'serve',
@@ -154,6 +142,9 @@ function swallowedCommand(root: Command): string | undefined {
 
 function strayError(word: string, environment: InvocationSources['environment']): Error {
   if (definitionsOf([word]).length > 0) return misplacedError(word)
+  if (word === serverTopic) {
+    return configurationError(`${quote(word)}: unknown command (omit it to run the server)`)
+  }
   // Without `--`, npm consumes the flag names and passes on only their values.
   const problem =
     environment.npm_lifecycle_event === 'start'

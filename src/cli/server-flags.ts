@@ -6,7 +6,9 @@ import {
   type SettingName,
   settingNames,
   settings,
+  wordsOf,
 } from '../member/configuration/index.js'
+import { withChoices } from './command-definition.js'
 
 /** The flags that configure a member, including the etcd flags that are ignored or rejected. */
 export const serverFlags: readonly Option[] = [
@@ -31,6 +33,7 @@ function settingFlag(name: SettingName): Option {
     `--${name} ${setting.placeholder}`,
     `${setting.description} (default: ${byDefault})`,
   ).helpGroup(setting.group)
+  withChoices(option, wordsOf(setting.schema))
   // The only flag whose repetitions add up in etcd.
   if (name !== 'feature-gates') return option
   return option.argParser((text, earlier?: string) => (earlier ? `${earlier},${text}` : text))

@@ -1,5 +1,11 @@
 import { Option } from 'commander'
-import { type CommandDefinition, clientFlags, connectionFlags, flag } from './command-definition.js'
+import {
+  type CommandDefinition,
+  clientFlags,
+  connectionFlags,
+  flag,
+  withChoices,
+} from './command-definition.js'
 import { historyCommands } from './history-definitions.js'
 import { keyCommands } from './key-definitions.js'
 import { serverFlags } from './server-flags.js'
@@ -111,10 +117,13 @@ const top: CommandDefinition = {
     'interrupted, and otherwise prints once. Authentication requires the root role.',
   operands: [['[prefix]', 'Show only keys and activity under this prefix, such as /registry/']],
   flags: [
-    flag(
-      '--sort <column>',
-      'Sort prefixes by keys, bytes or history, and clients by requests, time, bytes or watches ' +
-        '(default: bytes with history, and time)',
+    withChoices(
+      flag(
+        '--sort <column>',
+        'Sort prefixes by keys, bytes or history, and clients by requests, time, bytes or watches ' +
+          '(default: bytes with history, and time)',
+      ),
+      ['keys', 'bytes', 'history', 'requests', 'time', 'watches'],
     ),
     flag('--limit <number>', 'Maximum number of prefixes and of clients (default: 20)'),
     flag('--json', 'Print once, as JSON'),
@@ -139,11 +148,19 @@ const healthcheck: CommandDefinition = {
   ],
 }
 
-/** These two need no handler: the parser prints their output. */
+/** These three need no handler: the parser prints their output. */
+const completion: CommandDefinition = {
+  name: 'completion',
+  summary: 'Print a shell completion script for bash or zsh',
+  details:
+    'To enable it, add "source <(metastore completion bash)" to ~/.bashrc, or ' +
+    '"source <(metastore completion zsh)" to ~/.zshrc after compinit.',
+  operands: [['<shell>', 'Shell name (bash or zsh)']],
+}
 const help: CommandDefinition = {
   name: 'help',
-  summary: 'Print the help for a command',
-  operands: [['[command...]', 'Command, such as get or topic create (default: the server)']],
+  summary: 'List the commands, or print the help for one',
+  operands: [['[command...]', 'Command, such as get or topic create, or serve for the server']],
 }
 const version: CommandDefinition = { name: 'version', summary: 'Print the version' }
 
@@ -158,6 +175,7 @@ export const subcommands: readonly CommandDefinition[] = [
   snapshot,
   topic,
   mirror,
+  completion,
   help,
   version,
 ]

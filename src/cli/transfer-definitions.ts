@@ -4,6 +4,7 @@ import {
   clientFlags,
   flag,
   reasonFlag,
+  withChoices,
 } from './command-definition.js'
 
 export const transferCommands: readonly CommandDefinition[] = [
@@ -14,7 +15,10 @@ export const transferCommands: readonly CommandDefinition[] = [
     operands: [['<prefix>', 'Key prefix; "" selects all keys']],
     flags: [
       atFlag,
-      flag('--format <name>', 'Output format: json or yaml (default: json)'),
+      withChoices(flag('--format <name>', 'Output format: json or yaml (default: json)'), [
+        'json',
+        'yaml',
+      ]),
       flag('--yaml', 'Same as --format yaml'),
       flag('--json', 'Same as --format json').hideHelp(),
       ...clientFlags,
@@ -23,7 +27,7 @@ export const transferCommands: readonly CommandDefinition[] = [
   },
   {
     name: 'import',
-    summary: 'Load keys from an export, or a JSON, YAML, TOML, .properties or .env file',
+    summary: 'Load an export, or a JSON, YAML, TOML, .properties or .env file',
     details:
       'Also reads the output of etcdctl get -w json and consul kv export. ' +
       'Nested names are joined with "/". The whole ' +
@@ -35,9 +39,12 @@ export const transferCommands: readonly CommandDefinition[] = [
       flag('--dry-run', 'Print the changes without making them'),
       flag('--prune', 'Delete the keys under the prefix that the file lacks'),
       reasonFlag,
-      flag(
-        '--format <name>',
-        'Input format: json, yaml, toml, properties or env (default: detected)',
+      withChoices(
+        flag(
+          '--format <name>',
+          'Input format: json, yaml, toml, properties or env (default: detected)',
+        ),
+        ['json', 'yaml', 'toml', 'properties', 'env'],
       ),
       flag('--document <number>', 'Document of a multi-document YAML file, counted from 1'),
       flag('--max-txn-ops <number>', "The server's limit on operations (default: 128)"),

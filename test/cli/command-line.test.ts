@@ -62,7 +62,10 @@ test.each([
   ['mirror --from a --prefix --overwrite', '--prefix: requires a value'],
   ['stauts', '"stauts": unknown command (did you mean status?)'],
   ['set k v', '"set": unknown command (did you mean put?)'],
-  ['serve', '"serve": unknown command (expected one of get, put, '],
+  ['launch', '"launch": unknown command (expected one of get, put, '],
+  ['serve', '"serve": unknown command (omit it to run the server)'],
+  ['completion', 'completion: missing shell name (bash or zsh)'],
+  ['completion fish', 'completion: the shell must be bash or zsh, not "fish"'],
   ['help wacth', '"wacth": unknown command (did you mean watch?)'],
   ['topic craete t', 'topic craete: unknown command (did you mean create?)'],
   ['get k --prefx', '--prefx: unknown flag (did you mean --prefix?)'],
@@ -91,13 +94,27 @@ test.each(['snapshot', 'topic'])('%s without a command prints its help', (group)
 })
 
 test.each([
-  ['help', '--help'],
+  ['help serve', '--help'],
   ['help topic create', 'topic create --help'],
   ['version', '--version'],
   ['--debug true', '--debug=true'],
   ['--port 4000', '--listen-client-urls http://localhost:4000'],
 ])('%s is the same as %s', (one, other) => {
   expect(invoke({ words: one.split(' ') })).toEqual(invoke({ words: other.split(' ') }))
+})
+
+test('help lists every command on one screen', () => {
+  const lines = invoke({ words: ['help'] }).text.split('\n')
+  expect(lines.length).toBeLessThanOrEqual(24)
+  expect(lines.filter((line) => line.length > 80)).toEqual([])
+  const names = commandTree().commands.map((each) => each.name())
+  expect(lines.slice(2, 2 + names.length).map((line) => line.trim().split(' ')[0])).toEqual(names)
+})
+
+test("a group's help has each meaning of a flag", () => {
+  expect(invoke({ words: ['topic', '--help'] }).text).toMatch(
+    /--partition <number> +append, reassign: .*default: 0.*\n +read: .*all partitions.*\n +accept-loss: /,
+  )
 })
 
 test('only a count of one has a singular noun', () => {

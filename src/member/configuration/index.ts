@@ -30,3 +30,4 @@ export {
 } from './sources.js'
 export { suggestion } from './suggestion.js'
 export type { HostUrl, InitialMember, ListenUrl, SocketUrl } from './urls.js'
+export { wordsOf } from './values.js'

@@ -77,6 +77,15 @@ export function oneOf<const Word extends string>(words: readonly Word[]): ValueS
   return v.picklist(words, `must be one of ${words.join(', ')}`)
 }
 
+/** Returns the words of a `oneOf` schema, also inside `emptyOr`, and none for any other schema. */
+export function wordsOf(schema: ValueSchema<unknown>): readonly string[] {
+  const { options = [], getter } = schema as {
+    options?: readonly unknown[]
+    getter?: (text: string) => ValueSchema<unknown>
+  }
+  return getter ? wordsOf(getter('word')) : options.filter((each) => typeof each === 'string')
+}
+
 /** A boolean in Go syntax. */
 export function booleanValue(): ValueSchema<boolean> {
   return v.pipe(
