@@ -1,17 +1,25 @@
-# Build from the root of a clone or of the installed package:
+# Build from the root of a clone, an unpacked archive or the installed package:
 #   docker build -f deploy/Dockerfile -t metastore .
 #   docker run -p 127.0.0.1:2379:2379 -v metastore:/data metastore
 
-FROM node:24-slim AS build
+FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY . .
-# An installed package is already built, and lacks the script that `prepare` runs.
-RUN if [ -d src ]; then npm ci; else npm pkg delete scripts.prepare; fi \
-  && mkdir /package && npm pack --pack-destination /package
+# An installed package or an unpacked archive has no build scripts, so it is given the archive's layout here.
+RUN if [ -d src ]; then \
+    npm ci && npm run build:archive -- /archive && mkdir /opt/metastore \
+    && tar -xzf /archive/*.tar.gz -C /opt/metastore --strip-components=1; \
+  else \
+    npm pkg delete scripts.prepare devDependencies && npm install --omit=dev \
+    && install -D deploy/launcher.sh bin/metastore && install -D /usr/local/bin/node runtime/bin/node \
+    && cp /usr/local/LICENSE runtime/ && cp -R . /opt/metastore && chmod -R a+rX /opt/metastore; \
+  fi
 
-FROM node:24-slim
-COPY --from=build /package /package
-RUN npm install --global /package/*.tgz && rm -r /package && install -d -o node /data
+FROM debian:bookworm-slim
+COPY --from=build /opt/metastore /opt/metastore
+# The user and the `node` command are those of the Node images, for existing volumes and health checks.
+RUN ln -s /opt/metastore/bin/metastore /opt/metastore/runtime/bin/node /usr/local/bin/ \
+  && useradd --uid 1000 --user-group --create-home node && install -d -o node /data
 # Makes glibc return freed buffers to the system: see docs/deploy.md.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608
 # Variables rather than flags, so that both can override them.
