@@ -2,7 +2,7 @@ import { hasCode, messageOf } from '../base/errors.js'
 import { readConfigText } from '../member/configuration/index.js'
 import type { Subcommand } from './command-definition.js'
 import { type Invocation, readInvocation } from './command-line.js'
-import { printProblem } from './printing.js'
+import { drained, printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
 import { definitionsOf } from './subcommands.js'
 
@@ -26,6 +26,7 @@ export async function runCommand(process: CommandProcess): Promise<number> {
   }
   if (invocation.kind === 'print') {
     stdout.write(`${invocation.text}\n`)
+    await drained(stdout)
     return exitCodes.ok
   }
   // Imported lazily because `--help` and `--version` do not need the server code.
