@@ -18,6 +18,20 @@ const maxTimeoutMs = 24 * 24 * 60 * 60 * 1000
 
 const pemFlags = ['cacert', 'cert', 'key']
 
+const positiveDuration = 'a positive duration, such as 5s or 500ms'
+const booleanText = /^(1|t|true|0|f|false)$/i
+
+/**
+ * What the variables of these flags must be. Any other value counts as unset, because a shell
+ * exports it to every command, and the first releases did not read these variables.
+ */
+const variableRules: Readonly<Record<string, (text: string) => boolean>> = {
+  'command-timeout': (text) => (parseGoDuration(text) ?? 0) > 0,
+  'dial-timeout': (text) => parseGoDuration(text) !== undefined,
+  'insecure-skip-tls-verify': (text) => booleanText.test(text),
+  'insecure-transport': (text) => booleanText.test(text),
+}
+
 /** The flags of a command that talks to servers. */
 export class ClientFlags {
   readonly #values: ReadonlyMap<string, string>
@@ -33,7 +47,18 @@ export class ClientFlags {
    * `ETCDCTL_USER`. An empty variable is treated as unset.
    */
   get(name: string): string | undefined {
-    return this.#values.get(name) ?? (this.#env[variableOf(name)] || undefined)
+    if (this.has(name)) return this.#values.get(name)
+    const text = this.#env[variableOf(name)]
+    return !text || variableRules[name]?.(text) === false ? undefined : text
+  }
+
+  /** Returns a warning if the flag's variable is ignored. A zero timeout plainly means none. */
+  variableWarning(name: string): string | undefined {
+    const text = this.#env[variableOf(name)]
+    if (!text || this.get(name) !== undefined) return undefined
+    if (name === 'command-timeout' && parseGoDuration(text) === 0) return undefined
+    const expected = name.endsWith('timeout') ? positiveDuration : 'true or false'
+    return `ignoring ${variableOf(name)}: must be ${expected}, not ${quote(text)}`
   }
 
   /**
@@ -49,7 +74,7 @@ export class ClientFlags {
       if (durationMs > 0) return Math.min(Math.ceil(durationMs), maxTimeoutMs)
       if (name.endsWith('dial-timeout')) return undefined
     }
-    throw this.#invalid(name, 'a positive duration, such as 5s or 500ms')
+    throw this.#invalid(name, positiveDuration)
   }
 
   has(name: string): boolean {
@@ -126,8 +151,7 @@ export class ClientFlags {
   boolean(name: string): boolean | undefined {
     const text = this.get(name)
     if (text === undefined) return undefined
-    if (/^(1|t|true)$/i.test(text)) return true
-    if (/^(0|f|false)$/i.test(text)) return false
+    if (booleanText.test(text)) return /^[1t]/i.test(text)
     throw this.#invalid(name, 'true or false')
   }
 

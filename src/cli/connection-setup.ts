@@ -10,6 +10,7 @@ import { lacksCredentials, startAdvice } from '../client/index.js'
 import { NameResolver } from '../net/dns/index.js'
 import { ClientFlags } from './client-flags.js'
 import type { Subcommand } from './command-definition.js'
+import { printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
 
 type ServiceResolver = Pick<NameResolver, 'servicesOf'>
@@ -24,6 +25,10 @@ export async function completeConnection(
   const takes = (name: string) => options.some((option) => option.name() === name)
   const values = new Map(command.flags)
   const flags = new ClientFlags(values, process.env)
+  for (const name of new Set(options.map((option) => option.name()))) {
+    const warning = flags.variableWarning(name)
+    if (warning !== undefined) printProblem(process.stderr, warning)
+  }
   const domain = flags.get('discovery-srv')
   const isOverridden = !flags.has('discovery-srv') && flags.get('endpoints') !== undefined
   if (takes('endpoints') && domain && !isOverridden) {

@@ -82,6 +82,16 @@ test.each(['get k', 'watch k', 'get k --password p', 'get k --user='])(
   },
 )
 
+test.each([
+  ['ETCDCTL_COMMAND_TIMEOUT', '0s', /^0 v$/],
+  ['ETCDCTL_DIAL_TIMEOUT', '0', /^0 v$/],
+  ['ETCDCTL_COMMAND_TIMEOUT', '5', /^0 .*ignoring ETCDCTL_COMMAND_TIMEOUT: .*\nv$/],
+  ['ETCDCTL_DIAL_TIMEOUT', '5', /^0 .*ignoring ETCDCTL_DIAL_TIMEOUT: .*\nv$/],
+  ['ETCDCTL_INSECURE_SKIP_TLS_VERIFY', 'no', /^0 .*must be true or false.*\nv$/],
+])('%s=%s does not stop a command', async (variable, text, expected) => {
+  expect(await run('get app/k --user ann:a:b', { [variable]: text })).toMatch(expected)
+})
+
 test('a missing password is asked for on a terminal, and is an error elsewhere', async () => {
   const env = { ETCDCTL_USER: 'ann', ETCDCTL_PASSWORD: '' }
   expect(await run('get app/k', env, 'a:b\r')).toBe('0 Password for "ann": \nv')

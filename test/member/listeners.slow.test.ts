@@ -95,6 +95,13 @@ test('0.0.0.0 leaves IPv6 to another URL with the same port', async () => {
   expect((await start('a', `--listen-client-urls=${urls.join()}`)).clientUrls).toEqual(urls)
 })
 
+test('0.0.0.0 leaves IPv6 to another program with the same port', async () => {
+  const port = await freePort()
+  if (hasIpv6) await once(closeLater(createServer().listen(port, '::1')), 'listening')
+  await start('a', `--listen-client-urls=http://0.0.0.0:${port}`)
+  expect((await ask(port, { path: '/health' }, '')).status).toBe(200)
+})
+
 test('a port conflict names the address as it was given', async () => {
   const address = `0.0.0.0:${await freePort()}`
   const urls = `--listen-client-urls=http://${address}`

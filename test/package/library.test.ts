@@ -25,7 +25,9 @@ test('publint reports nothing', async () => {
 
 test('arethetypeswrong reports nothing', async () => {
   const attw = join(inject('tools'), '.bin', 'attw')
-  expect(await project.run(attw, inject('tarball'))).toContain('No problems found')
+  // `main` is the command, which programs resolve in order to spawn it. It has no types.
+  const args = [inject('tarball'), '--exclude-entrypoints', 'main']
+  expect(await project.run(attw, ...args)).toContain('No problems found')
 })
 
 test.each(nodeVersions)('on Node %s, import and require return the same classes', async (node) => {

@@ -4,8 +4,9 @@ import { types } from 'node:util'
 import { configurationError, messageOf } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
 import { readTextFile } from '../../base/text-file.js'
-import { isSwitch, knownFlagNames } from './etcd-flags.js'
+import { isSwitch, knownFlagNames, toleratesAnyValue } from './etcd-flags.js'
 import { parseGoInteger } from './go-syntax.js'
+import { isAmbiguousInteger, octalWarning } from './leading-zeros.js'
 import { type GivenValues, presentName } from './old-names.js'
 import type { Setting } from './setting.js'
 import { isSettingName, type RawValue, settings } from './settings.js'
@@ -134,7 +135,9 @@ class FileReading implements FileValues {
     const isList = Array.isArray(value) && (setting === undefined || setting.isList === true)
     const items: readonly YamlValue[] = isList ? value : [value]
     if (items.some((item) => item !== null && typeof item !== 'string')) {
-      this.problems.push(`${origin}: must be ${isList ? 'a list of values' : 'a single value'}`)
+      const problem = `must be ${isList ? 'a list of values' : 'a single value'}`
+      if (toleratesAnyValue(name)) this.warn(() => `${origin} has no effect: ${problem}`)
+      else this.problems.push(`${origin}: ${problem}`)
       return
     }
     const written = items.filter((item) => item !== null).join(',')
@@ -143,6 +146,9 @@ class FileReading implements FileValues {
     let text = written
     if (setting !== undefined) text = inFlagSyntax(setting, written)
     else if (isSwitch(name)) text = yamlBoolean(written) ?? written
+    if (text !== written && isAmbiguousInteger(written)) {
+      this.warn(() => octalWarning({ origin, text: written }))
+    }
     // etcd reads TLS settings only from their sections, so these override top-level keys.
     const earlier = this.values.get(flag)
     const given = { text, origin }

@@ -16,6 +16,7 @@ import {
 } from './discovery-settings.js'
 import { translateEtcdValues } from './etcd-values.js'
 import { type InitialClusterProblem, readInitialCluster } from './initial-cluster.js'
+import { resolveLeadingZeros } from './leading-zeros.js'
 import {
   type ListenerConfiguration,
   listenerConfiguration,
@@ -198,10 +199,12 @@ export function resolveEtcdConfiguration(
   given: RawValues,
   problems: readonly string[],
 ): { readonly configuration: Configuration; readonly warnings: readonly string[] } {
-  const { values, warnings } = translateEtcdValues(given)
-  const checks = new Checks(values, problems)
-  const configuration = configurationOf(values, checks)
-  return { configuration, warnings: [...warnings, ...checks.warnings] }
+  return resolveLeadingZeros(given, (raw) => {
+    const { values, warnings } = translateEtcdValues(raw)
+    const checks = new Checks(values, problems)
+    const configuration = configurationOf(values, checks)
+    return { configuration, warnings: [...warnings, ...checks.warnings] }
+  })
 }
 
 function configurationOf(raw: RawValues, checks: Checks): Configuration {

@@ -1,7 +1,13 @@
 import { deprecatedSettings, deprecationWarning, isDeprecatedFlag } from './deprecated.js'
 import { ignoredGates } from './feature-gates.js'
 import { type GivenValues, gateFlags, presentName, renamedFlags } from './old-names.js'
-import { isSettingName, type RawValue, settingNames, settings } from './settings.js'
+import {
+  isSettingName,
+  type RawValue,
+  type SettingName,
+  settingNames,
+  settings,
+} from './settings.js'
 
 /**
  * Flags that are accepted and ignored because they tune parts of etcd that do not exist here. Flags
@@ -64,6 +70,20 @@ const ignoredSwitches: ReadonlySet<string> = new Set([
   'txn-mode-write-with-shared-buffer',
   'unsafe-no-fsync',
 ])
+
+/** Releases before 0.3.0 ignored these settings, so an invalid value must not stop a start. */
+export const formerlyIgnored: readonly SettingName[] = [
+  'grpc-keepalive-interval',
+  'grpc-keepalive-min-time',
+  'grpc-keepalive-timeout',
+  'log-rotation-config-json',
+  'socket-reuse-port',
+]
+
+/** Whether a member starts whatever the flag's value is. */
+export function toleratesAnyValue(name: string): boolean {
+  return isIgnored(name) || formerlyIgnored.some((each) => each === name)
+}
 
 /** Flags from before etcd 2.0, which etcd itself ignores. They take a value only after `=`. */
 export const obsoleteFlagNames: readonly string[] = [

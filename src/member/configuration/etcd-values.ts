@@ -1,7 +1,9 @@
 import { excerpt, quote } from '../../base/quoting.js'
+import { formerlyIgnored } from './etcd-flags.js'
 import { parseGoDuration, parseGoInteger } from './go-syntax.js'
-import type { RawValue, RawValues, SettingName } from './settings.js'
-import { jwtOptionNames } from './values.js'
+import type { Setting } from './setting.js'
+import { type RawValue, type RawValues, type SettingName, settings } from './settings.js'
+import { jwtOptionNames, readValue } from './values.js'
 
 /** What stands in for a value. */
 interface Replacement {
@@ -33,6 +35,14 @@ function clamped(smallest: number, largest: number): Rule {
 
 function unlessPositiveDuration(replacement: Replacement): Rule {
   return (text) => ((parseGoDuration(text) ?? 1) <= 0 ? replacement : undefined)
+}
+
+function invalidIsDefault({ schema }: Setting<unknown>): Rule {
+  return (text) => {
+    const read = readValue(schema, text)
+    if ('value' in read) return undefined
+    return { text: undefined, warning: `${read.problem}, not ${quote(text)}; using the default` }
+  }
 }
 
 const bcryptCost: Rule = (text, given) =>
@@ -104,6 +114,8 @@ const authToken: Rule = (text) => {
 
 /** The first rule that applies wins. */
 const rules: Partial<Record<SettingName, readonly Rule[]>> = {
+  ...Object.fromEntries(formerlyIgnored.map((name) => [name, [invalidIsDefault(settings[name])]])),
+  'enable-log-rotation': [emptyIsDefault],
   'listen-client-urls': [emptyIsDefault],
   'initial-advertise-peer-urls': [emptyIsDefault],
   'initial-cluster-state': [emptyIsDefault],

@@ -62,7 +62,7 @@ export class Listeners {
   /**
    * Returns the bound port, which the operating system chooses if `port` is 0. `accept` overrides
    * the default connection handler. The host `::` covers IPv4 too, or only IPv4 on a system without
-   * IPv6.
+   * IPv6. {@link allAddresses} also covers only IPv4 if the port is taken on an IPv6 address.
    * @throws MetastoreError `address-unusable`
    */
   async listen(host: string, port: number, accept = this.#options.accept): Promise<number> {
@@ -73,6 +73,7 @@ export class Listeners {
     const server = await listenOn(first)
       .catch((error: NodeJS.ErrnoException) => {
         if (first === '::' && noIpv6Codes.includes(error.code ?? '')) return listenOn('0.0.0.0')
+        if (host === allAddresses && error.code === 'EADDRINUSE') return listenOn('0.0.0.0')
         throw error
       })
       .catch((error: NodeJS.ErrnoException) => {

@@ -106,7 +106,7 @@ test.each([
   ['---\n---\nname: a', 'only the first YAML document is read'],
   ['name: a\ndata-dir: /caf\ufffd', 'line 2 is not valid UTF-8'],
   ['name: a\ndata-dir:/d\nui: true', 'invalid YAML'],
-  ['logger:\n  data-dir: /d', 'logger in etcd.yaml: must be a single value'],
+  ['name:\n  data-dir: /d', 'name in etcd.yaml: must be a single value'],
   ['peer-cert-allowed-cn: [{ a: b }]', 'must be a list of values'],
   ['max-txn-ops: 1.5', 'not "1.5"'],
   ['name: *missing', 'missing'],

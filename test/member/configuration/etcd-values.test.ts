@@ -25,7 +25,7 @@ describe('a value that etcd starts with', () => {
     '--log-level=INFO',
     '--log-outputs=systemd/journal,stderr',
     '--max-txn-ops=0x80',
-    '--max-txn-ops=0200',
+    '--max-txn-ops=0o200',
     '--election-timeout=+1_000',
   ])('%s means the default', (line) => {
     const { configuration, warnings } = setUp(line)
@@ -126,5 +126,15 @@ describe('TLS settings', () => {
     const { configuration, warnings } = setUp(line)
     expect(configuration).toMatchObject(expected)
     expect(warnings).toEqual([expect.stringContaining(warning)])
+  })
+})
+
+test.each([
+  ['01000', 512, '01000 is octal for 512, as in etcd; if you mean 1000, remove the leading zero'],
+  ['0700', 700, 'reading 0700 as decimal 700'],
+])('--election-timeout %s is %i, with a warning', (text, electionTimeoutMs, warning) => {
+  expect(setUp(`--name 010 --max-learners 07 --election-timeout ${text}`)).toMatchObject({
+    configuration: { name: '010', electionTimeoutMs },
+    warnings: [expect.stringContaining(`--election-timeout: ${warning}`)],
   })
 })
