@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { runCommand } from './cli/command.js'
+import { enableCompileCache } from './cli/compile-cache.js'
 
 // The reader has exited, as in `metastore topic read t | head`: exit quietly, with the code of SIGPIPE.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -7,5 +7,10 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(141)
 })
 
-// Exit explicitly: a handle that is still open must not keep the process alive.
-runCommand(process).then((code) => process.exit(code))
+enableCompileCache()
+
+// Imported only now, so that the cache covers it.
+import('./cli/command.js')
+  .then(({ runCommand }) => runCommand(process))
+  // Exit explicitly: a handle that is still open must not keep the process alive.
+  .then((code) => process.exit(code))

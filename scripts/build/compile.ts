@@ -1,6 +1,12 @@
 import { chmodSync, writeFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { build, type InputOptions, type OutputChunk, type Plugin } from 'rolldown'
+import {
+  build,
+  type InputOptions,
+  type OutputChunk,
+  type OutputOptions,
+  type Plugin,
+} from 'rolldown'
 import { commandEntry, libraryEntries, output, root } from './entries.js'
 
 /**
@@ -22,6 +28,12 @@ const assignNamespaceExports: Plugin = {
   },
 }
 
+/**
+ * One character beyond Latin-1 makes V8 keep a whole file at two bytes per character, and ASCII decodes fastest. Editors
+ * take the doc comments from the type declarations. Names and layout stay, for readable stack traces.
+ */
+const compactText: OutputOptions = { charset: 'ascii', comments: { jsdoc: false } }
+
 /** Compiles `src` to `dist`. Libraries are never inlined: they load from `node_modules`. */
 export async function compile(): Promise<void> {
   await Promise.all([compileForNode(), compileForBundlers()])
@@ -36,6 +48,7 @@ async function compileForNode(): Promise<void> {
     ...inputOptions([commandEntry, ...libraryEntries, ...preludes]),
     plugins: [assignNamespaceExports],
     output: {
+      ...compactText,
       dir: output,
       format: 'cjs',
       exports: 'named',
@@ -68,7 +81,13 @@ async function compileForBundlers(): Promise<void> {
   const dir = join(output, 'esm')
   await build({
     ...inputOptions(['index', 'client']),
-    output: { dir, format: 'esm', preserveModules: true, preserveModulesRoot: join(root, 'src') },
+    output: {
+      ...compactText,
+      dir,
+      format: 'esm',
+      preserveModules: true,
+      preserveModulesRoot: join(root, 'src'),
+    },
   })
   const manifest = { type: 'module', sideEffects: preludes.map((name) => `./${name}.js`) }
   writeFileSync(join(dir, 'package.json'), `${JSON.stringify(manifest)}\n`)

@@ -201,7 +201,7 @@ describe('the source tree', () => {
     const loaded = packagesLoadedBy('src/cli/serve.ts')
     expect(loaded).toContain('pino')
     expect(rare.filter((name) => loaded.has(name))).toEqual([])
-    expect(packagesLoadedBy('src/main.ts')).not.toContain('pino')
+    expect(packagesLoadedBy('src/cli/command.ts')).not.toContain('pino')
   })
 
   test('each log entry names the file that writes it', () => {

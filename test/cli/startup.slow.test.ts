@@ -1,0 +1,123 @@
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { openCacheDirectory } from '../../src/cli/compile-cache.js'
+import { entryPoint, startMember } from '../support/member-process.js'
+import { StartedProcess } from '../support/started-process.js'
+import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
+
+let folder: TemporaryFolder
+let home: string
+
+beforeEach(async () => {
+  folder = await temporaryFolder('startup')
+  home = realpathSync(folder.path)
+})
+
+afterEach(() => folder.remove())
+
+/** Returns Node flags that run `code` before the command. */
+function preload(code: string): string[] {
+  const path = join(home, 'preload.cjs')
+  writeFileSync(path, code)
+  return ['--require', path]
+}
+
+test('a plain start and a put load only the libraries that they need', async () => {
+  // Libraries that the package itself loads. What they load in turn changes with their versions.
+  const nodeFlags = preload(String.raw`
+    process.on('exit', () => {
+      const names = Object.values(require.cache)
+        .filter(({ filename }) => !filename.includes('node_modules'))
+        .flatMap(({ children }) => children)
+        .flatMap(({ filename }) => /node_modules\/((@[^/]+\/)?[^/]+)/.exec(filename)?.[1] ?? [])
+      require('node:fs').writeSync(1, 'loaded: ' + [...new Set(names)].sort().join(' ') + '\n')
+    })`)
+  const loadedBy = ({ output }: { output: string }) => /loaded: (.*)/.exec(output)?.[1]?.split(' ')
+  await using member = await startMember({
+    engine: 'level',
+    dataDirectory: join(home, 'data'),
+    flags: ['--grpc-server', 'own'],
+    nodeFlags,
+  })
+  const put = await StartedProcess.run({
+    command: process.execPath,
+    args: [...nodeFlags, entryPoint, 'put', 'a', '1', '--endpoints', member.endpoint],
+  })
+  await member.process.stop()
+
+  expect(put.code).toBe(0)
+  expect(loadedBy(put)).toEqual(['@grpc/grpc-js', 'commander', 'fastest-levenshtein', 'valibot'])
+  expect(loadedBy(member.process)).toEqual([
+    'classic-level',
+    'commander',
+    'fastest-levenshtein',
+    ...(process.platform === 'linux' ? ['fs-native-extensions'] : []),
+    'pino',
+    'valibot',
+  ])
+})
+
+describe('the compile cache', () => {
+  const open = (env: NodeJS.ProcessEnv, changes: object = {}) =>
+    openCacheDirectory({ ...process, platform: 'linux', env, ...changes })
+
+  function directory(name: string, mode = 0o700): string {
+    const path = join(home, name)
+    mkdirSync(path, { recursive: true, mode: 0o700 })
+    chmodSync(path, mode)
+    return path
+  }
+
+  test('is enabled by the command before it loads libraries, and never by the library', async () => {
+    const flags = preload(`
+      require('node:module').enableCompileCache = (path) =>
+        console.log(path, Object.keys(require.cache).some((file) => file.includes('node_modules')))`)
+    const env = { XDG_CACHE_HOME: home, NODE_COMPILE_CACHE: '', NODE_DISABLE_COMPILE_CACHE: '' }
+    const run = (...args: string[]) =>
+      StartedProcess.run({ command: process.execPath, args: [...flags, ...args], env })
+    expect(await run(join(entryPoint, '..', 'index.js'))).toMatchObject({ code: 0, output: '' })
+    expect((await run(entryPoint, '--version')).output).toContain(`${home}/metastore false\n`)
+  })
+
+  test("is a private directory in the user's cache directory", () => {
+    const expected = join(directory('.cache', 0o755), 'metastore')
+    expect(open({ HOME: home })).toBe(expected)
+    expect(open({ HOME: home })).toBe(expected)
+    expect(statSync(expected).mode & 0o777).toBe(0o700)
+    const onMac = join(directory('Library/Caches'), 'metastore')
+    expect(open({ HOME: home }, { platform: 'darwin' })).toBe(onMac)
+    expect(open({ HOME: home, XDG_CACHE_HOME: directory('x') })).toBe(join(home, 'x', 'metastore'))
+  })
+
+  test('creates nothing without a cache directory, or if Node has its own setting', () => {
+    expect(open({})).toBeUndefined()
+    expect(open({ HOME: home })).toBeUndefined()
+    expect(open({ XDG_CACHE_HOME: '.' })).toBeUndefined()
+    expect(open({ XDG_CACHE_HOME: home, NODE_COMPILE_CACHE: home })).toBeUndefined()
+    expect(open({ XDG_CACHE_HOME: home, NODE_DISABLE_COMPILE_CACHE: '1' })).toBeUndefined()
+    expect(open({ XDG_CACHE_HOME: home }, { geteuid: undefined })).toBeUndefined()
+    expect(readdirSync(home)).toEqual([])
+  })
+
+  test('is not used where another user could plant code, or where it cannot be created', () => {
+    directory('open/metastore', 0o777)
+    directory('shared/below')
+    directory('shared', 0o775)
+    symlinkSync(directory('target'), join(directory('linked', 0o1777), 'metastore'))
+    writeFileSync(join(directory('blocked'), 'metastore'), '')
+    for (const name of ['open', 'shared', 'shared/below', 'linked', 'blocked']) {
+      expect(open({ XDG_CACHE_HOME: join(home, name) }), name).toBeUndefined()
+    }
+    const anotherUser = { geteuid: () => statSync(home).uid + 1 }
+    expect(open({ XDG_CACHE_HOME: home }, anotherUser)).toBeUndefined()
+  })
+})
