@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { basename, join, relative, resolve } from 'node:path'
 
 /** The C and C++ runtimes, which the official builds of Node also take from the system. */
@@ -32,7 +32,7 @@ export function copyRuntime(target: string): void {
     return
   }
   // Such a build looks for its libraries in `../lib`.
-  for (const path of own) cpSync(path, join(target, 'lib', basename(path)), { dereference: true })
+  for (const path of own) cpSync(realpathSync(path), join(target, 'lib', basename(path)))
   copyCondaLicenses([process.execPath, ...own], join(target, 'licenses'))
 }
 
