@@ -109,7 +109,8 @@ export function readInvocation(sources: InvocationSources): Invocation {
   if (isHelp) return printHelp(command)
   if (command !== root) {
     const invocation = readSubcommand(command, words)
-    if (first === 'version') return { kind: 'print', text: versionText() }
+    if (first === 'version')
+      return { kind: 'print', text: versionText(flagsOf(command).has('json')) }
     if (first === 'completion') {
       return { kind: 'print', text: completionScript(command.args[0] ?? '', commandTree()) }
     }
@@ -257,11 +258,13 @@ function printHelp(command: Command): Invocation {
   return { kind: 'print', text: command.helpInformation().trimEnd() }
 }
 
-function versionText(): string {
+function versionText(isJson = false): string {
+  const nodeVersion = process.version.slice(1)
+  if (isJson) return JSON.stringify({ etcdVersion: etcdApiVersion, metastoreVersion, nodeVersion })
   return [
     `etcd Version: ${etcdApiVersion}`,
     `metastore Version: ${metastoreVersion}`,
-    `Node Version: ${process.version.slice(1)}`,
+    `Node Version: ${nodeVersion}`,
   ].join('\n')
 }
 

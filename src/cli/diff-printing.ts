@@ -1,6 +1,8 @@
+import { fromByteString } from '../base/bytes.js'
 import { escapeControls, quote } from '../base/quoting.js'
 import { type ByteString, type Change, toText } from '../transfer/index.js'
-import { counted, drained } from './printing.js'
+import { dataField } from './key-output.js'
+import { counted, drained, printLine } from './printing.js'
 import type { CommandProcess } from './serve.js'
 
 const colors: Record<string, number> = { '+': 32, '~': 33, '-': 31 }
@@ -18,6 +20,29 @@ export async function printDiff(
     const text = isColored ? `\x1b[${colors[line.charAt(0)]}m${line}\x1b[0m\n` : `${line}\n`
     if (!stdout.write(text)) await drained(stdout)
   }
+}
+
+/** Prints `result` as a JSON object with `changes` added, piecewise because they can exceed a string. */
+export async function printJsonWithChanges(
+  result: object,
+  changes: readonly Change[],
+  { stdout }: Pick<CommandProcess, 'stdout'>,
+): Promise<void> {
+  printLine(stdout, JSON.stringify({ ...result, changes: [] }).slice(0, -']}'.length))
+  for (const [index, { key, before, after }] of changes.entries()) {
+    const entryOf = (value: ByteString) => ({
+      ...dataField('key', fromByteString(key)),
+      ...dataField('value', fromByteString(value)),
+    })
+    const json = JSON.stringify({
+      before: before && entryOf(before.value),
+      after: after === undefined ? undefined : entryOf(after),
+    })
+    printLine(stdout, index < changes.length - 1 ? `${json},` : json)
+    await drained(stdout)
+  }
+  printLine(stdout, ']}')
+  await drained(stdout)
 }
 
 /** Returns a line such as `~ app/port = "80" -> "8080"`, which is safe for a terminal. */
@@ -48,9 +73,14 @@ export class ChangeCount {
     return this
   }
 
-  toString(): string {
+  toJSON(): { added: number; changed: number; deleted: number } {
     const changed = this.total - this.#added - this.#deleted
-    return `${this.#added} added, ${changed} changed, ${this.#deleted} deleted`
+    return { added: this.#added, changed, deleted: this.#deleted }
+  }
+
+  toString(): string {
+    const { added, changed, deleted } = this.toJSON()
+    return `${added} added, ${changed} changed, ${deleted} deleted`
   }
 }
 

@@ -15,7 +15,7 @@ import { ClientFlags } from './client-flags.js'
 import type { Subcommand } from './command-definition.js'
 import { readInvocation } from './command-line.js'
 import { findMemberProcesses, type MemberProcess } from './member-processes.js'
-import { printProblem } from './printing.js'
+import { printLine, printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
 
 /** Longer than `/readyz` waits for a quorum with the default election timeout. */
@@ -51,7 +51,8 @@ export async function runHealthCheck(
     process.chdir(member.workingDirectory)
     const invocation = readInvocation({ ...member, readFile: readConfigText })
     if (invocation.kind !== 'serve') throw new Error(`process ${member.pid} is not a member`)
-    stdout.write(`${await requireReady(invocation.configuration, identity)} is ready\n`)
+    const url = await requireReady(invocation.configuration, identity)
+    printLine(stdout, flags.has('json') ? JSON.stringify({ url, ready: true }) : `${url} is ready`)
     return 0
   } catch (error) {
     printProblem(stderr, messageOf(error))

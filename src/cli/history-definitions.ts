@@ -67,6 +67,7 @@ export const historyCommands: readonly CommandDefinition[] = [
       flag('--dry-run', 'Print the changes without making them'),
       flag('--force', 'Roll back even if keys have changed since the preview'),
       flag('--all', 'Allow an empty prefix together with --yes'),
+      flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
       reasonFlag,
       ignoredPrefixFlag,
       ...otherClientFlags,

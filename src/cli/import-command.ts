@@ -18,7 +18,7 @@ import {
 import { applyImport, limitAdvice } from './apply-import.js'
 import { stopSignal, withStore } from './client-flags.js'
 import type { Subcommand } from './command-definition.js'
-import { ChangeCount, printDiff } from './diff-printing.js'
+import { ChangeCount, printDiff, printJsonWithChanges } from './diff-printing.js'
 import { counted, drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import { reasonOf } from './request-flags.js'
@@ -117,22 +117,31 @@ class ImportRun {
           `of at most ${counted(limits.maxOperations, 'operation')} and ${limits.maxBytes} bytes`,
       )
     }
-    let summary = `${new ChangeCount().add(changes)}, ${plan.unchanged} unchanged`
-    if (this.#flags.has('dry-run')) {
-      this.progress.clear()
-      await printDiff(changes, this.#process)
-      summary += ' (dry run: nothing was written)'
-    } else if (changes.length > 0) {
-      const written = await applyImport(store, plan, {
+    const dryRun = this.#flags.has('dry-run')
+    let written: number | undefined
+    if (!dryRun && changes.length > 0) {
+      written = await applyImport(store, plan, {
         limits,
         pruned: prefix === undefined ? undefined : { prefix, revision },
         reason: this.#reason,
         signal: stopSignal(this.#process),
         onProgress: (done) => this.progress.show(`importing: ${done} of ${changes.length} changes`),
       })
-      summary += ` (revision ${written})`
     }
     this.progress.clear()
+    const count = new ChangeCount().add(changes)
+    if (this.#flags.has('json')) {
+      const result = { ...count.toJSON(), unchanged: plan.unchanged, dryRun, revision: written }
+      // Only a dry run shows values, as in the text form: they may be secrets.
+      if (dryRun) return printJsonWithChanges(result, changes, this.#process)
+      printLine(stdout, JSON.stringify(result))
+      return drained(stdout)
+    }
+    let summary = `${count}, ${plan.unchanged} unchanged`
+    if (dryRun) {
+      await printDiff(changes, this.#process)
+      summary += ' (dry run: nothing was written)'
+    } else if (written !== undefined) summary += ` (revision ${written})`
     printLine(stdout, summary)
     await drained(stdout)
   }

@@ -53,16 +53,17 @@ function readable(bytes: Buffer): string {
     .replace(/[^ -~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)
 }
 
-/** Returns the fields that `--json` prints. Data that is not UTF-8 is in a field ending in `Base64`. */
+/** Returns data as a JSON field. If it is not UTF-8, the field's name ends in `Base64`. */
+export function dataField(name: string, bytes: Buffer): Record<string, string> {
+  if (isUtf8(bytes)) return { [name]: bytes.toString() }
+  return { [`${name}Base64`]: bytes.toString('base64') }
+}
+
+/** Returns the fields that `--json` prints. */
 export function jsonOf(keyValue: KeyValue, hasValue: boolean): Record<string, unknown> {
   const { key, value, modRevision, createRevision, version, lease } = keyValue
-  const fields: Record<string, unknown> = {}
-  const add = (name: string, bytes: Buffer): void => {
-    if (isUtf8(bytes)) fields[name] = bytes.toString()
-    else fields[`${name}Base64`] = bytes.toString('base64')
-  }
-  add('key', key)
-  if (hasValue) add('value', value)
+  const fields: Record<string, unknown> = dataField('key', key)
+  if (hasValue) Object.assign(fields, dataField('value', value))
   fields.revision = modRevision
   // A deletion has neither.
   if (version > 0) Object.assign(fields, { createRevision, version })

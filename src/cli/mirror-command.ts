@@ -24,7 +24,7 @@ export async function runMirror(command: Subcommand, process: CommandProcess): P
   }
   const source = connectStore(flags.endpoints('from'), flags.connectOptions('from-'))
   const destination = connectStore(flags.endpoints('to'), flags.connectOptions('to-'))
-  const report = new Report(process)
+  const report = new Report(process, flags.has('json'))
   const mirror = new Mirror({
     source,
     destination,
@@ -50,23 +50,25 @@ const lineIntervalMs = 10_000
 class Report {
   readonly #process: CommandProcess
   readonly #line: ProgressLine
+  readonly #isJson: boolean
   #kind: MirrorProgress['kind'] | undefined
   #text = ''
   #printed = ''
   #printedAtMs = 0
 
-  constructor(process: CommandProcess) {
+  constructor(process: CommandProcess, isJson: boolean) {
+    this.#isJson = isJson
     this.#process = process
     this.#line = new ProgressLine(process.stderr)
   }
 
   show(progress: MirrorProgress): void {
-    this.#text = textOf(progress)
+    this.#text = this.#isJson ? jsonOf(progress) : textOf(progress)
     const isNews = progress.kind !== this.#kind
     this.#kind = progress.kind
     const isDue = systemClock.nowMs() - this.#printedAtMs >= lineIntervalMs
-    if (isNews || (isDue && !this.#process.stderr.isTTY)) this.#print()
-    this.#line.show(this.#text)
+    if (isNews || (isDue && (this.#isJson || !this.#process.stderr.isTTY))) this.#print()
+    this.#line.show(textOf(progress))
   }
 
   /** Prints the final status, which shows whether the mirror had caught up. */
@@ -80,6 +82,13 @@ class Report {
     this.#printed = this.#text
     this.#printedAtMs = systemClock.nowMs()
   }
+}
+
+function jsonOf({ kind: state, ...details }: MirrorProgress): string {
+  return JSON.stringify({
+    state,
+    ...('error' in details ? { error: details.error.message } : details),
+  })
 }
 
 function textOf(progress: MirrorProgress): string {

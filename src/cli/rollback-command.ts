@@ -1,12 +1,15 @@
 import { createInterface } from 'node:readline'
+import { fromByteString } from '../base/bytes.js'
 import { configurationError, hasCode, MetastoreError } from '../base/errors.js'
 import { quote, shellWord } from '../base/quoting.js'
 import { callHistory, historyMethods, type RemoteStore } from '../client/index.js'
+import type { Change } from '../transfer/index.js'
 import { withStore } from './client-flags.js'
 import type { Subcommand } from './command-definition.js'
 import { changeOf, readDiff } from './diff-command.js'
-import { ChangeCount, describeKey, printDiff } from './diff-printing.js'
+import { ChangeCount, describeKey, printDiff, printJsonWithChanges } from './diff-printing.js'
 import { keyArguments, PrefixCheck, type Scope, scopeOf } from './diff-scope.js'
+import { dataField } from './key-output.js'
 import { counted, drained, printLine, printProblem } from './printing.js'
 import { reasonOf, requiredPointOf, revisionOf } from './request-flags.js'
 import type { CommandProcess } from './serve.js'
@@ -28,18 +31,35 @@ export function runRollback(command: Subcommand, process: CommandProcess): Promi
   if (scope.name === '' && flags.has('yes') && !flags.has('all')) {
     throw configurationError('rollback: an empty prefix selects every key; add --all to confirm')
   }
+  const [isJson, dryRun] = [flags.has('json'), flags.has('dry-run')]
+  if (isJson && !dryRun && !flags.has('yes')) {
+    throw configurationError('rollback: --json shows no preview to confirm; add --yes or --dry-run')
+  }
   const report = (line: string) => {
-    printLine(process.stdout, line)
+    if (!isJson) printLine(process.stdout, line)
     return drained(process.stdout)
   }
   return withStore(scope.connection, process, async (store) => {
     const targetRevision = await revisionOf(store, point)
-    const preview = await printPreview(store, scope, targetRevision, process)
+    const changes: Change[] = []
+    const skippedKeys: object[] = []
+    const preview = await readPreview(store, scope, targetRevision, async (change, isLeased) => {
+      if (!isJson && isLeased) {
+        await report(`! ${describeKey(change.key)} is skipped: attached to a lease`)
+      } else if (!isJson) await printDiff([change], process)
+      else if (isLeased) skippedKeys.push(dataField('key', fromByteString(change.key)))
+      else changes.push(change)
+    })
+    const finish = (line: string, outcome: object) => {
+      if (!isJson) return report(line)
+      const result = { targetRevision, ...outcome, dryRun, skipped: skippedKeys }
+      return printJsonWithChanges(result, changes, process)
+    }
     const { count, skipped } = preview
     for (const warning of preview.warnings) printProblem(process.stderr, warning)
     const summary = skipped > 0 ? `${count}, ${counted(skipped, 'leased key')} skipped` : `${count}`
-    if (count.total === 0) return report(`${summary} (nothing to roll back)`)
-    if (flags.has('dry-run')) return report(`${summary} (dry run: nothing was written)`)
+    if (count.total === 0) return finish(`${summary} (nothing to roll back)`, count.toJSON())
+    if (dryRun) return finish(`${summary} (dry run: nothing was written)`, count.toJSON())
     await report(summary)
     if (!flags.has('yes')) {
       await confirm(`Roll back ${quote(scope.name)} to revision ${targetRevision}?`, process)
@@ -52,15 +72,19 @@ export function runRollback(command: Subcommand, process: CommandProcess): Promi
       request,
       { reason },
     ).catch(suggestForce)
+    const outcome = { added: recreated, changed: restored, deleted }
     // No revision was created, so an undo command would revert somebody else's write.
-    if (recreated + restored + deleted === 0) return report('Nothing is left to roll back')
+    if (recreated + restored + deleted === 0) return finish('Nothing is left to roll back', outcome)
     const applied = `${recreated} added, ${restored} changed, ${deleted} deleted`
     if (applied !== `${count}`) {
       printProblem(process.stderr, `warning: keys changed after the preview; in the end ${applied}`)
     }
     const written = header?.revision ?? 0
     await report(`Rolled back to revision ${targetRevision} (new revision ${written})`)
-    await report(`To undo: ${rollbackCommand(scope, written - 1)}`)
+    await finish(`To undo: ${rollbackCommand(scope, written - 1)}`, {
+      ...outcome,
+      revision: written,
+    })
   })
 }
 
@@ -70,12 +94,12 @@ function suggestForce(error: unknown): never {
   throw new MetastoreError(error.code, message, { cause: error })
 }
 
-/** Prints what a rollback would change, which is the diff in reverse. */
-async function printPreview(
+/** Passes what a rollback would change, which is the diff in reverse, to `onChange`. */
+async function readPreview(
   store: RemoteStore,
   scope: Scope,
   fromRevision: number,
-  process: CommandProcess,
+  onChange: (change: Change, isLeased: boolean) => Promise<void>,
 ): Promise<Preview> {
   const count = new ChangeCount()
   const check = new PrefixCheck(scope)
@@ -87,15 +111,13 @@ async function printPreview(
       const change = changeOf(diff.after, diff.before)
       if (diff.leased) {
         skipped++
-        printLine(process.stdout, `! ${describeKey(change.key)} is skipped: attached to a lease`)
       } else {
         count.add([change])
         check.add(diff)
         onlyDeletes &&= change.after === undefined
-        await printDiff([change], process)
       }
+      await onChange(change, diff.leased)
     }
-    await drained(process.stdout)
   }
   const warnings = [
     await check.warning(store, revision),

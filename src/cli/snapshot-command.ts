@@ -20,8 +20,9 @@ const defaultRaise = 1_000_000_000
 export async function printStatus(command: Subcommand, process: CommandProcess): Promise<void> {
   const [path = ''] = command.operands
   const progress = new ProgressLine(process.stderr)
-  const text = await describe(path, progress).finally(() => progress.clear())
-  process.stdout.write(`${text}\n`)
+  const status = await readStatus(path, progress).finally(() => progress.clear())
+  const lines = command.flags.has('json') ? [JSON.stringify(status)] : linesOf(status)
+  for (const line of lines) printLine(process.stdout, line)
 }
 
 /** Runs `metastore snapshot restore`. */
@@ -47,17 +48,23 @@ export async function restoreSnapshot(
     onRestored,
   }).finally(() => progress.clear())
   const { dataDirectory, name } = configuration
-  printLine(
-    stdout,
-    `restored ${counted(changes, 'change')} and ${counted(leases, 'lease')} for member ${name} into ${dataDirectory}`,
-  )
-  if (records !== undefined) {
+  if (flags.has('json')) {
+    const recordsFields = { records: records?.records, recordsPath: records?.path }
+    const result = { name, dataDirectory, revision, changes, leases, topics, ...recordsFields }
+    printLine(stdout, JSON.stringify(result))
+  } else {
     printLine(
       stdout,
-      `restored ${counted(records.records, 'record')} in ${counted(topics, 'topic')} from ${records.path}`,
+      `restored ${counted(changes, 'change')} and ${counted(leases, 'lease')} for member ${name} into ${dataDirectory}`,
     )
+    if (records !== undefined) {
+      printLine(
+        stdout,
+        `restored ${counted(records.records, 'record')} in ${counted(topics, 'topic')} from ${records.path}`,
+      )
+    }
+    printLine(stdout, `revision ${revision}`)
   }
-  printLine(stdout, `revision ${revision}`)
   if (records === undefined && topics > 0) {
     printProblem(
       stderr,
@@ -66,32 +73,51 @@ export async function restoreSnapshot(
   }
 }
 
-function describe(path: string, progress: ProgressLine): Promise<string> {
+type Status = Awaited<ReturnType<typeof readStatus>>
+
+/** Verifies a snapshot, and returns what `--json` prints. */
+function readStatus(path: string, progress: ProgressLine) {
   return withSnapshot(path, async (snapshot) => {
     const onChecked = (changes: number) => progress.show(`checking: ${counted(changes, 'change')}`)
     const { changes, leases, sizeBytes } = await snapshot.check(onChecked).catch(nameFile(path))
-    const { revision, compactedRevision, auth, hasChecksum } = snapshot
-    const { storageVersion = 'before 3.6' } = snapshot
-    const history = compactedRevision < 0 ? 'all' : `from revision ${compactedRevision}`
+    const { revision, compactedRevision, auth, hasChecksum, storageVersion, savedBy } = snapshot
     const topics = await SavedTopics.read(snapshot)
     const records = (await findRecords(path, snapshot, topics))?.summary
-    const recordsPath = escapeControls(recordsPathOf(path))
-    const recordsLine =
-      records === undefined
-        ? `records: left out (${recordsPath} does not exist)`
-        : `records: ${records.records} in ${recordsPath} (checksum valid)`
-    return [
-      `revision: ${revision}`,
-      `history: ${history}`,
-      `changes: ${changes}`,
-      `leases: ${leases}`,
-      `users: ${auth.users.length}`,
-      `bytes: ${sizeBytes}`,
-      `storage version: ${excerpt(storageVersion)}`,
-      `checksum: ${hasChecksum ? 'valid' : 'none'}`,
-      ...(topics.count > 0 || records !== undefined
-        ? [`topics: ${topics.count}`, recordsLine]
-        : []),
-    ].join('\n')
+    return {
+      path,
+      revision,
+      compactedRevision: compactedRevision < 0 ? undefined : compactedRevision,
+      changes,
+      leases,
+      users: auth.users.length,
+      sizeBytes,
+      savedBy,
+      storageVersion,
+      checksum: hasChecksum ? 'valid' : 'none',
+      topics: topics.count,
+      records: records?.records,
+      recordsPath: records && recordsPathOf(path),
+    }
   })
+}
+
+function linesOf(status: Status): string[] {
+  const { compactedRevision, topics, records } = status
+  const undeclared = status.savedBy === 'metastore' ? 'none (saved by metastore)' : 'before 3.6'
+  const recordsPath = escapeControls(recordsPathOf(status.path))
+  const recordsLine =
+    records === undefined
+      ? `records: left out (${recordsPath} does not exist)`
+      : `records: ${records} in ${recordsPath} (checksum valid)`
+  return [
+    `revision: ${status.revision}`,
+    `history: ${compactedRevision === undefined ? 'all' : `from revision ${compactedRevision}`}`,
+    `changes: ${status.changes}`,
+    `leases: ${status.leases}`,
+    `users: ${status.users}`,
+    `bytes: ${status.sizeBytes}`,
+    `storage version: ${excerpt(status.storageVersion ?? undeclared)}`,
+    `checksum: ${status.checksum}`,
+    ...(topics > 0 || records !== undefined ? [`topics: ${topics}`, recordsLine] : []),
+  ]
 }

@@ -54,22 +54,39 @@ export async function saveSnapshot(command: Subcommand, process: CommandProcess)
     progress.clear()
     store?.close()
   })
-  report(saved, path, process)
+  printResult(saved, path, process, flags.has('json'))
+  printWarnings(saved, path, process)
 }
 
-function report(saved: SavedBackup, path: string, { stdout, stderr }: CommandProcess): void {
-  const { revision, changes, leases, records } = saved
-  const topics = counted(saved.topics, 'topic')
+function printResult(
+  saved: SavedBackup,
+  path: string,
+  { stdout }: CommandProcess,
+  isJson: boolean,
+): void {
+  const { revision, changes, leases, topics, records } = saved
+  if (isJson) {
+    const recordsFields = { records: records?.records, recordsPath: records?.path }
+    printLine(stdout, JSON.stringify({ path, revision, changes, leases, topics, ...recordsFields }))
+    return
+  }
   printLine(
     stdout,
     `saved revision ${revision} with ${counted(changes, 'change')} and ${counted(leases, 'lease')} to ${path}`,
   )
   if (records !== undefined) {
-    printLine(stdout, `saved ${counted(records.records, 'record')} in ${topics} to ${records.path}`)
-  } else if (saved.topics > 0) {
+    printLine(
+      stdout,
+      `saved ${counted(records.records, 'record')} in ${counted(topics, 'topic')} to ${records.path}`,
+    )
+  }
+}
+
+function printWarnings(saved: SavedBackup, path: string, { stderr }: CommandProcess): void {
+  if (saved.records === undefined && saved.topics > 0) {
     printProblem(
       stderr,
-      `the records of ${topics} are left out; add --include-records to save them`,
+      `the records of ${counted(saved.topics, 'topic')} are left out; add --include-records to save them`,
     )
   }
   for (const name of saved.deletedTopics) {

@@ -4,6 +4,7 @@ import {
   clientFlags,
   connectionFlags,
   flag,
+  resultJsonFlag,
   withChoices,
 } from './command-definition.js'
 import { historyCommands } from './history-definitions.js'
@@ -29,6 +30,7 @@ const snapshot: CommandDefinition = {
       operands: [file],
       flags: [
         flag('--include-records', 'Also save topic records, in <file>.records'),
+        resultJsonFlag,
         ...clientFlags,
       ],
     },
@@ -38,7 +40,7 @@ const snapshot: CommandDefinition = {
       summary: 'Verify a snapshot and print a summary',
       details: fileKinds,
       operands: [file],
-      flags: [flag(bumpRevision, 'Has no effect').hideHelp()],
+      flags: [resultJsonFlag, flag(bumpRevision, 'Has no effect').hideHelp()],
     },
     {
       name: 'restore',
@@ -58,6 +60,7 @@ const snapshot: CommandDefinition = {
             'than any in the new cluster. History is compacted; 0 preserves revisions and history ' +
             '(default: 1000000000)',
         ),
+        resultJsonFlag,
         ...serverFlags.map(({ flags }) => new Option(flags).hideHelp()),
       ],
     },
@@ -72,7 +75,7 @@ const topic: CommandDefinition = {
   commands: topicCommands.map((command: CommandDefinition) => ({
     operands: [topicName],
     ...command,
-    flags: [...(command.flags ?? []), ...clientFlags],
+    flags: [...(command.flags ?? []), resultJsonFlag, ...clientFlags],
   })),
 }
 
@@ -93,6 +96,7 @@ const mirror: CommandDefinition = {
         'an earlier mirror',
     ),
     flag('--max-txn-ops <number>', 'Maximum operations per destination transaction (default: 128)'),
+    flag('--json', 'Print progress as JSON, one object per line'),
     ...connectionFlags('Source connection:', 'from-'),
     ...connectionFlags('Destination connection:', 'to-'),
   ],
@@ -145,6 +149,7 @@ const healthcheck: CommandDefinition = {
       "Client certificate (PEM); also ETCDCTL_CERT (default: the member's own)",
     ),
     flag('--key <path>', 'Private key (PEM) of the client certificate; also ETCDCTL_KEY'),
+    resultJsonFlag,
   ],
 }
 
@@ -162,7 +167,11 @@ const help: CommandDefinition = {
   summary: 'List the commands, or print the help for one',
   operands: [['[command...]', 'Command, such as get or topic create, or serve for the server']],
 }
-const version: CommandDefinition = { name: 'version', summary: 'Print the version' }
+const version: CommandDefinition = {
+  name: 'version',
+  summary: 'Print the version',
+  flags: [resultJsonFlag],
+}
 
 /** Every top-level command, in the order of the help. */
 export const subcommands: readonly CommandDefinition[] = [

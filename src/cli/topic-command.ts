@@ -17,9 +17,11 @@ import {
 } from '../wire/index.js'
 import { type ClientFlags, stopSignal, withStore } from './client-flags.js'
 import type { Subcommand } from './command-definition.js'
+import { KeyOutput } from './key-output.js'
 import { counted, drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
+import { jsonOfImpaired, jsonOfReplica, jsonOfSummary, jsonOfTopic } from './topic-json.js'
 import { isLost, TopicReader } from './topic-reader.js'
 import type { TopicVerb } from './topic-verbs.js'
 
@@ -106,12 +108,14 @@ class TopicCommand {
   }
 
   async #list(): Promise<void> {
+    const summaries: object[] = []
     for (let after = ''; ; ) {
       const request = { after, linearizable: true }
       const { topics, more } = await this.#retried(TopicsService.listTopics, request)
       for (const topic of topics) this.#print(summaryOf(topic))
+      if (this.#flags.has('json')) summaries.push(...topics.map(jsonOfSummary))
       after = topics.at(-1)?.name ?? ''
-      if (!more) return
+      if (!more) return this.#printJson(summaries)
     }
   }
 
@@ -126,6 +130,7 @@ class TopicCommand {
       'waiting for the partitions to stop',
       () => this.#store.call(TopicsService.deleteTopic, { name: this.#name }),
     )
+    this.#printJson({ name: this.#name, partitionsDeleted, raftGroupsStopped, failures })
     const deleted = `deleted topic ${this.#name} with ${counted(partitionsDeleted, 'partition')}`
     const stopped = `; stopped ${counted(raftGroupsStopped, 'Raft group')}`
     this.#print(failures.length === 0 ? `${deleted}${stopped}` : deleted)
@@ -174,7 +179,8 @@ class TopicCommand {
 
   async #listReassignments(): Promise<void> {
     const { topics } = await this.#retried(TopicsService.listReassignments, { name: this.#name })
-    for (const topic of topics) this.#printTopic(topic)
+    this.#printJson(topics.map(jsonOfTopic))
+    for (const topic of topics) this.#printTopicText(topic)
     if (topics.length === 0) this.#print('no reassignments in progress')
   }
 
@@ -191,6 +197,7 @@ class TopicCommand {
     const nameOf = (id: bigint) =>
       brokers.find(({ brokerId }) => brokerId === id)?.name || toHexId(id)
     const { replicas, failures } = await this.#retried(TopicsService.describeQuorum, named)
+    this.#printJson(replicas.map((replica) => jsonOfReplica(replica, nameOf)))
     for (const replica of replicas) {
       const { partition, brokerId, state, firstOffset, endOffset, followers, impaired } = replica
       const lags = followers.map((each) => `${nameOf(each.brokerId)} lags by ${each.lag}`)
@@ -208,6 +215,7 @@ class TopicCommand {
     const origin = { producerId: this.#producerId, sequence: this.#appends++ }
     const request = { topic: this.#name, partition, records, ...origin }
     const { baseOffset } = await this.#retried(TopicsService.append, request)
+    this.#printJson({ partition, offset: baseOffset, count: records.length })
     const offsets = records.length === 1 ? '' : ` to ${baseOffset + records.length - 1}`
     this.#print(`partition ${partition}, offset ${baseOffset}${offsets}`)
   }
@@ -230,6 +238,7 @@ class TopicCommand {
       topic: this.#name,
       partition: given('partition'),
       from: given('from'),
+      isJson: this.#flags.has('json'),
     })
     return this.#flags.has('follow') ? reader.follow(stopSignal(this.#process)) : reader.read()
   }
@@ -243,6 +252,8 @@ class TopicCommand {
     const { lost, firstOffset, endOffset } = await this.#showing('restarting the partition', () =>
       this.#store.call(TopicsService.acceptDataLoss, request),
     )
+    const replicas = lost.map((replica) => jsonOfImpaired(replica, nameOf))
+    this.#printJson({ ...request, lost: replicas, firstOffset, endOffset })
     this.#print(`accepted data loss in partition ${request.partition} of topic ${this.#name}`)
     for (const { brokerId, file, reason } of lost) {
       this.#print(`  lost on ${nameOf(brokerId)}: ${file}: ${reason}`)
@@ -270,6 +281,11 @@ class TopicCommand {
     this.#store.call(method, request, { repeatable: true })
 
   #printTopic(topic: Topic): void {
+    this.#printJson(jsonOfTopic(topic))
+    this.#printTopicText(topic)
+  }
+
+  #printTopicText(topic: Topic): void {
     this.#print(summaryOf(topic))
     for (const { name, value } of topic.config) this.#print(`  ${name}=${value}`)
     for (const partition of topic.partitions) this.#printPartition(topic.name, partition)
@@ -304,8 +320,20 @@ class TopicCommand {
     throw configurationError(`--${flag}: must be an integer, not ${excerpt(text ?? '')}`)
   }
 
-  #print(line: string | Buffer): void {
-    printLine(this.#process.stdout, line)
+  /** Prints a line of the text form, unless `--json` is set. */
+  #print(line: string): void {
+    if (!this.#flags.has('json')) printLine(this.#process.stdout, line)
+  }
+
+  /** Prints the JSON form, if `--json` is set. */
+  #printJson(result: object): void {
+    if (!this.#flags.has('json')) return
+    const output = new KeyOutput(this.#process.stdout)
+    if (Array.isArray(result)) {
+      for (const element of result) output.element(element)
+      output.endArray()
+    } else output.line(JSON.stringify(result))
+    output.flush()
   }
 
   #showing<T>(text: string, work: () => Promise<T>): Promise<T> {

@@ -4,6 +4,7 @@ import { pause, systemClock } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { pollPartitions, type RemoteStore, SharedReads } from '../client/index.js'
 import type { Partition, ReadRequest, ReadResponse } from '../wire/index.js'
+import { dataField, KeyOutput } from './key-output.js'
 import { counted, drained, printLine, printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
 
@@ -18,6 +19,8 @@ export interface TopicReaderOptions {
   readonly partition: number | undefined
   /** Applies to each partition. Undefined starts at the oldest record. */
   readonly from: number | undefined
+  /** JSON is an array for `read`, and one object per line for `follow`. */
+  readonly isJson?: boolean
 }
 
 interface Cursor {
@@ -33,6 +36,8 @@ interface Cursor {
 export class TopicReader {
   readonly #options: TopicReaderOptions
   readonly #stop = new AbortController()
+  /** Set while a JSON array is being printed. */
+  #array: KeyOutput | undefined
 
   constructor(options: TopicReaderOptions) {
     this.#options = options
@@ -41,8 +46,21 @@ export class TopicReader {
 
   /** Prints one partition after another. A lost partition does not hide the others. */
   async read(): Promise<void> {
+    const { isJson, process } = this.#options
+    if (isJson) this.#array = new KeyOutput(process.stdout)
+    const lost = await this.#readPartitions()
+    this.#array?.endArray()
+    this.#array?.flush()
+    await drained(process.stdout)
+    if (lost === 0) return
+    const message = `the output is incomplete: ${counted(lost, 'partition')} could not be read`
+    throw new MetastoreError('partition-data-lost', message)
+  }
+
+  /** Returns the number of lost partitions. */
+  async #readPartitions(): Promise<number> {
     const { partition: only, process } = this.#options
-    if (only !== undefined) return this.#readAll(only, 1)
+    if (only !== undefined) return this.#readAll(only, 1).then(() => 0)
     const partitions = offlineLast(await this.#partitions())
     let lost = 0
     for (const each of partitions) {
@@ -54,9 +72,7 @@ export class TopicReader {
         lost++
       }
     }
-    if (lost === 0) return
-    const message = `the output is incomplete: ${counted(lost, 'partition')} could not be read`
-    throw new MetastoreError('partition-data-lost', message)
+    return lost
   }
 
   /** Prints records as they arrive, until `signal` aborts or a partition fails. */
@@ -114,11 +130,22 @@ export class TopicReader {
       cursor.mayBeShort = false
     }
     const found = await this.#read({ partition, offset, earliest: from === undefined })
-    for (const record of found.records) printLine(process.stdout, record)
+    this.#print(partition, found)
     await drained(process.stdout, this.#stop.signal)
     cursor.offset = found.nextOffset
     cursor.endOffset = found.endOffset
     return found.nextOffset < found.endOffset
+  }
+
+  #print(partition: number, { records, nextOffset }: ReadResponse): void {
+    const { isJson, process } = this.#options
+    let offset = nextOffset - records.length
+    for (const record of records) {
+      const json = isJson && { partition, offset: offset++, ...dataField('value', record) }
+      if (this.#array !== undefined) this.#array.element(json)
+      else printLine(process.stdout, json ? JSON.stringify(json) : record)
+    }
+    this.#array?.flush()
   }
 
   #read(request: Partial<ReadRequest>): Promise<ReadResponse> {

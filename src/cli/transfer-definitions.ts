@@ -4,6 +4,7 @@ import {
   clientFlags,
   flag,
   reasonFlag,
+  resultJsonFlag,
   withChoices,
 } from './command-definition.js'
 
@@ -38,6 +39,7 @@ export const transferCommands: readonly CommandDefinition[] = [
       flag('--prefix <text>', "Prefix for the file's keys; replaces the prefix of an export"),
       flag('--dry-run', 'Print the changes without making them'),
       flag('--prune', 'Delete the keys under the prefix that the file lacks'),
+      resultJsonFlag,
       reasonFlag,
       withChoices(
         flag(

@@ -121,3 +121,10 @@ test('only a count of one has a singular noun', () => {
   const texts = [0, 1, 2].map((count) => counted(count, 'lease'))
   expect(texts).toEqual(['0 leases', '1 lease', '2 leases'])
 })
+
+test('every command that prints results has --json', () => {
+  const withoutJson = allCommands(commandTree())
+    .filter(({ commands }) => commands.length === 0)
+    .filter(({ options }) => !options.some(({ long }) => long === '--json'))
+  expect(withoutJson.map((command) => command.name())).toEqual(['completion', 'help'])
+})

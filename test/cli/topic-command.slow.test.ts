@@ -59,4 +59,13 @@ test('reads past a lost partition, and accepts a loss', async () => {
     out: 'kept\n',
     problems: expect.stringContaining(`${remedy}metastore: the output is incomplete: 1 partition`),
   })
+  const incomplete = await run('read orders --json')
+  expect([incomplete.code, JSON.parse(incomplete.out)]).toEqual([
+    1,
+    [{ partition: 1, offset: 0, value: 'kept' }],
+  ])
+  expect(JSON.parse((await run('accept-loss orders --partition 0 --json')).out)).toMatchObject({
+    partition: 0,
+    lost: [{ id: expect.stringMatching(/^[0-9a-f]{16}$/), name: 'a', condition: 'lost' }],
+  })
 })

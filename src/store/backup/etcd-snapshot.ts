@@ -188,7 +188,11 @@ const ownConfState = /^\{"voters":\[[\d,]*\],"learners":\[[\d,]*\]\}$/
 function prefixOwnerIn(meta: readonly BoltRow[]): PrefixOwner | undefined {
   const recorded = valueNamed(meta, prefixOwnerName)?.toString()
   if (recorded !== undefined) return recorded === 'topics' ? 'topics' : 'users'
-  return ownConfState.test(valueNamed(meta, 'confState')?.toString() ?? '') ? undefined : 'users'
+  return isOwnSnapshot(meta) ? undefined : 'users'
+}
+
+function isOwnSnapshot(meta: readonly BoltRow[]): boolean {
+  return ownConfState.test(valueNamed(meta, 'confState')?.toString() ?? '')
 }
 
 function metaRows(
@@ -238,6 +242,7 @@ export class EtcdSnapshot implements StateContents {
   readonly prefixOwner: PrefixOwner | undefined
   /** Undefined before etcd 3.6, and in metastore's own snapshots. */
   readonly storageVersion: string | undefined
+  readonly savedBy: 'metastore' | 'etcd'
   readonly #file: FileHandle
   readonly #bolt: BoltReader
 
@@ -271,6 +276,7 @@ export class EtcdSnapshot implements StateContents {
     )
     this.prefixOwner = prefixOwnerIn(small.meta)
     this.storageVersion = valueNamed(small.meta, 'storageVersion')?.toString()
+    this.savedBy = isOwnSnapshot(small.meta) ? 'metastore' : 'etcd'
   }
 
   /** The caller closes `file`. @throws MetastoreError `data-corrupt` */

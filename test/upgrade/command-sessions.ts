@@ -1,0 +1,117 @@
+/** One run of `metastore`. */
+export interface Step {
+  /** Arguments, separated by spaces. `""` is an empty one; see `command-replay.ts` for `<…>`. */
+  readonly line: string
+  readonly stdin?: string
+  /** For a command that runs until interrupted: the output after which it gets SIGINT. */
+  readonly until?: string
+  /** Whether exit code 2 is the result to record, rather than a sign of a later command or flag. */
+  readonly isMisuse?: boolean
+}
+
+const misuse = (line: string): Step => ({ line, isMisuse: true })
+const alsoJson = (...lines: string[]) => lines.flatMap((line) => [line, `${line} --json`])
+
+/**
+ * The command lines to record. Each session starts a server whose only key is `seed/leased`, and
+ * runs its steps in order. Add a line for every new command, flag and kind of result.
+ */
+export const sessions: Readonly<Record<string, readonly (string | Step)[]>> = {
+  general: ['--version', ...alsoJson('version', 'status'), misuse('--no-such-flag')],
+  keys: [
+    'put app/a 1',
+    'put app/b two --json --reason setup',
+    { line: 'put app/c', stdin: 'first\nsecond\n' },
+    'put app/a 2 --reason tuning',
+    'put app/empty ""',
+    ...alsoJson('get app/a', 'get app/ --prefix', 'get seed/leased', 'get missing'),
+    ...alsoJson('get missing --prefix', 'ls', 'ls app/ --limit 2', 'get app/a --keys-only'),
+    'get app/c',
+    'get app/a --rev 3',
+    'get app/a --at 3',
+    'get app/a --rev 1000',
+    'get app/ --prefix --keys-only',
+    'get app/ --prefix --print-value-only',
+    'del app/b',
+    'del missing',
+    'del app/c --json',
+    { line: 'watch app/ --prefix --rev 6', until: 'app/c' },
+    { line: 'watch app/ --prefix --rev 6 --json', until: 'app/c' },
+    ...alsoJson('history app/a', 'history app/ --prefix', 'history missing'),
+    'history app/ --prefix --since 4 --until 8 --limit 2',
+    'history app/ --prefix --author nobody',
+    'history app/a --since 1000',
+    ...alsoJson('diff app/ --since 5', 'diff app/ --since 3 --until 6', 'diff none/ --since 3'),
+    'diff app/a --since 3',
+    'diff --key app/a --since 3',
+    ...alsoJson('rollback app/ --to 5 --dry-run', 'rollback "" --to 1 --dry-run'),
+    misuse('rollback app/ --to 5'),
+    'rollback app/ --to 5 --yes --reason undo',
+    ...alsoJson('rollback app/ --to 5 --yes'),
+    'rollback app/ --to 1 --yes',
+    'history app/a --limit 2',
+    'rollback app/ --to 5 --yes --json',
+    'del app/ --prefix',
+    ...['get', 'del "" --prefix', 'diff app/', 'ls --limit x'].map(misuse),
+  ],
+  transfer: [
+    { line: 'import - --prefix j/', stdin: '{"db":{"port":5432,"hosts":["a","b"]},"on":true}' },
+    { line: 'import - --prefix y/', stdin: 'db:\n  port: 5432\nname: "a b"\n' },
+    { line: 'import - --prefix e/', stdin: '# comment\nA=1\nB="two words"\nexport C=3\n' },
+    { line: 'import - --prefix p/', stdin: 'A=1\nURL=http://a/b\n' },
+    { line: 'import - --prefix e/ --format env --prune --dry-run', stdin: 'A=2\nD=4\nC=3\n' },
+    { line: 'import - --prefix e/ --format env --dry-run --json', stdin: 'A=2\nD=4\n' },
+    { line: 'import - --prefix e/ --format env --prune', stdin: 'A=2\nD=4\nC=3\n' },
+    { line: 'import - --prefix e/ --format env', stdin: 'A=2\n' },
+    { line: 'import - --prefix e/ --format json', stdin: '{' },
+    'import <folder>/missing.json',
+    'export ""',
+    'export e/ --at 5',
+    'export j/ --yaml',
+    'export none/ --json',
+    misuse('export e/ --format xml'),
+  ],
+  snapshots: [
+    ...alsoJson('snapshot save <folder>/a.db', 'snapshot status <folder>/a.db'),
+    'snapshot restore <folder>/a.db --data-dir <folder>/one',
+    'snapshot restore <folder>/a.db --data-dir <folder>/two --name b --bump-revision 0',
+    'snapshot restore <folder>/a.db --data-dir <folder>/three --json',
+    'snapshot restore <folder>/a.db --data-dir <folder>/one',
+    misuse('snapshot status <folder>/missing.db'),
+    misuse('snapshot save'),
+  ],
+  mirror: [
+    { line: 'mirror --from <endpoint> --to <second-endpoint>', until: 'following' },
+    misuse('mirror --from <endpoint> --to <second-endpoint>'),
+    {
+      line: 'mirror --from <endpoint> --to <second-endpoint> --overwrite --json',
+      until: 'following',
+    },
+    misuse('mirror'),
+  ],
+  topics: [
+    ...alsoJson('topic list', 'topic create orders --partitions 2 --dry-run'),
+    'topic create orders --partitions 2',
+    'topic create orders',
+    'topic create single',
+    ...alsoJson('topic list', 'topic describe orders'),
+    'topic append orders one two',
+    'topic append orders --partition 1 three',
+    { line: 'topic append single', stdin: 'a line\n' },
+    ...alsoJson('topic read orders', 'topic read single'),
+    'topic read orders --partition 1',
+    'topic read orders --partition 0 --from 1',
+    { line: 'topic read single --follow', until: 'a line\n' },
+    'topic read orders --partition 9',
+    'topic alter single retention.ms=86400000',
+    'topic alter single --partitions 2',
+    ...alsoJson('topic reassign orders a', 'topic reassignments', 'topic elect orders'),
+    ...alsoJson('topic quorum orders'),
+    'topic accept-loss orders --partition 0',
+    'topic append single more --json',
+    'topic delete single',
+    ...alsoJson('topic delete orders'),
+    'topic describe orders',
+    ...['topic create', 'topic alter orders', 'topic create t --partitions x'].map(misuse),
+  ],
+}

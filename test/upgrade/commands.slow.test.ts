@@ -1,0 +1,27 @@
+import { describe, expect, test } from 'vitest'
+import { runCommand } from '../../src/cli/command.js'
+import { Metastore } from '../../src/index.js'
+import { expectedToday } from './command-differences.js'
+import { type Build, recordedCommands, runSession } from './command-replay.js'
+import { releases } from './releases.js'
+
+const today: Build = { runCommand, Metastore }
+
+describe.each(releases)('command lines of $commit', ({ commit }) => {
+  test.each(Object.entries(recordedCommands(commit)))('%s', async (_, recorded) => {
+    const expected = recorded.map((result) => expectedToday(commit, result))
+    expect(await runSession(today, recorded)).toEqual(expected)
+  })
+})
+
+test('notices reworded output and a changed exit code', async () => {
+  const recorded = (recordedCommands('cf88cca').keys ?? []).slice(0, 1)
+  expect(await runSession(today, recorded)).toEqual(recorded)
+  const planted: Build['runCommand'][] = [
+    (process) => runCommand(process).finally(() => process.stdout.write('Done\n')),
+    (process) => runCommand(process).then(() => 1),
+  ]
+  for (const broken of planted) {
+    expect(await runSession({ Metastore, runCommand: broken }, recorded)).not.toEqual(recorded)
+  }
+})
