@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { recordFlagSets } from './flag-sets.js'
 import { builtRelease } from './released-builds.js'
 import { appendRelease, releases } from './releases.js'
 import { recordSurface } from './surface.js'
@@ -18,6 +19,7 @@ console.log(`Building ${commit}`)
 const checkout = await builtRelease(hash)
 console.log('Recording its exports, flags, routes and proto fields')
 await recordSurface(commit, checkout)
+recordFlagSets(commit, checkout)
 console.log('Writing its fixtures; this waits five minutes for a lease checkpoint')
 await writeFixtures(commit, checkout, checkpointWaitMs)
 if (!releases.some((release) => release.commit === commit)) {
