@@ -41,9 +41,9 @@ async function start(line: string, variables: Record<string, string> = {}) {
   onTestFinished(() => member[Symbol.asyncDispose]())
   // Other tests run members too.
   const args = [entryPoint, ...imageHealthCheck(), '--pid', String(member.pid)]
-  const check = (env = {}) =>
+  const check = (env = {}, ...flags: string[]) =>
     new Promise((resolve) => {
-      execFile(process.execPath, args, { env }, (error, stdout, stderr) =>
+      execFile(process.execPath, [...args, ...flags], { env }, (error, stdout, stderr) =>
         resolve(`${error?.code ?? 0}: ${stdout}${stderr}`),
       )
     })
@@ -69,7 +69,8 @@ describe("the image's health check", () => {
   test('needs a certificate that the member accepts, and a running member', async () => {
     const { member, check, client } = await start(onlyClient)
     expect(await check()).toMatch(/^1: .*cannot reach.*set ETCDCTL_CERT/s)
-    expect(await check({ ETCDCTL_CERT: client.cert, ETCDCTL_KEY: client.key })).toMatch(/^0: /)
+    const identity = { ETCDCTL_CERT: client.cert, ETCDCTL_KEY: client.key }
+    expect(await check(identity, '--json')).toMatch(/^0: \{"url":"https:\S+","ready":true\}\n$/)
     await member.kill()
     expect(await check()).toMatch(/^1: .*found no running member/)
   })
