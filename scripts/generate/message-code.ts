@@ -1,4 +1,5 @@
 import type protobuf from 'protobufjs'
+import { isAdded, omissibleNames } from './added-fields.js'
 import {
   fieldKind,
   hasPresence,
@@ -27,7 +28,10 @@ function interfaceLines(type: protobuf.Type): string[] {
   if (type.fieldsArray.length === 0) return [`export type ${type.name} = Record<string, never>`]
   return [
     `export interface ${type.name} {`,
-    ...type.fieldsArray.map((field) => `  ${propertyName(field)}: ${propertyType(field)}`),
+    ...type.fieldsArray.map((field) => {
+      const mark = isAdded(field) && hasPresence(field) ? '?' : ''
+      return `  ${propertyName(field)}${mark}: ${propertyType(field)}`
+    }),
     '}',
   ]
 }
@@ -35,7 +39,7 @@ function interfaceLines(type: protobuf.Type): string[] {
 function codecLines(type: protobuf.Type): string[] {
   const { name } = type
   return [
-    ...fitted(`export const ${name}: MessageCodec<`, [name], '> = {'),
+    ...declarationLines(type),
     `  name: '${fullName(type)}',`,
     ...createLines(type),
     ...encodeLines(type),
@@ -46,10 +50,22 @@ function codecLines(type: protobuf.Type): string[] {
   ]
 }
 
+function declarationLines(type: protobuf.Type): string[] {
+  const { name } = type
+  const added = omissibleNames(type).map((each) => `'${each}'`)
+  if (added.length === 0) return fitted(`export const ${name}: MessageCodec<`, [name], '> = {')
+  return [
+    '// biome-ignore format: generated on one line',
+    `type ${name}Codec = OlderLiterals<${name}, ${added.join(' | ')}> & MessageCodec<${name}>`,
+    '',
+    `export const ${name}: ${name}Codec = {`,
+  ]
+}
+
 function encodeLines(type: protobuf.Type): string[] {
   if (type.fieldsArray.length === 0) return ['  encode: () => emptyBuffer,']
   return [
-    '  encode: (message) => {',
+    `  encode: (message${omissibleNames(type).length === 0 ? '' : `: ${type.name}`}) => {`,
     '    const writer = messageWriter.begin()',
     `    write${type.name}(message, writer)`,
     '    return writer.finish()',

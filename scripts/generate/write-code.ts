@@ -1,4 +1,5 @@
 import type protobuf from 'protobufjs'
+import { isAdded } from './added-fields.js'
 import {
   fieldKind,
   hasPresence,
@@ -9,24 +10,6 @@ import {
   tagOf,
 } from './field-kind.js'
 import { fitted, indented } from './text.js'
-
-/**
- * Fields that were added to a released message. A literal in an older program lacks them, so they are written only
- * if truthy. Booleans and fields with presence need no entry.
- */
-const addedFields = new Set([
-  'AddedMember.membershipId',
-  'AppendRequest.topicId',
-  'BrokerRequest.roomBytes',
-  'CommandHeader.requiredVersion',
-  'Partition.impaired',
-  'PeerAcknowledgement.protocolVersion',
-  'PeerClusterRequest.membershipId',
-  'PublishMember.apiVersion',
-  'PublishMember.replacedId',
-  'PublishMember.version',
-  'ReadRequest.topicId',
-])
 
 /**
  * Generates the function that writes a message's fields in reverse order. Empty messages need none.
@@ -68,10 +51,6 @@ function writeCondition(field: protobuf.Field, value: string): string {
   if (hasPresence(field)) return `${value} !== undefined`
   if (isAdded(field)) return value
   return fieldKind(field).isSet(value)
-}
-
-function isAdded(field: protobuf.Field): boolean {
-  return addedFields.has(`${field.parent?.name}.${propertyName(field)}`)
 }
 
 /** Generates an `if` statement, on one line if it fits, as the formatter would. */

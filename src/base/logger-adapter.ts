@@ -24,8 +24,20 @@ export interface PinoLike {
   child(bindings: never): unknown
 }
 
+/**
+ * {@link PinoLike} as a member of a union. The second overload lets `info('text')` be called on the
+ * union. TypeScript ignores overloads with different type parameters when it infers the parameters
+ * of an inline logger's methods, so those come from {@link Logger}.
+ */
+type PinoOption = Pick<PinoLike, 'child'> & Record<Level, PinoOverloads['write']>
+
+interface PinoOverloads {
+  write<_Distinct>(fields: object, message: string): void
+  write(first: unknown, second?: unknown): void
+}
+
 /** Any logger that the public API accepts. */
-export type LoggerOption = Logger | ConsoleLike | PinoLike
+export type LoggerOption = Logger | ConsoleLike | PinoOption
 
 type Level = Exclude<keyof Logger, 'with'>
 type WriteLine = (level: Level, message: string, fields: LogFields) => void
@@ -53,7 +65,7 @@ function isLogger(target: LoggerOption): target is Logger {
 }
 
 /** winston also has `child`, but takes the message first and has no `fatal`. */
-function isPino(target: LoggerOption): target is PinoLike {
+function isPino(target: LoggerOption): target is PinoOption {
   return hasMethods(target, 'child', 'fatal')
 }
 

@@ -118,6 +118,14 @@ export interface LockOptions {
 }
 
 /**
+ * `Result` for a caller, but `any` when a function is assigned to the overloaded method, because
+ * TypeScript then replaces type parameters with `any`. A fake or wrapper that knows nothing of
+ * `previous` therefore compiles. The indexing keeps `Erased` from being inferred. Both overloads
+ * need the type parameter, or the parameters of such a function would not be inferred.
+ */
+type Unfaked<Result, Erased> = Result & [Erased][Erased extends unknown ? 0 : never]
+
+/**
  * A small client with the same API for embedded and remote stores. Keys are strings, and so are
  * values unless you use {@link json} or {@link bytes}. Failures are MetastoreErrors identified by
  * `code`. Invalid arguments cause a TypeError. Reads return `Value` and writes take `Input`, which
@@ -199,17 +207,24 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   }
 
   /** Returns the new revision and the replaced entry. */
-  put(key: string, value: Input, options: PutOptions & WithPrevious): Promise<PutResult<Value>>
+  put<Erased>(
+    key: string,
+    value: Input,
+    options: PutOptions & WithPrevious,
+  ): Promise<Unfaked<PutResult<Value>, Erased>>
   /** Returns the new revision. */
-  put(key: string, value: Input, options?: PutOptions): Promise<number>
+  put<_Erased>(key: string, value: Input, options?: PutOptions): Promise<number>
   put(key: string, value: Input, options: PutOptions = {}): Promise<number | PutResult<Value>> {
     return putKey(this.#context, key, value, options)
   }
 
   /** Returns whether the key existed, and the deleted entry. */
-  delete(key: string, options: WriteOptions & WithPrevious): Promise<DeleteResult<Value>>
+  delete<Erased>(
+    key: string,
+    options: WriteOptions & WithPrevious,
+  ): Promise<Unfaked<DeleteResult<Value>, Erased>>
   /** Returns whether the key existed. */
-  delete(key: string, options?: WriteOptions): Promise<boolean>
+  delete<_Erased>(key: string, options?: WriteOptions): Promise<boolean>
   delete(key: string, options: WriteOptions = {}): Promise<boolean | DeleteResult<Value>> {
     return deleteKey(this.#context, key, options)
   }

@@ -57,6 +57,11 @@ const defaultFirstContactTimeoutMs = 3000
 const defaultPort = 2379
 const endpointPattern = /^(?:(https?):\/\/)?(?:\[([^\]]+)\]|([^:/[\]]+))(?::(\d{1,5}))?\/?$/
 
+/** A method's parameters are bivariant, so a fake of `connect` need not accept `undefined`. */
+interface Connector {
+  connect(endpoints: string | readonly string[] | undefined, options?: ConnectOptions): Client
+}
+
 /**
  * Creates a network client. It connects on first use, fails over between the endpoints, and does not keep the process
  * alive while idle.
@@ -64,10 +69,7 @@ const endpointPattern = /^(?:(https?):\/\/)?(?:\[([^\]]+)\]|([^:/[\]]+))(?::(\d{
  *   by commas. The type allows `undefined` so that an environment variable can be passed directly; it throws if unset.
  * @throws MetastoreError `configuration-invalid`
  */
-export function connect(
-  endpoints: string | readonly string[] | undefined,
-  options: ConnectOptions = {},
-): Client {
+export const connect: Connector['connect'] = (endpoints, options = {}) => {
   const store = new RemoteStore({ ...remoteStoreOptions(endpoints, options), givesAdvice: true })
   const processRef = new ProcessRef()
   const close = async (): Promise<void> => store.close()

@@ -1,5 +1,5 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
-import type { MessageCodec } from '../message-codec.js'
+import type { MessageCodec, OlderLiterals } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
 import {
@@ -31,12 +31,15 @@ export interface CommandHeader {
   requiredVersion: string
   allRights: boolean
   keepsTopics: boolean
-  expiredGrant: ExpiredGrant | undefined
+  expiredGrant?: ExpiredGrant | undefined
   mayUseReservedPrefix: boolean
   bypassesQuota: boolean
 }
 
-export const CommandHeader: MessageCodec<CommandHeader> = {
+// biome-ignore format: generated on one line
+type CommandHeaderCodec = OlderLiterals<CommandHeader, 'allRights' | 'bypassesQuota' | 'keepsTopics' | 'mayUseReservedPrefix' | 'requiredVersion'> & MessageCodec<CommandHeader>
+
+export const CommandHeader: CommandHeaderCodec = {
   name: 'metastore.v1.CommandHeader',
   create: (init = {}) => ({
     user: init.user ?? '',
@@ -48,7 +51,7 @@ export const CommandHeader: MessageCodec<CommandHeader> = {
     mayUseReservedPrefix: init.mayUseReservedPrefix ?? false,
     bypassesQuota: init.bypassesQuota ?? false,
   }),
-  encode: (message) => {
+  encode: (message: CommandHeader) => {
     const writer = messageWriter.begin()
     writeCommandHeader(message, writer)
     return writer.finish()
@@ -134,7 +137,7 @@ export interface Stamp {
   author: string
   address: string
   reason: string
-  glitch: ClockGlitch | undefined
+  glitch?: ClockGlitch | undefined
 }
 
 export const Stamp: MessageCodec<Stamp> = {
@@ -474,7 +477,10 @@ export interface PublishMember {
   replacedId: bigint
 }
 
-export const PublishMember: MessageCodec<PublishMember> = {
+// biome-ignore format: generated on one line
+type PublishMemberCodec = OlderLiterals<PublishMember, 'apiVersion' | 'replacedId' | 'version'> & MessageCodec<PublishMember>
+
+export const PublishMember: PublishMemberCodec = {
   name: 'metastore.v1.PublishMember',
   create: (init = {}) => ({
     memberId: init.memberId ?? 0n,
@@ -485,7 +491,7 @@ export const PublishMember: MessageCodec<PublishMember> = {
     apiVersion: init.apiVersion ?? '',
     replacedId: init.replacedId ?? 0n,
   }),
-  encode: (message) => {
+  encode: (message: PublishMember) => {
     const writer = messageWriter.begin()
     writePublishMember(message, writer)
     return writer.finish()
@@ -1605,19 +1611,22 @@ export interface Command {
   leaseRevoke: LeaseRevokeRequest | undefined
   leaseCheckpoint: LeaseCheckpointRequest | undefined
   publishMember: PublishMember | undefined
-  setClusterVersion: SetClusterVersion | undefined
-  alarm: AlarmRequest | undefined
-  setDowngrade: SetDowngrade | undefined
-  setQuota: SetQuota | undefined
-  changeAuth: ChangeAuth | undefined
-  grantToken: GrantToken | undefined
-  changeMembers: ChangeMembers | undefined
-  stopCorruptMember: StopCorruptMember | undefined
-  rollback: RollbackRequest | undefined
-  stamp: Stamp | undefined
+  setClusterVersion?: SetClusterVersion | undefined
+  alarm?: AlarmRequest | undefined
+  setDowngrade?: SetDowngrade | undefined
+  setQuota?: SetQuota | undefined
+  changeAuth?: ChangeAuth | undefined
+  grantToken?: GrantToken | undefined
+  changeMembers?: ChangeMembers | undefined
+  stopCorruptMember?: StopCorruptMember | undefined
+  rollback?: RollbackRequest | undefined
+  stamp?: Stamp | undefined
 }
 
-export const Command: MessageCodec<Command> = {
+// biome-ignore format: generated on one line
+type CommandCodec = OlderLiterals<Command, 'allRights' | 'apiVersion' | 'bypassesQuota' | 'keepsTopics' | 'mayUseReservedPrefix' | 'replacedId' | 'requiredVersion' | 'version'> & MessageCodec<Command>
+
+export const Command: CommandCodec = {
   name: 'metastore.v1.Command',
   create: (init = {}) => ({
     header: init.header,
@@ -1640,7 +1649,7 @@ export const Command: MessageCodec<Command> = {
     rollback: init.rollback,
     stamp: init.stamp,
   }),
-  encode: (message) => {
+  encode: (message: Command) => {
     const writer = messageWriter.begin()
     writeCommand(message, writer)
     return writer.finish()

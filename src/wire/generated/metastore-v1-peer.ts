@@ -1,6 +1,6 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
 import { emptyBuffer } from '../../base/bytes.js'
-import type { MessageCodec } from '../message-codec.js'
+import type { MessageCodec, OlderLiterals } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
 
@@ -63,7 +63,10 @@ export interface PeerClusterRequest {
   membershipId: bigint
 }
 
-export const PeerClusterRequest: MessageCodec<PeerClusterRequest> = {
+// biome-ignore format: generated on one line
+type PeerClusterRequestCodec = OlderLiterals<PeerClusterRequest, 'membershipId'> & MessageCodec<PeerClusterRequest>
+
+export const PeerClusterRequest: PeerClusterRequestCodec = {
   name: 'metastore.v1.PeerClusterRequest',
   create: (init = {}) => ({
     peerUrls: init.peerUrls ?? [],
@@ -72,7 +75,7 @@ export const PeerClusterRequest: MessageCodec<PeerClusterRequest> = {
     name: init.name ?? '',
     membershipId: init.membershipId ?? 0n,
   }),
-  encode: (message) => {
+  encode: (message: PeerClusterRequest) => {
     const writer = messageWriter.begin()
     writePeerClusterRequest(message, writer)
     return writer.finish()
@@ -372,13 +375,16 @@ export interface PeerAcknowledgement {
   protocolVersion: number
 }
 
-export const PeerAcknowledgement: MessageCodec<PeerAcknowledgement> = {
+// biome-ignore format: generated on one line
+type PeerAcknowledgementCodec = OlderLiterals<PeerAcknowledgement, 'protocolVersion'> & MessageCodec<PeerAcknowledgement>
+
+export const PeerAcknowledgement: PeerAcknowledgementCodec = {
   name: 'metastore.v1.PeerAcknowledgement',
   create: (init = {}) => ({
     receivedBytes: init.receivedBytes ?? 0,
     protocolVersion: init.protocolVersion ?? 0,
   }),
-  encode: (message) => {
+  encode: (message: PeerAcknowledgement) => {
     const writer = messageWriter.begin()
     writePeerAcknowledgement(message, writer)
     return writer.finish()
@@ -430,7 +436,7 @@ export interface PeerMessage {
   proposalsRefused: PeerProposalsRefused | undefined
   readIndexRequest: PeerReadIndexRequest | undefined
   readIndexResponse: PeerReadIndexResponse | undefined
-  processHeartbeat: PeerProcessHeartbeat | undefined
+  processHeartbeat?: PeerProcessHeartbeat | undefined
 }
 
 export const PeerMessage: MessageCodec<PeerMessage> = {

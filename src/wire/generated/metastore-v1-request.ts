@@ -1,6 +1,6 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
 import { emptyBuffer } from '../../base/bytes.js'
-import type { MessageCodec } from '../message-codec.js'
+import type { MessageCodec, OlderLiterals } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
 import {
@@ -30,7 +30,10 @@ export interface ForwardedRequest {
   memberChange: MemberChangeRequest | undefined
 }
 
-export const ForwardedRequest: MessageCodec<ForwardedRequest> = {
+// biome-ignore format: generated on one line
+type ForwardedRequestCodec = OlderLiterals<ForwardedRequest, 'membershipId'> & MessageCodec<ForwardedRequest>
+
+export const ForwardedRequest: ForwardedRequestCodec = {
   name: 'metastore.v1.ForwardedRequest',
   create: (init = {}) => ({
     leaseKeepAlive: init.leaseKeepAlive,
@@ -38,7 +41,7 @@ export const ForwardedRequest: MessageCodec<ForwardedRequest> = {
     leaseLeases: init.leaseLeases,
     memberChange: init.memberChange,
   }),
-  encode: (message) => {
+  encode: (message: ForwardedRequest) => {
     const writer = messageWriter.begin()
     writeForwardedRequest(message, writer)
     return writer.finish()
@@ -134,7 +137,10 @@ export interface MemberChangeRequest {
   promote: MemberPromoteRequest | undefined
 }
 
-export const MemberChangeRequest: MessageCodec<MemberChangeRequest> = {
+// biome-ignore format: generated on one line
+type MemberChangeRequestCodec = OlderLiterals<MemberChangeRequest, 'membershipId'> & MessageCodec<MemberChangeRequest>
+
+export const MemberChangeRequest: MemberChangeRequestCodec = {
   name: 'metastore.v1.MemberChangeRequest',
   create: (init = {}) => ({
     add: init.add,
@@ -142,7 +148,7 @@ export const MemberChangeRequest: MessageCodec<MemberChangeRequest> = {
     update: init.update,
     promote: init.promote,
   }),
-  encode: (message) => {
+  encode: (message: MemberChangeRequest) => {
     const writer = messageWriter.begin()
     writeMemberChangeRequest(message, writer)
     return writer.finish()
@@ -244,7 +250,10 @@ export interface AddedMember {
   membershipId: bigint
 }
 
-export const AddedMember: MessageCodec<AddedMember> = {
+// biome-ignore format: generated on one line
+type AddedMemberCodec = OlderLiterals<AddedMember, 'membershipId'> & MessageCodec<AddedMember>
+
+export const AddedMember: AddedMemberCodec = {
   name: 'metastore.v1.AddedMember',
   create: (init = {}) => ({
     memberId: init.memberId ?? 0n,
@@ -254,7 +263,7 @@ export const AddedMember: MessageCodec<AddedMember> = {
     silentMs: init.silentMs ?? 0,
     membershipId: init.membershipId ?? 0n,
   }),
-  encode: (message) => {
+  encode: (message: AddedMember) => {
     const writer = messageWriter.begin()
     writeAddedMember(message, writer)
     return writer.finish()
@@ -321,8 +330,8 @@ export interface ProcessRequest {
   takenPart: TakenPartRequest | undefined
   hashKv: HashKVRequest | undefined
   memberStatus: MemberStatusRequest | undefined
-  wallClock: WallClockRequest | undefined
-  clientActivity: GetClientActivityRequest | undefined
+  wallClock?: WallClockRequest | undefined
+  clientActivity?: GetClientActivityRequest | undefined
   hashAnew: boolean
 }
 
@@ -522,7 +531,7 @@ function writeWallClockResponse(message: WallClockResponse, writer: Writer): voi
 }
 
 export interface TakenPartRequest {
-  introduction: Introduction | undefined
+  introduction?: Introduction | undefined
 }
 
 export const TakenPartRequest: MessageCodec<TakenPartRequest> = {
@@ -571,7 +580,7 @@ function writeTakenPartRequest(message: TakenPartRequest, writer: Writer): void 
 
 export interface TakenPartResponse {
   takenPart: boolean
-  introduction: Introduction | undefined
+  introduction?: Introduction | undefined
 }
 
 export const TakenPartResponse: MessageCodec<TakenPartResponse> = {
@@ -830,15 +839,18 @@ export interface BrokerRequest {
   started: TopicAt | undefined
   stopped: TopicAt | undefined
   quorum: TopicAt | undefined
-  exportRecords: ExportRecordsRequest | undefined
-  impairments: ImpairmentsRequest | undefined
-  acceptLoss: TopicAt | undefined
-  wait: WaitRequest | undefined
+  exportRecords?: ExportRecordsRequest | undefined
+  impairments?: ImpairmentsRequest | undefined
+  acceptLoss?: TopicAt | undefined
+  wait?: WaitRequest | undefined
   groupId: bigint
   roomBytes: number
 }
 
-export const BrokerRequest: MessageCodec<BrokerRequest> = {
+// biome-ignore format: generated on one line
+type BrokerRequestCodec = OlderLiterals<BrokerRequest, 'roomBytes' | 'topicId'> & MessageCodec<BrokerRequest>
+
+export const BrokerRequest: BrokerRequestCodec = {
   name: 'metastore.v1.BrokerRequest',
   create: (init = {}) => ({
     append: init.append,
@@ -854,7 +866,7 @@ export const BrokerRequest: MessageCodec<BrokerRequest> = {
     groupId: init.groupId ?? 0n,
     roomBytes: init.roomBytes ?? 0,
   }),
-  encode: (message) => {
+  encode: (message: BrokerRequest) => {
     const writer = messageWriter.begin()
     writeBrokerRequest(message, writer)
     return writer.finish()

@@ -1,6 +1,6 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
 import { emptyBuffer } from '../../base/bytes.js'
-import type { MessageCodec } from '../message-codec.js'
+import type { MessageCodec, OlderLiterals } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
 import { ResponseHeader } from './etcdserverpb-header.js'
@@ -349,7 +349,10 @@ export interface Topic {
   config: readonly TopicConfig[]
 }
 
-export const Topic: MessageCodec<Topic> = {
+// biome-ignore format: generated on one line
+type TopicCodec = OlderLiterals<Topic, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<Topic>
+
+export const Topic: TopicCodec = {
   name: 'metastore.v1.Topic',
   create: (init = {}) => ({
     name: init.name ?? '',
@@ -359,7 +362,7 @@ export const Topic: MessageCodec<Topic> = {
     partitions: init.partitions ?? [],
     config: init.config ?? [],
   }),
-  encode: (message) => {
+  encode: (message: Topic) => {
     const writer = messageWriter.begin()
     writeTopic(message, writer)
     return writer.finish()
@@ -493,7 +496,10 @@ export interface Partition {
   impaired: readonly ImpairedReplica[]
 }
 
-export const Partition: MessageCodec<Partition> = {
+// biome-ignore format: generated on one line
+type PartitionCodec = OlderLiterals<Partition, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<Partition>
+
+export const Partition: PartitionCodec = {
   name: 'metastore.v1.Partition',
   create: (init = {}) => ({
     partition: init.partition ?? 0,
@@ -505,7 +511,7 @@ export const Partition: MessageCodec<Partition> = {
     isUnderReplicated: init.isUnderReplicated ?? false,
     impaired: init.impaired ?? [],
   }),
-  encode: (message) => {
+  encode: (message: Partition) => {
     const writer = messageWriter.begin()
     writePartition(message, writer)
     return writer.finish()
@@ -735,14 +741,17 @@ export interface CreateTopicResponse {
   warnings: readonly string[]
 }
 
-export const CreateTopicResponse: MessageCodec<CreateTopicResponse> = {
+// biome-ignore format: generated on one line
+type CreateTopicResponseCodec = OlderLiterals<CreateTopicResponse, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<CreateTopicResponse>
+
+export const CreateTopicResponse: CreateTopicResponseCodec = {
   name: 'metastore.v1.CreateTopicResponse',
   create: (init = {}) => ({
     header: init.header,
     topic: init.topic,
     warnings: init.warnings ?? [],
   }),
-  encode: (message) => {
+  encode: (message: CreateTopicResponse) => {
     const writer = messageWriter.begin()
     writeCreateTopicResponse(message, writer)
     return writer.finish()
@@ -1002,13 +1011,16 @@ export interface DescribeTopicResponse {
   topic: Topic | undefined
 }
 
-export const DescribeTopicResponse: MessageCodec<DescribeTopicResponse> = {
+// biome-ignore format: generated on one line
+type DescribeTopicResponseCodec = OlderLiterals<DescribeTopicResponse, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<DescribeTopicResponse>
+
+export const DescribeTopicResponse: DescribeTopicResponseCodec = {
   name: 'metastore.v1.DescribeTopicResponse',
   create: (init = {}) => ({
     header: init.header,
     topic: init.topic,
   }),
-  encode: (message) => {
+  encode: (message: DescribeTopicResponse) => {
     const writer = messageWriter.begin()
     writeDescribeTopicResponse(message, writer)
     return writer.finish()
@@ -1123,14 +1135,17 @@ export interface ListTopicsResponse {
   more: boolean
 }
 
-export const ListTopicsResponse: MessageCodec<ListTopicsResponse> = {
+// biome-ignore format: generated on one line
+type ListTopicsResponseCodec = OlderLiterals<ListTopicsResponse, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<ListTopicsResponse>
+
+export const ListTopicsResponse: ListTopicsResponseCodec = {
   name: 'metastore.v1.ListTopicsResponse',
   create: (init = {}) => ({
     header: init.header,
     topics: init.topics ?? [],
     more: init.more ?? false,
   }),
-  encode: (message) => {
+  encode: (message: ListTopicsResponse) => {
     const writer = messageWriter.begin()
     writeListTopicsResponse(message, writer)
     return writer.finish()
@@ -1242,14 +1257,17 @@ export interface CreatePartitionsResponse {
   warnings: readonly string[]
 }
 
-export const CreatePartitionsResponse: MessageCodec<CreatePartitionsResponse> = {
+// biome-ignore format: generated on one line
+type CreatePartitionsResponseCodec = OlderLiterals<CreatePartitionsResponse, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<CreatePartitionsResponse>
+
+export const CreatePartitionsResponse: CreatePartitionsResponseCodec = {
   name: 'metastore.v1.CreatePartitionsResponse',
   create: (init = {}) => ({
     header: init.header,
     topic: init.topic,
     warnings: init.warnings ?? [],
   }),
-  encode: (message) => {
+  encode: (message: CreatePartitionsResponse) => {
     const writer = messageWriter.begin()
     writeCreatePartitionsResponse(message, writer)
     return writer.finish()
@@ -1370,13 +1388,16 @@ export interface AlterTopicConfigResponse {
   topic: Topic | undefined
 }
 
-export const AlterTopicConfigResponse: MessageCodec<AlterTopicConfigResponse> = {
+// biome-ignore format: generated on one line
+type AlterTopicConfigResponseCodec = OlderLiterals<AlterTopicConfigResponse, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<AlterTopicConfigResponse>
+
+export const AlterTopicConfigResponse: AlterTopicConfigResponseCodec = {
   name: 'metastore.v1.AlterTopicConfigResponse',
   create: (init = {}) => ({
     header: init.header,
     topic: init.topic,
   }),
-  encode: (message) => {
+  encode: (message: AlterTopicConfigResponse) => {
     const writer = messageWriter.begin()
     writeAlterTopicConfigResponse(message, writer)
     return writer.finish()
@@ -1635,13 +1656,16 @@ export interface ListReassignmentsResponse {
   topics: readonly Topic[]
 }
 
-export const ListReassignmentsResponse: MessageCodec<ListReassignmentsResponse> = {
+// biome-ignore format: generated on one line
+type ListReassignmentsResponseCodec = OlderLiterals<ListReassignmentsResponse, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<ListReassignmentsResponse>
+
+export const ListReassignmentsResponse: ListReassignmentsResponseCodec = {
   name: 'metastore.v1.ListReassignmentsResponse',
   create: (init = {}) => ({
     header: init.header,
     topics: init.topics ?? [],
   }),
-  encode: (message) => {
+  encode: (message: ListReassignmentsResponse) => {
     const writer = messageWriter.begin()
     writeListReassignmentsResponse(message, writer)
     return writer.finish()
@@ -1741,13 +1765,16 @@ export interface ElectPreferredLeadersResponse {
   topic: Topic | undefined
 }
 
-export const ElectPreferredLeadersResponse: MessageCodec<ElectPreferredLeadersResponse> = {
+// biome-ignore format: generated on one line
+type ElectPreferredLeadersResponseCodec = OlderLiterals<ElectPreferredLeadersResponse, 'impaired' | 'isOffline' | 'isUnderReplicated'> & MessageCodec<ElectPreferredLeadersResponse>
+
+export const ElectPreferredLeadersResponse: ElectPreferredLeadersResponseCodec = {
   name: 'metastore.v1.ElectPreferredLeadersResponse',
   create: (init = {}) => ({
     header: init.header,
     topic: init.topic,
   }),
-  encode: (message) => {
+  encode: (message: ElectPreferredLeadersResponse) => {
     const writer = messageWriter.begin()
     writeElectPreferredLeadersResponse(message, writer)
     return writer.finish()
@@ -1928,7 +1955,7 @@ export interface ReplicaStatus {
   firstOffset: number
   sizeBytes: number
   followers: readonly FollowerStatus[]
-  impaired: ImpairedReplica | undefined
+  impaired?: ImpairedReplica | undefined
 }
 
 export const ReplicaStatus: MessageCodec<ReplicaStatus> = {
@@ -2251,7 +2278,10 @@ export interface AppendRequest {
   topicId: number
 }
 
-export const AppendRequest: MessageCodec<AppendRequest> = {
+// biome-ignore format: generated on one line
+type AppendRequestCodec = OlderLiterals<AppendRequest, 'topicId'> & MessageCodec<AppendRequest>
+
+export const AppendRequest: AppendRequestCodec = {
   name: 'metastore.v1.AppendRequest',
   create: (init = {}) => ({
     topic: init.topic ?? '',
@@ -2261,7 +2291,7 @@ export const AppendRequest: MessageCodec<AppendRequest> = {
     sequence: init.sequence ?? 0,
     topicId: init.topicId ?? 0,
   }),
-  encode: (message) => {
+  encode: (message: AppendRequest) => {
     const writer = messageWriter.begin()
     writeAppendRequest(message, writer)
     return writer.finish()
@@ -2375,7 +2405,10 @@ export interface ReadRequest {
   topicId: number
 }
 
-export const ReadRequest: MessageCodec<ReadRequest> = {
+// biome-ignore format: generated on one line
+type ReadRequestCodec = OlderLiterals<ReadRequest, 'topicId'> & MessageCodec<ReadRequest>
+
+export const ReadRequest: ReadRequestCodec = {
   name: 'metastore.v1.ReadRequest',
   create: (init = {}) => ({
     topic: init.topic ?? '',
@@ -2387,7 +2420,7 @@ export const ReadRequest: MessageCodec<ReadRequest> = {
     earliest: init.earliest ?? false,
     topicId: init.topicId ?? 0,
   }),
-  encode: (message) => {
+  encode: (message: ReadRequest) => {
     const writer = messageWriter.begin()
     writeReadRequest(message, writer)
     return writer.finish()

@@ -43,7 +43,7 @@ export function declaredItems(checkout: string, expected: readonly string[]): st
 }
 
 /** Reads only the checkout's own declarations and a stub library, because the real ones take seconds to parse. */
-function compilerHost(checkout: string): ts.CompilerHost {
+export function compilerHost(checkout: string): ts.CompilerHost {
   const library = '/lib.d.ts'
   const libraryText = ['Array', 'ReadonlyArray', 'Promise', 'AsyncIterable']
     .map((name) => `interface ${name}<T> { [index: number]: T }`)
@@ -162,7 +162,7 @@ class DeclarationWalk {
   }
 }
 
-function isPublic({ name, valueDeclaration }: ts.Symbol): boolean {
+export function isPublic({ name, valueDeclaration }: ts.Symbol): boolean {
   if (name === 'prototype' || /^(#|__)/.test(name)) return false
   const modifiers = valueDeclaration && ts.getCombinedModifierFlags(valueDeclaration)
   return !((modifiers ?? 0) & ts.ModifierFlags.NonPublicAccessibilityModifier)

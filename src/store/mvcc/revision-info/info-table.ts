@@ -161,12 +161,7 @@ export class InfoTable {
   }
 
   /** Stages a revision that wrote `changes` rows. Without a stamp it is unknown. Call in revision order. */
-  add(
-    revision: number,
-    changes: number,
-    kind: number,
-    stamp: (Omit<Stamp, 'glitch'> & Partial<Stamp>) | undefined,
-  ): void {
+  add(revision: number, changes: number, kind: number, stamp: Stamp | undefined): void {
     if (stamp === undefined && !this.isRecording && this.#staged.length === 0) return
     this.#date(revision, stamp)
     const reason = stamp?.reason ?? ''

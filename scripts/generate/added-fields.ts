@@ -1,0 +1,61 @@
+import type protobuf from 'protobufjs'
+import { hasPresence, messageOf, propertyName } from './field-kind.js'
+
+/**
+ * Fields that were added to a released message. A literal in an older program lacks them, so they
+ * are written only if truthy, and `encode` does not require them. Give a new one presence, which
+ * makes it optional in the message's type too.
+ */
+const addedFields: Record<string, readonly string[]> = {
+  AddedMember: ['membershipId'],
+  AppendRequest: ['topicId'],
+  BrokerRequest: ['acceptLoss', 'exportRecords', 'impairments', 'roomBytes', 'wait'],
+  Command: [
+    'alarm',
+    'changeAuth',
+    'changeMembers',
+    'grantToken',
+    'rollback',
+    'setClusterVersion',
+    'setDowngrade',
+    'setQuota',
+    'stamp',
+    'stopCorruptMember',
+  ],
+  CommandHeader: [
+    'allRights',
+    'bypassesQuota',
+    'expiredGrant',
+    'keepsTopics',
+    'mayUseReservedPrefix',
+    'requiredVersion',
+  ],
+  Partition: ['impaired', 'isOffline', 'isUnderReplicated'],
+  PeerAcknowledgement: ['protocolVersion'],
+  PeerClusterRequest: ['membershipId'],
+  PeerMessage: ['processHeartbeat'],
+  ProcessRequest: ['clientActivity', 'wallClock'],
+  PublishMember: ['apiVersion', 'replacedId', 'version'],
+  ReadRequest: ['topicId'],
+  ReplicaStatus: ['impaired'],
+  Stamp: ['glitch'],
+  TakenPartRequest: ['introduction'],
+  TakenPartResponse: ['introduction'],
+}
+
+export function isAdded(field: protobuf.Field): boolean {
+  return addedFields[field.parent?.name ?? '']?.includes(propertyName(field)) ?? false
+}
+
+/** Returns the names of the added fields without presence, in a message and those nested in it. */
+export function omissibleNames(type: protobuf.Type): string[] {
+  const types = new Set([type])
+  const names = new Set<string>()
+  for (const { fieldsArray } of types) {
+    for (const field of fieldsArray) {
+      if (isAdded(field) && !hasPresence(field)) names.add(propertyName(field))
+      types.add(messageOf(field) ?? type)
+    }
+  }
+  return [...names].sort()
+}
