@@ -46,7 +46,9 @@ export function compile(consumers: readonly Consumer[]): Map<string, string>[] {
       join(modules, 'typescript', 'bin', 'tsc'),
       ...'--noEmit --strict --skipLibCheck --pretty false --singleThreaded'.split(' '),
       ...'--module nodenext --target esnext --lib esnext --types node'.split(' '),
-      ...['--typeRoots', join(modules, '@types'), ...files],
+      '--typeRoots',
+      join(modules, '@types'),
+      ...files,
     ]
     const options = { cwd: folder, encoding: 'utf8', maxBuffer: 2 ** 26 } as const
     const { status, stdout, stderr } = spawnSync(process.execPath, args, options)

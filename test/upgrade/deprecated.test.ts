@@ -83,3 +83,9 @@ test('a KeyValueBlock can be changed and read as encoded key-values', () => {
   const { keyValues } = messages.EncodedKeyValues.of([{ block, from: 0, to: block.count }])
   expect(keyValues.map(({ key }) => key.toString())).toEqual(['b', 'c'])
 })
+
+test('`Event.deletion` takes the previous value itself, or a function that returns it', () => {
+  const previous = messages.KeyValue.decode(Buffer.from('0a016b', 'hex'))
+  expect(messages.Event.deletion(previous, 2, previous).prevKv).toBe(previous)
+  expect(messages.Event.deletion(previous, 2, () => previous).prevKv).toBe(previous)
+})
