@@ -4,7 +4,7 @@ import { basename, join, relative, resolve } from 'node:path'
 
 /** The C and C++ runtimes, which the official builds of Node also take from the system. */
 const systemLibrary =
-  /^\/(usr\/lib\/.*\.dylib$|System\/)|(^|\/)(ld|linux|lib(c|m|dl|rt|pthread|atomic|gcc_s|stdc\+\+))[.-][^/]*$/
+  /^\/(usr\/lib\/(dyld|.*\.dylib)$|System\/)|(^|\/)(ld|linux|lib(c|m|dl|rt|pthread|atomic|gcc_s|stdc\+\+))[.-][^/]*$/
 
 const prefix = resolve(process.execPath, '../..')
 const advice = 'run the build with a Node from nodejs.org'
