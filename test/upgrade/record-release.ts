@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { recordCommands } from './command-replay.js'
+import { recordConsumer } from './consumers.js'
 import { recordFlagSets } from './flag-sets.js'
 import { builtRelease } from './released-builds.js'
 import { appendRelease, releases } from './releases.js'
@@ -20,6 +21,7 @@ console.log(`Building ${commit}`)
 const checkout = await builtRelease(hash)
 console.log('Recording its exports, flags, routes and proto fields')
 await recordSurface(commit, checkout)
+await recordConsumer(commit, checkout)
 await recordCommands(commit, checkout)
 recordFlagSets(commit, checkout)
 console.log('Writing its fixtures; this waits five minutes for a lease checkpoint')
