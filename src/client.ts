@@ -19,7 +19,6 @@ export type {
   HistoryOptions,
   KeyDifference,
   KeyError,
-  KeyOrPrefix,
   Leadership,
   Lease,
   LeaseOptions,

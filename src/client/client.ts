@@ -24,7 +24,6 @@ import {
   type HistoryEntry,
   type HistoryOptions,
   history,
-  type KeyOrPrefix,
   lastChange,
   type RevisionInfo,
   type RollbackOptions,
@@ -264,7 +263,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * the compacted revision, only the last change of each key that existed then is known.
    */
   history(
-    target: string | KeyOrPrefix,
+    target: string | { readonly prefix: string },
     options: HistoryOptions = {},
   ): AsyncIterableIterator<HistoryEntry<Value>> {
     return history(this.#context, target, options)
@@ -283,17 +282,17 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     return revisionAt(this.#context, time, options)
   }
 
-  /** Returns the keys that were added, changed or deleted since an earlier point. A string is a prefix. */
-  diff(target: string | KeyOrPrefix, options: DiffOptions): Promise<DiffResult<Value>> {
-    return diff(this.#context, target, options)
+  /** Returns the keys under a prefix that were added, changed or deleted since an earlier point. */
+  diff(prefix: string, options: DiffOptions): Promise<DiffResult<Value>> {
+    return diff(this.#context, prefix, options)
   }
 
   /**
-   * Rolls back a prefix or a `{ key }` to an earlier point, in one new revision. Skips keys that are
+   * Rolls back a prefix or a single key to an earlier point, in one new revision. Skips keys that are
    * attached to a lease. The earlier values are not validated against a schema.
    */
-  rollback(target: string | KeyOrPrefix, options: RollbackOptions): Promise<RollbackResult> {
-    return rollback(this.#context, target, options)
+  rollback(prefix: string, options: RollbackOptions): Promise<RollbackResult> {
+    return rollback(this.#context, prefix, options)
   }
 
   /**

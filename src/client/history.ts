@@ -46,8 +46,10 @@ export type HistoryEntry<Value> = RevisionInfo &
     | { readonly type: 'delete'; readonly key: string; readonly value: undefined }
   )
 
-/** Selects one key, or all keys that start with a prefix. */
-export type KeyOrPrefix = { readonly key: string } | { readonly prefix: string }
+interface ScopeOptions {
+  /** Selects only the key that equals the first argument, instead of all keys that start with it. */
+  readonly singleKey?: boolean | undefined
+}
 
 export interface HistoryOptions extends ClientCallOptions, MalformedValueOptions {
   /** Only changes after this point. */
@@ -58,7 +60,7 @@ export interface HistoryOptions extends ClientCallOptions, MalformedValueOptions
   readonly author?: string | undefined
 }
 
-export interface DiffOptions extends ClientCallOptions, MalformedValueOptions {
+export interface DiffOptions extends ClientCallOptions, MalformedValueOptions, ScopeOptions {
   readonly since: PointInTime
   /** Defaults to now. */
   readonly until?: PointInTime | undefined
@@ -84,7 +86,7 @@ export interface DiffResult<Value> {
   readonly revision: number
 }
 
-export interface RollbackOptions extends ReasonOptions {
+export interface RollbackOptions extends ReasonOptions, ScopeOptions {
   readonly to: PointInTime
   /**
    * Fails with `rollback-conflict` if the keys have changed after this revision. Without it, later
@@ -122,7 +124,7 @@ const kindNames: Readonly<Record<number, RevisionInfo['kind']>> = {
 /** Validates the arguments at once, and reads when the iteration starts. */
 export function history<Value>(
   context: ClientContext<Value>,
-  target: string | KeyOrPrefix,
+  target: string | { readonly prefix: string },
   options: HistoryOptions,
 ): AsyncIterableIterator<HistoryEntry<Value>> {
   checkOptions(options, 'since', 'until', 'author', 'onError', 'signal')
@@ -133,7 +135,7 @@ export function history<Value>(
   const since = boundOf(options.since)
   const until = boundOf(options.until)
   const request = {
-    ...rangeOf(context.keys, target, 'key'),
+    ...rangeOf(context.keys, target),
     sinceRevision: since.revision,
     sinceTimeMs: since.timeMs,
     untilRevision: until.revision,
@@ -143,18 +145,15 @@ export function history<Value>(
   return readHistory(context, request, options)
 }
 
-function rangeOf(
-  keys: KeyCodec,
-  target: string | KeyOrPrefix,
-  stringMeans: 'key' | 'prefix',
-): KeyRange {
-  if (typeof target !== 'object' || target === null) {
-    return stringMeans === 'key' ? { key: keys.encode(target) } : keys.range(target)
-  }
-  checkOptions(target, 'key', 'prefix')
-  if (!('key' in target)) return keys.range(target.prefix)
-  if ('prefix' in target) throw new TypeError('key cannot be combined with prefix')
-  return { key: keys.encode(target.key) }
+function rangeOf(keys: KeyCodec, target: string | { readonly prefix: string }): KeyRange {
+  if (typeof target !== 'object' || target === null) return { key: keys.encode(target) }
+  checkOptions(target, 'prefix')
+  return keys.range(target.prefix)
+}
+
+function scopeOf(keys: KeyCodec, prefix: string, { singleKey = false }: ScopeOptions): KeyRange {
+  if (typeof singleKey !== 'boolean') throw new TypeError('singleKey must be a boolean')
+  return singleKey ? { key: keys.encode(prefix) } : keys.range(prefix)
 }
 
 async function* readHistory<Value>(
@@ -207,14 +206,14 @@ export async function revisionAt(
 
 export async function diff<Value>(
   context: ClientContext<Value>,
-  target: string | KeyOrPrefix,
+  prefix: string,
   options: DiffOptions,
 ): Promise<DiffResult<Value>> {
-  checkOptions(options, 'since', 'until', 'onError', 'signal')
+  checkOptions(options, 'since', 'until', 'singleKey', 'onError', 'signal')
   requirePoint('since', options.since)
   const { connection } = context
   const { signal, until } = options
-  const range = rangeOf(context.keys, target, 'prefix')
+  const range = scopeOf(context.keys, prefix, options)
   const since = await revisionAt(context, options.since, { signal })
   let revision = until === undefined ? 0 : await revisionAt(context, until, { signal })
   const changes: KeyDifference<Value>[] = []
@@ -246,14 +245,14 @@ async function differenceOf<Value>(
 
 export async function rollback(
   context: ClientContext<unknown>,
-  target: string | KeyOrPrefix,
+  prefix: string,
   options: RollbackOptions,
 ): Promise<RollbackResult> {
-  checkOptions(options, 'to', 'ifUnchangedSince', 'reason', 'signal')
+  checkOptions(options, 'to', 'ifUnchangedSince', 'singleKey', 'reason', 'signal')
   requirePoint('to', options.to)
   const { connection, keys } = context
   const { to, ifUnchangedSince = 0, signal } = options
-  const range = rangeOf(keys, target, 'prefix')
+  const range = scopeOf(keys, prefix, options)
   const targetRevision = await revisionAt(context, to, { signal })
   const request = { ...range, targetRevision, ifUnchangedSince }
   const response = await callHistory(connection, historyMethods.rollback, request, options)

@@ -24,7 +24,6 @@ export type {
   HistoryEntry,
   HistoryOptions,
   KeyDifference,
-  KeyOrPrefix,
   RevisionInfo,
   RollbackOptions,
   RollbackResult,

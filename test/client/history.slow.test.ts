@@ -21,16 +21,20 @@ describe.each(ways)('%s', (way) => {
     const since = await client.put('db', 'good')
     await client.put('db', 'bad')
     await client.put('db-replica', 'wanted')
-    const { changes, revision } = await client.diff({ key: 'db' }, { since })
+    const { changes, revision } = await client.diff('db', { since, singleKey: true })
     expect(changes).toMatchObject([{ type: 'changed', key: 'db' }])
-    expect((await client.diff({ prefix: 'db' }, { since })).changes).toHaveLength(2)
+    expect((await client.diff('db', { since })).changes).toHaveLength(2)
     await client.put('db', 'busy')
     await expect(
-      client.rollback({ key: 'db' }, { to: since, ifUnchangedSince: revision }),
+      client.rollback('db', { singleKey: true, to: since, ifUnchangedSince: revision }),
     ).rejects.toMatchObject({ code: 'rollback-conflict' })
-    expect(await client.rollback({ key: 'db' }, { to: since })).toMatchObject({ restored: 1 })
-    for (const target of [{}, { key: undefined }, { key: 'db', prefix: '' }]) {
-      await expect(client.rollback(target as never, { to: since })).rejects.toThrow(TypeError)
+    expect(await client.rollback('db', { singleKey: true, to: since })).toMatchObject({
+      restored: 1,
+    })
+    for (const scope of [{ singleKey: 'true' }, { singleKey: null }, { key: true }]) {
+      await expect(client.rollback('db', { to: since, ...scope } as never)).rejects.toThrow(
+        TypeError,
+      )
     }
     expect([await client.get('db'), await client.get('db-replica')]).toEqual(['good', 'wanted'])
   })

@@ -21,10 +21,7 @@ const documented: Record<string, RegExp[]> = {
     /^fake messages\.Peer(Acknowledgement|ClusterRequest)$/,
   ],
   '0.3.0': [/^fake (Store|messages\.(Append|Read)Request)$/],
-  '0.4.0': [
-    /^wrap (Client\.(history|diff|rollback)|typeof messages\.Event\.deletion)$/,
-    /^fake Registration\.error$/,
-  ],
+  '0.4.0': [/^wrap typeof messages\.Event\.deletion$/, /^fake Registration\.error$/],
 }
 
 function isDocumented(label: string, version: string): boolean {
