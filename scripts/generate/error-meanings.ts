@@ -60,7 +60,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'no-records': 'An append request contains no records.',
   'no-signing-key':
     'The member has only a public JWT key, so it can verify tokens but cannot issue them.',
-  'no-space': 'The storage quota is exceeded: free some space, then disarm the NOSPACE alarm.',
+  'no-space':
+    'The [storage quota](deploy.md#storage-quota), the [disk](deploy.md#full-disk) or the [memory limit](monitor.md#memory-alarm) has no room for the write. By default, writes resume automatically once you free space.',
   'nobody-elected': 'No candidate currently leads this application-level election.',
   'not-capable': "The request needs a feature that not every member's version supports.",
   'not-elected': 'The caller is not the current leader of this application-level election.',
@@ -102,7 +103,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
     'The membership change would leave too few started members for a quorum.',
   'too-many-replicas':
     'The partitions would exceed the replica limit of a broker. See `--max-partition-replicas`.',
-  'too-many-requests': 'The server is overloaded, so the client should back off and retry.',
+  'too-many-requests':
+    'The server is overloaded, so the client should back off and retry. As in etcd, only the message identifies this error.',
   'unhealthy-cluster':
     'A membership change was rejected because members are unreachable or another change is pending.',
   unimplemented: 'The server does not support this method or combination of options.',

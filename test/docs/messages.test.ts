@@ -22,3 +22,7 @@ test('every message quoted in the troubleshooting page exists in the source', ()
 test('the error code page is up to date (run `npm run generate`)', () => {
   expect(read(errorCodesPagePath)).toBe(errorCodesPage())
 })
+
+test('the error code page has the status that is sent, where the catalogue has another', () => {
+  expect(errorCodesPage()).toContain('| `too-many-requests` | UNKNOWN |')
+})
