@@ -1,5 +1,5 @@
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { delimiter, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
@@ -7,15 +7,22 @@ import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 
 const projectRoot = join(import.meta.dirname, '..', '..', '..')
-const usePages = [
-  'embedding',
-  'testing-with-metastore',
-  'client',
-  'command-line',
-  'topics',
-  'http-api',
-]
-const pages = ['README.md', ...usePages.map((name) => `docs/${name}.md`)]
+const readme = await readFile(join(projectRoot, 'README.md'), 'utf8')
+const usePages = /^\| Use \|.*/m.exec(readme)?.[0].match(/docs\/[\w-]+\.md/g) ?? []
+const pagesWithoutExamples = ['docs/web-ui.md']
+const pages = ['README.md', ...usePages.filter((page) => !pagesWithoutExamples.includes(page))]
+/** How each block that cannot run here starts. docs/testing.md gives the reasons. */
+const blocksNotRun = {
+  'docs/install.md': [
+    'sha256sum -c',
+    'sudo cp',
+    'npm ci && npm run build:archive',
+    'docker build',
+    'npm install git+',
+    'npm ci && npm start',
+  ],
+  'docs/import-export.md': ['consul kv export'],
+}
 /** The first starts the server for every page below; the second is what CI runs. */
 const readmeCommands = ['npm ci && npm start', 'npm test']
 
@@ -34,6 +41,10 @@ async function startProject() {
   await mkdir(join(modules, '.bin'), { recursive: true })
   await symlink(projectRoot, join(modules, 'metastore-server'))
   await symlink(join(projectRoot, 'dist', 'main.js'), join(modules, '.bin', 'metastore'))
+  await symlink(
+    join(projectRoot, 'node_modules', '.bin', 'esbuild'),
+    join(modules, '.bin', 'esbuild'),
+  )
   for (const name of ['vitest', 'valibot']) {
     await symlink(join(projectRoot, 'node_modules', name), join(modules, name))
   }
@@ -74,7 +85,7 @@ async function runExample(project, code: string) {
 }
 
 async function runCommand(project, line: string) {
-  const [command, expected] = line.split(/ +# => /)
+  const [command, expected = / > \S+$/.test(line) ? '' : undefined] = line.split(/ +# => /)
   if (readmeCommands.includes(command.replace(/ +#.*/, ''))) return
   expect(expected, `"${command}" has no "# => output" comment`).toBeDefined()
   const isStream = / -N | --follow/.test(command)
@@ -84,7 +95,11 @@ async function runCommand(project, line: string) {
     command: 'sh',
     args: ['-c', script],
     cwd: project.path,
-    env: { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: project.address },
+    env: {
+      ETCDCTL_API: '3',
+      ETCDCTL_ENDPOINTS: project.address,
+      PATH: [join(project.path, 'node_modules', '.bin'), process.env.PATH].join(delimiter),
+    },
   }
   if (isStream) {
     await using stream = await StartedProcess.start({ ...options, readyText: expected })
@@ -96,14 +111,34 @@ async function runCommand(project, line: string) {
   expect(code, output).toBe(0)
 }
 
+/** A JSON block is a sample export file. */
+async function importExample(project, text: string) {
+  await writeFile(join(project.path, 'example.json'), text)
+  await runCommand(project, 'metastore import example.json # => added')
+}
+
 describe('the manual', () => {
+  test('leaves out only the Use pages that have no examples', async () => {
+    expect(usePages).toContain('docs/client.md')
+    for (const page of pagesWithoutExamples) expect(await codeBlocks(page)).toEqual([])
+  })
+
   test.each(pages)('has examples that work as written in %s', async (page) => {
-    const blocks = await codeBlocks(page)
+    const all = await codeBlocks(page)
+    const notRun = (blocksNotRun[page] ?? []).map((start) =>
+      all.find(({ code }) => code.startsWith(start)),
+    )
+    expect(notRun).not.toContain(undefined)
+    const blocks = all.filter((block) => !notRun.includes(block))
     expect(blocks.length).toBeGreaterThan(0)
     await using project = await startProject()
     for (const block of blocks) {
-      const code = block.code.replace(/(localhost|127\.0\.0\.1):2379/g, project.address)
+      // Starting npx takes longer than most commands, so only the README goes through it.
+      const text =
+        page === 'README.md' ? block.code : block.code.replaceAll('npx metastore', 'metastore')
+      const code = text.replace(/(localhost|127\.0\.0\.1):2379/g, project.address)
       if (block.language === 'ts') await runExample(project, code)
+      else if (block.language === 'json') await importExample(project, code)
       else for (const line of code.trimEnd().split('\n')) await runCommand(project, line)
     }
   })
