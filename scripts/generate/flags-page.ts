@@ -1,3 +1,5 @@
+import type { Command, Option } from 'commander'
+import { clientFlags } from '../../src/cli/command-definition.js'
 import { allCommands, commandTree } from '../../src/cli/command-line.js'
 import { ignoredFlagNames, unsupportedFlags } from '../../src/member/configuration/etcd-flags.js'
 import { gateFlags, renamedFlags } from '../../src/member/configuration/old-names.js'
@@ -53,7 +55,13 @@ rejected.`
 
 /** Renders the flag reference from the same definitions as `--help`. */
 export function flagsPage(): string {
-  const sections = [introduction, ...settingSections(), ...otherSections(), ...commandSections()]
+  const sections = [
+    introduction,
+    ...settingSections(),
+    ...otherSections(),
+    ...connectionSection(),
+    ...commandSections(),
+  ]
   return `${sections.join('\n\n')}\n`
 }
 
@@ -75,10 +83,10 @@ function settingSections(): string[] {
 function otherSections(): string[] {
   return [
     '## General',
-    flagTable('General:'),
+    flagTable(serverFlags('General:')),
     '## Deprecated flags',
     'These flags from earlier releases are accepted with a warning.',
-    flagTable('Deprecated:'),
+    flagTable(serverFlags('Deprecated:')),
     '## Ignored etcd flags',
     'These etcd flags are accepted and have no effect. A warning at startup lists those that are set.\n' +
       '`--enable-v2` has its own warning, because clients of the v2 API stop working.',
@@ -107,12 +115,24 @@ function otherSections(): string[] {
   ]
 }
 
-function flagTable(heading: string): string {
-  const options = commandTree().options.filter((each) => each.helpGroupHeading === heading)
+function serverFlags(heading: string): Option[] {
+  return commandTree().options.filter((each) => each.helpGroupHeading === heading)
+}
+
+function flagTable(options: readonly Option[]): string {
   return table(
     ['Flag', 'Description'],
     options.map(({ flags, description }) => [code(flags), prose(description)]),
   )
+}
+
+function connectionSection(): string[] {
+  return [
+    '## Connection flags',
+    'The commands below that connect to one cluster share these flags. They are also read from\n' +
+      'variables: `--endpoints` is `ETCDCTL_ENDPOINTS`.',
+    flagTable(clientFlags.filter(({ hidden }) => !hidden)),
+  ]
 }
 
 function commandSections(): string[] {
@@ -121,9 +141,21 @@ function commandSections(): string[] {
       command === group
         ? `## metastore ${group.name()}`
         : `### metastore ${group.name()} ${command.name()}`,
-      `\`\`\`text\n${command.helpInformation()}\`\`\``,
+      ...commandHelp(command),
     ]),
   )
+}
+
+/** Returns a command's help, with a link in place of the connection flags. */
+function commandHelp(command: Command): string[] {
+  const groups = command.helpInformation().trimEnd().split('\n\n')
+  const own = groups.filter((text) => text.split('\n')[0] !== clientFlags[0]?.helpGroupHeading)
+  return [
+    `\`\`\`text\n${own.join('\n\n')}\n\`\`\``,
+    ...(own.length < groups.length
+      ? ['Also takes the [connection flags](#connection-flags).']
+      : []),
+  ]
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -16,6 +16,16 @@ test('the flag reference lists the same flags as --help', () => {
   )
 })
 
+test('the connection flags are listed once, and linked from the commands that take them', () => {
+  const sections = flagsPage().split(/^#+ /m)
+  const section = (title: string) => sections.find((text) => text.startsWith(`${title}\n`))
+  expect(sections.filter((text) => text.includes('--dial-timeout <'))).toEqual([
+    section('Connection flags'),
+  ])
+  expect(section('metastore get')).toContain('(#connection-flags)')
+  expect(section('metastore version')).not.toContain('(#connection-flags)')
+})
+
 function flagsIn(text: string, pattern: RegExp): string[] {
   return [...text.matchAll(pattern)].flatMap(([, flag]) => flag ?? []).sort()
 }
