@@ -1,6 +1,7 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { apiPage, apiPagePath } from './generate/api-page.js'
 import { errorCodesPage, errorCodesPagePath } from './generate/error-codes-page.js'
 import { flagsPage, flagsPagePath } from './generate/flags-page.js'
 import { generate, generatedDirectories } from './generate/generate.js'
@@ -20,3 +21,4 @@ for (const [path, text] of files) {
 }
 await writeFile(join(root, flagsPagePath), flagsPage())
 await writeFile(join(root, errorCodesPagePath), errorCodesPage())
+await writeFile(join(root, apiPagePath), apiPage())
