@@ -1,12 +1,12 @@
-import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
+import { codeBlocks, linkPackage, projectRoot } from './manual.js'
 
-const projectRoot = join(import.meta.dirname, '..', '..', '..')
 const readme = await readFile(join(projectRoot, 'README.md'), 'utf8')
 const usePages = /^\| Use \|.*/m.exec(readme)?.[0].match(/docs\/[\w-]+\.md/g) ?? []
 const pagesWithoutExamples = ['docs/web-ui.md']
@@ -26,28 +26,10 @@ const blocksNotRun = {
 /** The first starts the server for every page below; the second is what CI runs. */
 const readmeCommands = ['npm ci && npm start', 'npm test']
 
-async function codeBlocks(page: string) {
-  const text = await readFile(join(projectRoot, page), 'utf8')
-  return [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)].map(([, language, code]) => ({
-    language,
-    code,
-  }))
-}
-
 /** A user's project with the package installed, and a server started by `npm start`. */
 async function startProject() {
   const folder = await temporaryFolder('manual')
-  const modules = join(folder.path, 'node_modules')
-  await mkdir(join(modules, '.bin'), { recursive: true })
-  await symlink(projectRoot, join(modules, 'metastore-server'))
-  await symlink(join(projectRoot, 'dist', 'main.js'), join(modules, '.bin', 'metastore'))
-  await symlink(
-    join(projectRoot, 'node_modules', '.bin', 'esbuild'),
-    join(modules, '.bin', 'esbuild'),
-  )
-  for (const name of ['vitest', 'valibot']) {
-    await symlink(join(projectRoot, 'node_modules', name), join(modules, name))
-  }
+  await linkPackage(folder.path)
   const [port] = await freePorts(1)
   const address = `127.0.0.1:${port}`
   const server = await StartedProcess.start({
