@@ -27,8 +27,8 @@ async function startResettingServer() {
 }
 
 /** Node lists only what keeps the process alive. */
-function referencedSockets(): string[] {
-  return process.getActiveResourcesInfo().filter((type) => /TCPSocket|Connect/.test(type))
+function referencedSockets(): number {
+  return process.getActiveResourcesInfo().filter((type) => /TCPSocket|Connect/.test(type)).length
 }
 
 async function failToRead(endpoint: string, timeoutMs: number): Promise<void> {
@@ -37,6 +37,8 @@ async function failToRead(endpoint: string, timeoutMs: number): Promise<void> {
 }
 
 test('a closed client resumes no connection attempt and leaves no socket after an outage', async () => {
+  // Test files share a process.
+  const earlierSockets = referencedSockets()
   using server = await startResettingServer()
   using other = await startResettingServer()
   await using client = connect(server.endpoint)
@@ -50,5 +52,5 @@ test('a closed client resumes no connection attempt and leaves no socket after a
   await failToRead(other.endpoint, longerThanBackoffMs)
   // The last attempt may have been under way.
   expect(server.connections()).toBeLessThanOrEqual(before + 1)
-  await expect.poll(referencedSockets).toEqual([])
+  await expect.poll(referencedSockets).toBeLessThanOrEqual(earlierSockets)
 })
