@@ -88,10 +88,9 @@ export interface EmbeddedStore
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
    * Streams a range in key order, in responses of about 1 MiB, all at the same revision. The last
-   * response carries the header, `more` and `count`. Responses are read on demand, and the revision
-   * is retained until iteration stops. The first iteration throws the same errors as {@link range},
-   * plus `unimplemented` for sorting and revision filters, and `too-many-requests` if too many
-   * streams are open.
+   * response carries the header, `more` and `count`. Responses are read on demand. The first
+   * iteration throws the errors of {@link range}, and `unimplemented` for revision filters. A later
+   * one throws `compacted` if the stream was idle for 5 s and its revision has been compacted.
    */
   rangeStream(
     request: MessageInit<RangeRequest>,

@@ -8,5 +8,8 @@ assert.deepEqual({ ...library }, { ...require('metastore-server') })
 assert.deepEqual({ ...client }, { ...require('metastore-server/client') })
 assert.equal(client.MetastoreError, library.MetastoreError)
 assert.match(require.resolve('metastore-server/proto/etcdserverpb/kv.proto'), /kv\.proto$/)
-assert.throws(() => require('metastore-server/main'), { code: 'ERR_PACKAGE_PATH_NOT_EXPORTED' })
+assert.match(require.resolve('metastore-server/main'), /main\.js$/)
+assert.throws(() => require('metastore-server/dist/index.js'), {
+  code: 'ERR_PACKAGE_PATH_NOT_EXPORTED',
+})
 console.log('ok')

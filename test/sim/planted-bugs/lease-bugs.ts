@@ -43,7 +43,14 @@ export const leaseBugs: readonly PlantedBug[] = [
           }
         },
       )
+      // Renewals would otherwise succeed, because they do not wait for entries to be applied.
+      const undoConfirmation = patch<RaftNode['confirmCommit']>(
+        RaftNode.prototype,
+        'confirmCommit',
+        () => RaftNode.prototype.readIndex,
+      )
       return () => {
+        undoConfirmation()
         undoRenewals()
         undoHealth()
       }

@@ -1,7 +1,8 @@
+import type { HeapItem } from '../../../src/base/min-heap.js'
 import type { SnapshotCapture } from '../../../src/consensus/driver/index.js'
 import { SnapshotStore } from '../../../src/consensus/driver/snapshots/snapshot-store.js'
 import type { SnapshotMetadata } from '../../../src/consensus/raft/index.js'
-import { DueBatches, type Expiring } from '../../../src/store/lease/due-batches.js'
+import { DueBatches } from '../../../src/store/lease/due-batches.js'
 import { LeaseCheckpoints, type TimedLease } from '../../../src/store/lease/lease-checkpoints.js'
 import { AttachedKeys } from '../../../src/store/mvcc/key-index/attached-keys.js'
 import { KeyRecords } from '../../../src/store/mvcc/key-index/key-records.js'
@@ -39,10 +40,10 @@ type Save = (
 
 interface DueLease extends TimedLease {
   deadlineMs: number
-  dueMs: number
+  rank: number
 }
 
-type Start = (this: DueBatches<Expiring>, items: Iterable<Expiring>) => void
+type Start = (this: DueBatches<HeapItem>, items: Iterable<HeapItem>) => void
 
 export const storeBugs: readonly PlantedBug[] = [
   {
@@ -114,7 +115,7 @@ export const storeBugs: readonly PlantedBug[] = [
         return function (items) {
           for (const [lease, deadlineMs] of before) {
             lease.deadlineMs = deadlineMs
-            lease.dueMs = deadlineMs
+            lease.rank = deadlineMs
           }
           before.clear()
           start.call(this, items)
