@@ -1,7 +1,7 @@
 // `metastore-server/client`: the network client alone. It must not import the server or native code, and loads grpc-js on first use.
-export type { ErrorCode } from './base/error-catalogue.js'
-export { isTemporaryError } from './base/error-kinds.js'
-export { MetastoreError } from './base/errors.js'
+export type { ErrorCode } from './base/errors/error-catalogue.js'
+export { isTemporaryError } from './base/errors/error-kinds.js'
+export { MetastoreError } from './base/errors/errors.js'
 export { type ClientTlsOptions, type ConnectOptions, connect } from './client/connect.js'
 export type {
   CampaignOptions,

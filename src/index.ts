@@ -1,5 +1,5 @@
-export type { LogFields, Logger } from './base/logger.js'
-export type { ConsoleLike, LoggerOption, PinoLike } from './base/logger-adapter.js'
+export type { LogFields, Logger } from './base/logging/logger.js'
+export type { ConsoleLike, LoggerOption, PinoLike } from './base/logging/logger-adapter.js'
 export * from './client.js'
 export type { AuthOptions, RoleOptions, UserOptions } from './embed/auth-options.js'
 export type {

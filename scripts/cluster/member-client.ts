@@ -1,5 +1,5 @@
 import type { Address } from '../../src/base/address.js'
-import { systemClock } from '../../src/base/clock.js'
+import { systemClock } from '../../src/base/time/clock.js'
 import { type CallStatus, statusCodes } from '../../src/net/rpc/call-context.js'
 import { type ClientCall, ClientConnection } from '../../src/net/rpc/client-connection.js'
 import type { MethodDescriptor } from '../../src/net/rpc/method.js'

@@ -1,14 +1,14 @@
 import { errorMapping, statusNumbers } from '../../src/api/grpc/error-mapping.js'
-import { type ErrorCode, errorCatalogue } from '../../src/base/error-catalogue.js'
-import { MetastoreError } from '../../src/base/errors.js'
-import { silentLogger } from '../../src/base/logger.js'
+import { type ErrorCode, errorCatalogue } from '../../src/base/errors/error-catalogue.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
+import { silentLogger } from '../../src/base/logging/logger.js'
 import { errorMeanings } from './error-meanings.js'
 
 export const errorCodesPagePath = 'docs/error-codes.md'
 
 const introduction = `# Error codes
 
-<!-- Generated from src/base/error-catalogue.ts, src/api/grpc/error-mapping.ts and scripts/generate/error-meanings.ts by \`npm run generate\`. Do not edit. -->
+<!-- Generated from src/base/errors/error-catalogue.ts, src/api/grpc/error-mapping.ts and scripts/generate/error-meanings.ts by \`npm run generate\`. Do not edit. -->
 
 Look up the \`code\` of a \`MetastoreError\`, or the gRPC status and message that other clients see.
 

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../../src/base/error-catalogue.js'
+import type { ErrorCode } from '../../src/base/errors/error-catalogue.js'
 
 /** One Markdown sentence for each error code whose default message does not explain itself. */
 export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {

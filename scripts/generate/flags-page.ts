@@ -1,10 +1,10 @@
 import type { Command, Option } from 'commander'
-import { clientFlags } from '../../src/cli/command-definition.js'
-import { allCommands, commandTree } from '../../src/cli/command-line.js'
+import { clientFlags } from '../../src/cli/parsing/command-definition.js'
+import { allCommands, commandTree } from '../../src/cli/parsing/command-line.js'
 import { ignoredFlagNames, unsupportedFlags } from '../../src/member/configuration/etcd-flags.js'
 import { gateFlags, renamedFlags } from '../../src/member/configuration/old-names.js'
-import type { Setting } from '../../src/member/configuration/setting.js'
-import { settingNames, settings } from '../../src/member/configuration/settings.js'
+import type { Setting } from '../../src/member/configuration/settings/setting.js'
+import { settingNames, settings } from '../../src/member/configuration/settings/settings.js'
 
 /** Relative to the project root. */
 export const flagsPagePath = 'docs/flags.md'

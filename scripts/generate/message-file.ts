@@ -45,7 +45,10 @@ function imports(file: ProtoFile, types: readonly protobuf.Type[]): string[] {
   const hasOlder = types.some((type) => omissibleNames(type).length > 0)
   const codecTypes = hasOlder ? ['MessageCodec', 'OlderLiterals'] : ['MessageCodec']
   const modules: [path: string, lines: string[]][] = [
-    ['../../base/bytes.js', importLines(usesBytes ? ['emptyBuffer'] : [], '../../base/bytes.js')],
+    [
+      '../../base/encoding/bytes.js',
+      importLines(usesBytes ? ['emptyBuffer'] : [], '../../base/encoding/bytes.js'),
+    ],
     ['../message-codec.js', importLines(codecTypes, '../message-codec.js', 'import type')],
     ['../reader.js', importLines(['Reader'], '../reader.js')],
     ['../writer.js', importLines(['messageWriter', 'type Writer'], '../writer.js')],

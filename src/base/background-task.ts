@@ -1,5 +1,5 @@
 import { type CancelSignal, CancelSource } from './cancel-signal.js'
-import { MetastoreError } from './errors.js'
+import { MetastoreError } from './errors/errors.js'
 
 /** Runs in the background until closed. */
 export class BackgroundTask {

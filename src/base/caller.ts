@@ -1,4 +1,4 @@
-import type { MetastoreError } from './errors.js'
+import type { MetastoreError } from './errors/errors.js'
 
 /**
  * The identity behind a request. Spread {@link anonymous} to create one: a uniform shape keeps V8's

@@ -1,4 +1,4 @@
-import { hasCode, MetastoreError } from './errors.js'
+import { hasCode, MetastoreError } from './errors/errors.js'
 
 /** Called on cancellation. The object form avoids allocating a closure. */
 export type CancelListener = (() => void) | { handleEvent(): void }

@@ -1,4 +1,4 @@
-import { invariant } from './errors.js'
+import { invariant } from './errors/errors.js'
 
 /** Intrusive list pointers, managed by {@link LinkedSet}. */
 export interface Linked {

@@ -1,4 +1,4 @@
-import { type ByteString, prefixEnd } from './byte-string.js'
+import { type ByteString, prefixEnd } from './encoding/byte-string.js'
 
 const firstPageKeys = 32
 const maxPageKeys = 10_000

@@ -1,4 +1,4 @@
-import { MetastoreError } from './errors.js'
+import { MetastoreError } from './errors/errors.js'
 
 /** Request metadata with the reason for a write, as percent-encoded UTF-8. */
 export const reasonHeader = 'metastore-reason'

@@ -1,4 +1,4 @@
-import { fromByteString, prefixEnd, toByteString } from './bytes.js'
+import { fromByteString, prefixEnd, toByteString } from './encoding/bytes.js'
 import { reservedPrefix } from './reserved-prefix.js'
 
 const start = fromByteString(reservedPrefix)

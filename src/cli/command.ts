@@ -1,10 +1,10 @@
-import { hasCode, messageOf } from '../base/errors.js'
+import { hasCode, messageOf } from '../base/errors/errors.js'
 import { readConfigText } from '../member/configuration/index.js'
-import type { Subcommand } from './command-definition.js'
-import { type Invocation, readInvocation } from './command-line.js'
-import { drained, printProblem } from './printing.js'
-import type { CommandProcess } from './serve.js'
-import { definitionsOf } from './subcommands.js'
+import { drained, printProblem } from './output/printing.js'
+import type { Subcommand } from './parsing/command-definition.js'
+import { type Invocation, readInvocation } from './parsing/command-line.js'
+import { definitionsOf } from './parsing/subcommands.js'
+import type { CommandProcess } from './serve/serve.js'
 
 const exitCodes = { ok: 0, failed: 1, misconfigured: 2 } as const
 
@@ -30,18 +30,18 @@ export async function runCommand(process: CommandProcess): Promise<number> {
     return exitCodes.ok
   }
   // Imported lazily because `--help` and `--version` do not need the server code.
-  const { serve } = await import('./serve.js')
+  const { serve } = await import('./serve/serve.js')
   return exitCodes[await serve(invocation, process)]
 }
 
 async function runSubcommand(command: Subcommand, process: CommandProcess): Promise<number> {
   if (command.path[0] === 'healthcheck') {
-    return (await import('./health-check.js')).runHealthCheck(command, process)
+    return (await import('./commands/health-check.js')).runHealthCheck(command, process)
   }
   const definitions = definitionsOf(command.path)
   const run = await definitions.findLast(({ load }) => load !== undefined)?.load?.()
   if (run === undefined) throw new Error(`${command.path.join(' ')} has no handler`)
-  const { completeConnection, withAdvice } = await import('./connection-setup.js')
+  const { completeConnection, withAdvice } = await import('./commands/connection-setup.js')
   const options = definitions.at(-1)?.flags ?? []
   try {
     return (await run(await completeConnection(command, options, process), process)) ?? exitCodes.ok

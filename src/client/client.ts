@@ -1,7 +1,5 @@
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import { type Event, EventType, type KeyValue } from '../wire/index.js'
-import { type CampaignOptions, type CampaignWork, campaign } from './campaign.js'
-import type { ClusterStatus } from './cluster-status.js'
 import {
   defaultTtlSeconds,
   Ownership,
@@ -17,6 +15,10 @@ import {
   type Entry,
   type MalformedValueOptions,
 } from './context.js'
+import { type CampaignOptions, type CampaignWork, campaign } from './coordination/campaign.js'
+import { watchLeaders } from './coordination/leaders.js'
+import { Leadership, Lock } from './coordination/lock.js'
+import { Registration } from './coordination/registration.js'
 import {
   type DiffOptions,
   type DiffResult,
@@ -33,11 +35,12 @@ import {
 } from './history.js'
 import type { PointInTime } from './history-calls.js'
 import type { KeyRange } from './keys.js'
-import { watchLeaders } from './leaders.js'
 import { grantLease, type Lease, type LeaseOptions } from './lease.js'
 import { callListener } from './listeners.js'
-import { LiveMap, type LiveOptions } from './live.js'
-import { Leadership, Lock } from './lock.js'
+import { LiveMap, type LiveOptions } from './live/live.js'
+import { Subscription } from './live/subscription.js'
+import type { ClusterStatus } from './operations/cluster-status.js'
+import { readStatus, type StatusOptions } from './operations/status.js'
 import {
   type RangeOptions,
   type RangeResult,
@@ -47,10 +50,7 @@ import {
   type ScanOptions,
   scan,
 } from './reads.js'
-import { Registration } from './registration.js'
 import { type StandardSchema, schemaValues } from './schema.js'
-import { readStatus, type StatusOptions } from './status.js'
-import { Subscription } from './subscription.js'
 import { Topics } from './topics/index.js'
 import { type Transaction, type TransactOptions, transact } from './transaction.js'
 import {

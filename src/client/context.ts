@@ -1,13 +1,13 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
-import type { Clock } from '../base/clock.js'
-import { hasCode } from '../base/errors.js'
-import type { ProcessRef } from '../base/process-ref.js'
+import { hasCode } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
+import type { Clock } from '../base/time/clock.js'
+import type { ProcessRef } from '../base/time/process-ref.js'
 import type { KeyValue } from '../wire/index.js'
 import type { StoreCalls } from './concurrency/index.js'
 import { KeyCodec } from './keys.js'
 import { callListener, warn } from './listeners.js'
-import type { Rpc } from './rpc.js'
+import type { Rpc } from './transport/rpc.js'
 import { andThen, UnreadableValueError, type ValueCodec } from './values.js'
 
 /** A key, its value and the revision of its last modification. */

@@ -1,6 +1,6 @@
 import { readCanceledError } from '../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
-import { type PointInTime as ParsedPoint, parsePointInTime } from '../base/point-in-time.js'
+import { hasCode, MetastoreError } from '../base/errors/errors.js'
+import { type PointInTime as ParsedPoint, parsePointInTime } from '../base/time/point-in-time.js'
 import {
   DiffRequest,
   DiffResponse,
@@ -15,7 +15,7 @@ import {
   RollbackResponse,
 } from '../wire/index.js'
 import type { ClientCallOptions, ClientConnection } from './context.js'
-import type { Method, RpcOptions } from './rpc.js'
+import type { Method, RpcOptions } from './transport/rpc.js'
 
 /**
  * A revision, or a time that stands for the last revision at or before it. A string is a duration

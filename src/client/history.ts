@@ -1,5 +1,5 @@
-import { emptyBuffer } from '../base/bytes.js'
 import { readCanceledError } from '../base/cancel-signal.js'
+import { emptyBuffer } from '../base/encoding/bytes.js'
 import {
   EventType,
   type KeyDiff,

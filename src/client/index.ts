@@ -1,4 +1,3 @@
-export type { CampaignOptions, CampaignWork } from './campaign.js'
 export {
   type Change,
   type Client,
@@ -6,7 +5,6 @@ export {
   textClient,
   type WatchOptions,
 } from './client.js'
-export type { ClusterStatus, MemberStatus } from './cluster-status.js'
 export { readPages, Watch } from './concurrency/index.js'
 export {
   type ClientTlsOptions,
@@ -17,7 +15,9 @@ export {
   type StoreOptions,
 } from './connect.js'
 export type { ClientCallOptions, Entry } from './context.js'
-export { lacksCredentials, startAdvice } from './error-context.js'
+export type { CampaignOptions, CampaignWork } from './coordination/campaign.js'
+export type { Leadership, Lock } from './coordination/lock.js'
+export type { Registration } from './coordination/registration.js'
 export type {
   DiffOptions,
   DiffResult,
@@ -31,23 +31,23 @@ export type {
 export { callHistory, historyMethods, type PointInTime, revisionOf } from './history-calls.js'
 export type { KeyError } from './key-error.js'
 export type { Lease, LeaseOptions } from './lease.js'
-export type { LiveMap, LiveOptions } from './live.js'
-export type { LiveChange } from './live-copy.js'
-export type { LiveError, LiveEvents } from './live-emitter.js'
+export type { LiveMap, LiveOptions } from './live/live.js'
+export type { LiveChange } from './live/live-copy.js'
+export type { LiveError, LiveEvents } from './live/live-emitter.js'
+export type { Subscription } from './live/subscription.js'
 export { localRpc } from './local-rpc.js'
-export type { Leadership, Lock } from './lock.js'
-export { Mirror, type MirrorProgress } from './mirror.js'
+export type { ClusterStatus, MemberStatus } from './operations/cluster-status.js'
+export { Mirror, type MirrorProgress } from './operations/mirror.js'
+export { readSnapshot } from './operations/snapshot.js'
+export { readStatus, type StatusOptions } from './operations/status.js'
 export type { RangeOptions, RangeResult, ReadOptions, ScanOptions } from './reads.js'
-export type { Registration } from './registration.js'
-export type { RemoteStore } from './remote-store.js'
-export { rpcWithProcessRef } from './rpc.js'
 export type { StandardSchema } from './schema.js'
-export { readSnapshot } from './snapshot.js'
-export { readStatus, type StatusOptions } from './status.js'
-export type { Subscription } from './subscription.js'
 export { pollPartitions } from './topics/poll-partitions.js'
 export { SharedReads } from './topics/shared-reads.js'
 export type { Transaction, TransactionPutOptions, TransactOptions } from './transaction.js'
+export { lacksCredentials, startAdvice } from './transport/error-context.js'
+export type { RemoteStore } from './transport/remote-store.js'
+export { rpcWithProcessRef } from './transport/rpc.js'
 export type { UnreadableValueError } from './values.js'
 export type {
   DeletePrefixResult,

@@ -1,5 +1,5 @@
-import { MetastoreError, messageOf } from '../base/errors.js'
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
+import { MetastoreError, messageOf } from '../base/errors/errors.js'
 
 /** A failure of a background task, with the key or prefix that the task works on. */
 export class KeyError extends MetastoreError {

@@ -1,4 +1,4 @@
-import { emptyBuffer, prefixRange, toByteString } from '../base/bytes.js'
+import { emptyBuffer, prefixRange, toByteString } from '../base/encoding/bytes.js'
 import { textBytes } from './values.js'
 
 /** A single key, or the keys from `key` up to but excluding `rangeEnd`. */

@@ -1,5 +1,5 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
+import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { defaultTtlSeconds, Session } from './concurrency/index.js'
 import type { ClientConnection } from './context.js'
 import { checkOptions } from './values.js'

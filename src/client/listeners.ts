@@ -1,5 +1,5 @@
-import { messageOf } from '../base/errors.js'
-import { abridge, escapeControls } from '../base/quoting.js'
+import { abridge, escapeControls } from '../base/encoding/quoting.js'
+import { messageOf } from '../base/errors/errors.js'
 
 /** Calls a user's listener. If it throws or rejects, the error goes to `onFailure`. */
 export function callListener<T>(

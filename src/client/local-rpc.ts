@@ -11,8 +11,8 @@ import {
   responseOf,
   responsesOf,
   type StartCall,
-} from './open-call.js'
-import type { Method, Rpc } from './rpc.js'
+} from './transport/open-call.js'
+import type { Method, Rpc } from './transport/rpc.js'
 
 /** Runs an embedded server's handlers directly, with the permissions of the embedding program. */
 export function localRpc(starter: CallStarter | undefined, endpoints: readonly string[]): Rpc {

@@ -1,6 +1,6 @@
-import { type ByteString, toByteString } from '../base/bytes.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
-import { hasCode } from '../base/errors.js'
+import { type ByteString, toByteString } from '../base/encoding/bytes.js'
+import { hasCode } from '../base/errors/errors.js'
 import { Compare, CompareResult, CompareTarget, type KeyValue } from '../wire/index.js'
 import type { StoreCalls } from './concurrency/index.js'
 import type { KeyRange } from './keys.js'

@@ -1,5 +1,5 @@
-import { MetastoreError, messageOf } from '../base/errors.js'
-import { excerpt } from '../base/quoting.js'
+import { excerpt } from '../base/encoding/quoting.js'
+import { MetastoreError, messageOf } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
 import { andThen, jsonValues, type ValueCodec } from './values.js'
 

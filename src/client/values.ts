@@ -1,7 +1,7 @@
 import { inspect, types } from 'node:util'
 import { isSignal } from '../base/cancel-signal.js'
-import { MetastoreError, messageOf } from '../base/errors.js'
-import { excerpt, quote } from '../base/quoting.js'
+import { excerpt, quote } from '../base/encoding/quoting.js'
+import { MetastoreError, messageOf } from '../base/errors/errors.js'
 import { isPromise, isUint8Array } from '../base/realm.js'
 import { maxReasonBytes } from '../base/reason.js'
 

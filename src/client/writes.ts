@@ -1,5 +1,5 @@
-import { hasCode, MetastoreError } from '../base/errors.js'
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
 import {
   DeleteRangeRequest,

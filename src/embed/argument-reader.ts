@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { type CancelSignal, CancelSource, isSignal } from '../base/cancel-signal.js'
-import { MetastoreError } from '../base/errors.js'
+import { MetastoreError } from '../base/errors/errors.js'
 import type { MembersOptions } from '../store/store.js'
 import type { WatchSink } from '../store/watch/index.js'
 import { Compare, CompareTarget } from '../wire/index.js'

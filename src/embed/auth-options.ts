@@ -1,8 +1,8 @@
 import * as v from 'valibot'
-import { prefixRange, toByteString } from '../base/bytes.js'
-import type { ErrorCode } from '../base/error-catalogue.js'
-import { configurationError, hasCode } from '../base/errors.js'
-import { excerpt, quote } from '../base/quoting.js'
+import { prefixRange, toByteString } from '../base/encoding/bytes.js'
+import { excerpt, quote } from '../base/encoding/quoting.js'
+import type { ErrorCode } from '../base/errors/error-catalogue.js'
+import { configurationError, hasCode } from '../base/errors/errors.js'
 import type { Store } from '../store/index.js'
 import { type ChangeAuth, PermissionType, UserAddOptions } from '../wire/index.js'
 

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
-import type { MetastoreError } from '../base/errors.js'
-import { queueMicrotask } from '../base/timers.js'
+import type { MetastoreError } from '../base/errors/errors.js'
+import { queueMicrotask } from '../base/time/timers.js'
 import type { CallOptions, Store } from '../store/index.js'
 import type { MembersOptions } from '../store/store.js'
 import type { WatchSink, WatchStream } from '../store/watch/index.js'

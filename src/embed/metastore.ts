@@ -1,11 +1,11 @@
-import '../base/text-globals.js'
+import '../base/encoding/text-globals.js'
 import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { endpointOf } from '../base/address.js'
-import { systemClock } from '../base/clock.js'
-import { configurationError } from '../base/errors.js'
-import { isLoggerOption, type LoggerOption, toLogger } from '../base/logger-adapter.js'
-import { ProcessRef, withProcessRef } from '../base/process-ref.js'
+import { configurationError } from '../base/errors/errors.js'
+import { isLoggerOption, type LoggerOption, toLogger } from '../base/logging/logger-adapter.js'
+import { systemClock } from '../base/time/clock.js'
+import { ProcessRef, withProcessRef } from '../base/time/process-ref.js'
 import { type Client, localRpc, rpcWithProcessRef, textClient } from '../client/index.js'
 import {
   deprecatedSettings,

@@ -1,8 +1,8 @@
 import { topicKeeper } from '../base/caller.js'
-import { configurationError, hasCode, messageOf } from '../base/errors.js'
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
+import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
 import { isUint8Array } from '../base/realm.js'
-import { monotonicMs, sleep } from '../base/timers.js'
+import { monotonicMs, sleep } from '../base/time/timers.js'
 import type { Store } from '../store/store.js'
 import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
 

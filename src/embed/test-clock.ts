@@ -1,9 +1,9 @@
 import { types } from 'node:util'
-import type { Clock, Timer } from '../base/clock.js'
-import { configurationError } from '../base/errors.js'
-import { ProcessRef } from '../base/process-ref.js'
-import { setImmediate } from '../base/timers.js'
-import { durationOrZero, readValue } from '../member/configuration/values.js'
+import { configurationError } from '../base/errors/errors.js'
+import type { Clock, Timer } from '../base/time/clock.js'
+import { ProcessRef } from '../base/time/process-ref.js'
+import { setImmediate } from '../base/time/timers.js'
+import { durationOrZero, readValue } from '../member/configuration/syntax/values.js'
 import type { ReplicatedStore } from '../store/index.js'
 
 /** The members of a cluster whose leases use a {@link TestClock}. */

@@ -1,6 +1,6 @@
 import { alarmText } from '../api/grpc/index.js'
 import { toHexId } from '../base/ids.js'
-import type { LogFields, Logger } from '../base/logger.js'
+import type { LogFields, Logger } from '../base/logging/logger.js'
 import type { MemberInfo } from '../store/index.js'
 import { type AlarmMember, AlarmType } from '../wire/index.js'
 

@@ -1,4 +1,4 @@
-import type { Logger } from '../base/logger.js'
+import type { Logger } from '../base/logging/logger.js'
 import type { MemoryStatus, MemoryWarning } from '../store/index.js'
 import { spaceHint } from './cluster-log.js'
 

@@ -1,6 +1,6 @@
 import { sep } from 'node:path'
 import { AuditLog } from '../api/grpc/index.js'
-import { logCounts } from '../base/logger.js'
+import { logCounts } from '../base/logging/logger.js'
 import type { AuditOutput } from './environment.js'
 import type { Startup } from './startup.js'
 

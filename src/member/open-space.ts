@@ -1,4 +1,4 @@
-import { DiskGuard, type SpaceGuard, unguarded } from '../base/disk-guard.js'
+import { DiskGuard, type SpaceGuard, unguarded } from '../base/disk/disk-guard.js'
 import { spaceHint as hint } from './cluster-log.js'
 import type { Startup } from './startup.js'
 

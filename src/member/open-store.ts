@@ -1,6 +1,6 @@
-import { configurationError, MetastoreError, messageOf } from '../base/errors.js'
+import { MemoryBudget } from '../base/budgets/memory-budget.js'
+import { configurationError, MetastoreError, messageOf } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
-import { MemoryBudget } from '../base/memory-budget.js'
 import { entriesLost, type NodeStorage } from '../consensus/driver/index.js'
 import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
 import { MemoryEngine, type ReplaceableEngine } from '../store/engine/index.js'

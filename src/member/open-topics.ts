@@ -1,4 +1,4 @@
-import { messageOf } from '../base/errors.js'
+import { messageOf } from '../base/errors/errors.js'
 import { isError } from '../base/realm.js'
 import { Topics } from '../topics/controller/index.js'
 import type { PartitionGroups } from '../topics/partitions/index.js'

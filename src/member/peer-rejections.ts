@@ -1,4 +1,4 @@
-import type { Bootstrap } from './bootstrap.js'
+import type { Bootstrap } from './bootstrap/bootstrap.js'
 import type { PeerHostOptions } from './peer-host.js'
 import { removedError } from './self-replacement.js'
 import type { Startup } from './startup.js'

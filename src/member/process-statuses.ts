@@ -14,9 +14,9 @@ import {
   type GetClientActivityResponse,
   MemberStatus,
 } from '../wire/index.js'
-import type { BootstrapCheck } from './bootstrap-check.js'
+import type { BackupCounts } from './backup/scheduled-backups.js'
+import type { BootstrapCheck } from './bootstrap/bootstrap-check.js'
 import type { MemberTls } from './environment.js'
-import type { BackupCounts } from './scheduled-backups.js'
 
 export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
 

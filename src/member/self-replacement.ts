@@ -1,5 +1,5 @@
-import { errorCatalogue } from '../base/error-catalogue.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
+import { errorCatalogue } from '../base/errors/error-catalogue.js'
+import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { MemberIdentity } from './data-directory/data-directory.js'

@@ -1,4 +1,4 @@
-import type { Clock } from '../base/clock.js'
+import type { Clock } from '../base/time/clock.js'
 import type { Pause } from './mvcc/index.js'
 
 /** Roughly the latency of a write on a fast disk. */

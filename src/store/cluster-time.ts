@@ -1,5 +1,5 @@
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
-import type { Clock } from '../base/clock.js'
+import type { Clock } from '../base/time/clock.js'
 import type { TimeReading } from './clock-glitches.js'
 
 /** A member uses its own clock if that is within this distance of the others'. */

@@ -1,6 +1,6 @@
-import type { Clock } from '../base/clock.js'
-import type { MemoryBudget } from '../base/memory-budget.js'
+import type { MemoryBudget } from '../base/budgets/memory-budget.js'
 import type { Random } from '../base/random.js'
+import type { Clock } from '../base/time/clock.js'
 import type { RaftNode } from '../consensus/driver/index.js'
 import type { Engine } from './engine/index.js'
 import type { Members, MemberVersions } from './membership/members.js'

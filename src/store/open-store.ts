@@ -1,6 +1,6 @@
-import type { Clock } from '../base/clock.js'
-import { MemoryBudget } from '../base/memory-budget.js'
+import { MemoryBudget } from '../base/budgets/memory-budget.js'
 import type { Random } from '../base/random.js'
+import type { Clock } from '../base/time/clock.js'
 import { RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
 import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
 import { AuthService } from './auth/auth-service.js'

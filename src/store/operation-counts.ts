@@ -1,7 +1,7 @@
-import type { Clock } from '../base/clock.js'
-import { MetastoreError } from '../base/errors.js'
+import { MetastoreError } from '../base/errors/errors.js'
 import { doubled, Histogram } from '../base/histogram.js'
-import type { RequestTiming } from '../base/request-timing.js'
+import type { Clock } from '../base/time/clock.js'
+import type { RequestTiming } from '../base/time/request-timing.js'
 import type { Command, TxnResponse } from '../wire/index.js'
 import { type ApplyOutcome, type CommandKind, kindOf, Rejection } from './mvcc/index.js'
 

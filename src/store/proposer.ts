@@ -1,6 +1,6 @@
 import { type Caller, program } from '../base/caller.js'
 import { abortable, writeCanceledError } from '../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
+import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { requireReason } from '../base/reason.js'
 import {
   type Envelope,

@@ -1,8 +1,8 @@
-import { asBuffer } from '../base/bytes.js'
 import { type Caller, program } from '../base/caller.js'
-import { MetastoreError, messageOf } from '../base/errors.js'
+import { asBuffer } from '../base/encoding/bytes.js'
+import { MetastoreError, messageOf } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
-import type { RequestTiming } from '../base/request-timing.js'
+import type { RequestTiming } from '../base/time/request-timing.js'
 import { isOlder } from '../base/version.js'
 import type {
   AppliedEntry,

@@ -1,8 +1,8 @@
 import type { BackgroundTask } from '../base/background-task.js'
-import type { ByteShare } from '../base/byte-budget.js'
+import type { ByteShare } from '../base/budgets/byte-budget.js'
+import type { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { anonymous, program } from '../base/caller.js'
-import { MetastoreError } from '../base/errors.js'
-import type { MemoryBudget } from '../base/memory-budget.js'
+import { MetastoreError } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
 import type { RaftStatus } from '../consensus/driver/index.js'
 import {

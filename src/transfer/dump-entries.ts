@@ -1,7 +1,7 @@
 // Reads the files that list complete keys: our exports, and the output of `etcdctl get -w json` and
 // `consul kv export`.
 
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
 import { exportMarker, exportVersion } from './export-file.js'
 import { type FileEntry, ImportError } from './file-entry.js'
 import type { ByteString } from './stored-entry.js'

@@ -1,6 +1,6 @@
 // Parses .env files. dotenv and util.parseEnv skip malformed lines and report no positions.
 
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
 import { type FileEntry, ImportError } from './file-entry.js'
 import { encodeText } from './tree.js'
 

@@ -1,6 +1,6 @@
 // Decodes a file and reads it in a given format.
 
-import { decodeText, isValidUnicode, undecodable } from '../base/text-decoding.js'
+import { decodeText, isValidUnicode, undecodable } from '../base/encoding/text-decoding.js'
 import { type Dump, readDump } from './dump-entries.js'
 import { envEntries } from './env-file.js'
 import { type FileEntry, ImportError, importLimits } from './file-entry.js'

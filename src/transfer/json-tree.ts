@@ -1,5 +1,5 @@
 import { printParseErrorCode, visit } from 'jsonc-parser'
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
 import { Allowance, ImportError, importLimits } from './file-entry.js'
 import { addField, checkDepth, type List, type Mapping, type Tree } from './tree.js'
 

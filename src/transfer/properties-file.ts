@@ -2,7 +2,7 @@
 // \u escapes and on some continuation lines, so those are handled here.
 
 import { type Pair, parseLines } from 'dot-properties'
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { encodeText } from './tree.js'
 import { quoteKey } from './utf8.js'

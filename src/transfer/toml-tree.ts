@@ -1,7 +1,7 @@
 // smol-toml returns only values: it drops lines, the spelling of floats and microseconds.
 
 import { type AST, ParseError, parseTOML } from 'toml-eslint-parser'
-import { excerpt } from '../base/quoting.js'
+import { excerpt } from '../base/encoding/quoting.js'
 import { ImportError } from './file-entry.js'
 import { addField, checkDepth, type Mapping, type Tree } from './tree.js'
 

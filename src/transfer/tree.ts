@@ -1,6 +1,6 @@
 // The syntax tree that JSON, YAML and TOML are parsed into. Scalars keep their spelling.
 
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
 import { ImportError, importLimits } from './file-entry.js'
 import type { ByteString } from './stored-entry.js'
 import { fromText } from './utf8.js'

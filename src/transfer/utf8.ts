@@ -1,4 +1,4 @@
-import { quote } from '../base/quoting.js'
+import { quote } from '../base/encoding/quoting.js'
 import type { ByteString } from './stored-entry.js'
 
 const nonAscii = /[\u0080-\uffff]/

@@ -11,7 +11,7 @@ import {
   type YAMLMap,
   type Scalar as YamlScalar,
 } from 'yaml'
-import { excerpt } from '../base/quoting.js'
+import { excerpt } from '../base/encoding/quoting.js'
 import { Allowance, ImportError, importLimits } from './file-entry.js'
 import { addField, checkDepth, type Mapping, type Scalar, type Tree } from './tree.js'
 

@@ -1,4 +1,4 @@
-import type { Codec } from '../base/bytes.js'
+import type { Codec } from '../base/encoding/bytes.js'
 import type { BlockPart } from './deprecated/key-value-block.js'
 import { ResponseHeader } from './generated/etcdserverpb-header.js'
 import { RangeResponse } from './generated/etcdserverpb-kv.js'

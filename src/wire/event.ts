@@ -1,4 +1,4 @@
-import { emptyBuffer } from '../base/bytes.js'
+import { emptyBuffer } from '../base/encoding/bytes.js'
 import { EventType } from './generated/mvccpb-kv.js'
 import { KeyValue } from './key-value.js'
 import { Reader } from './reader.js'

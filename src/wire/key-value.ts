@@ -1,4 +1,4 @@
-import { asBuffer, type ByteString, emptyBuffer } from '../base/bytes.js'
+import { asBuffer, type ByteString, emptyBuffer } from '../base/encoding/bytes.js'
 import { Reader } from './reader.js'
 import { rowWriter } from './writer.js'
 

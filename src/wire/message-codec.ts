@@ -1,4 +1,4 @@
-import type { Codec } from '../base/bytes.js'
+import type { Codec } from '../base/encoding/bytes.js'
 import type { Reader } from './reader.js'
 import type { Writer } from './writer.js'
 

@@ -1,5 +1,5 @@
-import { asBuffer, emptyBuffer } from '../base/bytes.js'
-import { MetastoreError } from '../base/errors.js'
+import { asBuffer, emptyBuffer } from '../base/encoding/bytes.js'
+import { MetastoreError } from '../base/errors/errors.js'
 
 const maxDepth = 100
 const twoTo32 = 0x1_0000_0000

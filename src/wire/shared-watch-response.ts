@@ -1,4 +1,4 @@
-import type { Codec } from '../base/bytes.js'
+import type { Codec } from '../base/encoding/bytes.js'
 import type { Event } from './event.js'
 import { ResponseHeader } from './generated/etcdserverpb-header.js'
 import { WatchResponse } from './generated/etcdserverpb-watch.js'

@@ -1,4 +1,4 @@
-import { emptyBuffer } from '../base/bytes.js'
+import { emptyBuffer } from '../base/encoding/bytes.js'
 
 const messageChunkBytes = 32 * 1024
 const rowChunkBytes = 8 * 1024

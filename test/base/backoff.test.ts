@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { backoffMs } from '../../src/base/backoff.js'
+import { backoffMs } from '../../src/base/time/backoff.js'
 
 const backoff = { firstMs: 20, maxMs: 100 }
 const retries = [0, 1, 2, 3, 5000]

@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test, vi } from 'vitest'
-import { BlockSizes } from '../../src/base/block-size.js'
+import { BlockSizes } from '../../src/base/disk/block-size.js'
 
 const virtiofs = { type: 0x65735546, bsize: 1024 * 1024 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { fromByteString, orderedId } from '../../src/base/bytes.js'
+import { fromByteString, orderedId } from '../../src/base/encoding/bytes.js'
 
 test('encodes signed and unsigned IDs as 64-bit big-endian', () => {
   for (const id of [

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { crc32c } from '../../src/base/crc32c.js'
+import { crc32c } from '../../src/base/encoding/crc32c.js'
 
 test('matches the CRC-32C check value', () => {
   expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283)

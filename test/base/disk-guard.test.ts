@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DiskGuard } from '../../src/base/disk-guard.js'
+import { DiskGuard } from '../../src/base/disk/disk-guard.js'
 import { seededRandom } from '../../src/base/random.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { SimulatedDisk } from '../sim/simulated-disk.js'

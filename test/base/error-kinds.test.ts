@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { errorCatalogue } from '../../src/base/error-catalogue.js'
-import { isTemporary, isUnavailable } from '../../src/base/error-kinds.js'
-import { MetastoreError } from '../../src/base/errors.js'
+import { errorCatalogue } from '../../src/base/errors/error-catalogue.js'
+import { isTemporary, isUnavailable } from '../../src/base/errors/error-kinds.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 
 test('a single request retries exactly the errors with status Unavailable', () => {
   for (const [code, { status }] of Object.entries(errorCatalogue)) {

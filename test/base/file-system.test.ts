@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { systemFileSystem } from '../../src/base/file-system.js'
+import { systemFileSystem } from '../../src/base/disk/file-system.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
 test('creates a directory recursively and idempotently', async () => {

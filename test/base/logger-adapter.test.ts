@@ -2,9 +2,9 @@ import { Console } from 'node:console'
 import { PassThrough } from 'node:stream'
 import { pino } from 'pino'
 import { expect, test } from 'vitest'
-import { MetastoreError } from '../../src/base/errors.js'
-import { type Logger, silentLogger } from '../../src/base/logger.js'
-import { toLogger } from '../../src/base/logger-adapter.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
+import { type Logger, silentLogger } from '../../src/base/logging/logger.js'
+import { toLogger } from '../../src/base/logging/logger-adapter.js'
 import { createMetastore } from '../support/embedded-server.js'
 
 function recordingPino() {

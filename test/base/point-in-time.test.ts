@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
-import { formatLocalTime, parsePointInTime, type TimeZone } from '../../src/base/point-in-time.js'
+import {
+  formatLocalTime,
+  parsePointInTime,
+  type TimeZone,
+} from '../../src/base/time/point-in-time.js'
 
 const now = Date.parse('2026-06-15T12:00:00Z')
 const hour = 3_600_000

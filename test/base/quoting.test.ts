@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { abridge, escapeControls, excerpt, quote } from '../../src/base/quoting.js'
+import { abridge, escapeControls, excerpt, quote } from '../../src/base/encoding/quoting.js'
 
 test('short printable input is unchanged', () => {
   expect(excerpt('a "b" é\t\\')).toBe('a "b" é\t\\')

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
-import { messageOf } from '../../src/base/errors.js'
+import { messageOf } from '../../src/base/errors/errors.js'
 import { isError, isPromise, isUint8Array } from '../../src/base/realm.js'
 import { createMetastore } from '../support/embedded-server.js'
 

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
+import {
+  Reservation,
+  ResponseMemory,
+  UnsentResponses,
+} from '../../src/base/budgets/response-memory.js'
 import { CancelSource } from '../../src/base/cancel-signal.js'
-import { Reservation, ResponseMemory, UnsentResponses } from '../../src/base/response-memory.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 const mebibyte = 1024 * 1024

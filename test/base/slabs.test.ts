@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Slabs } from '../../src/base/slabs.js'
+import { Slabs } from '../../src/base/encoding/slabs.js'
 import { Segments } from '../../src/store/mvcc/key-index/segments.js'
 import { RowCache } from '../../src/store/mvcc/rows/row-cache.js'
 

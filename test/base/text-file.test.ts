@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { decodeText, undecodable } from '../../src/base/text-decoding.js'
-import { readTextFile } from '../../src/base/text-file.js'
+import { readTextFile } from '../../src/base/disk/text-file.js'
+import { decodeText, undecodable } from '../../src/base/encoding/text-decoding.js'
 
 const text = 'name: é€😀\n'
 

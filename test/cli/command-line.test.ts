@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { allCommands, commandTree } from '../../src/cli/command-line.js'
-import { counted } from '../../src/cli/printing.js'
+import { counted } from '../../src/cli/output/printing.js'
+import { allCommands, commandTree } from '../../src/cli/parsing/command-line.js'
 import { invoke, rejection } from '../member/configuration/invoke.js'
 
 test.each<[string, string, string[], Record<string, string>]>([

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { allCommands, commandTree } from '../../src/cli/command-line.js'
+import { allCommands, commandTree } from '../../src/cli/parsing/command-line.js'
 import { formatNames } from '../../src/transfer/import-formats.js'
 import { invoke } from '../member/configuration/invoke.js'
 

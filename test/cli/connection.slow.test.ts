@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events'
 import { PassThrough } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ClientFlags } from '../../src/cli/client-flags.js'
 import { runCommand } from '../../src/cli/command.js'
-import { clientFlags } from '../../src/cli/command-definition.js'
-import { completeConnection } from '../../src/cli/connection-setup.js'
+import { ClientFlags } from '../../src/cli/commands/client-flags.js'
+import { completeConnection } from '../../src/cli/commands/connection-setup.js'
+import { clientFlags } from '../../src/cli/parsing/command-definition.js'
 import { connect, connectStore } from '../../src/client/index.js'
 import type { Metastore } from '../../src/index.js'
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { collectWhenIdle, v8Collector } from '../../src/cli/idle-collection.js'
+import { collectWhenIdle, v8Collector } from '../../src/cli/serve/idle-collection.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 const mebibyte = 1024 * 1024

@@ -2,8 +2,8 @@ import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { openLogger } from '../../src/cli/logging.js'
-import { RotatingLog } from '../../src/cli/rotating-log.js'
+import { openLogger } from '../../src/cli/serve/logging.js'
+import { RotatingLog } from '../../src/cli/serve/rotating-log.js'
 import { type LogRotation, readLogRotation } from '../../src/member/configuration/log-rotation.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 

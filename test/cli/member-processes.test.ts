@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { findMemberProcesses } from '../../src/cli/member-processes.js'
+import { findMemberProcesses } from '../../src/cli/commands/member-processes.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
 test('finds the server among the processes of a container', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { printLine, printProblem } from '../../src/cli/printing.js'
+import { printLine, printProblem } from '../../src/cli/output/printing.js'
 
 function capture(isTTY: boolean) {
   const chunks: Buffer[] = []

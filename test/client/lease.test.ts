@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../src/base/errors.js'
-import { ProcessRef } from '../../src/base/process-ref.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
+import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { textClient } from '../../src/client/index.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { ServedClient, ways } from './client-fixture.js'

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { MetastoreError } from '../../src/base/errors.js'
-import { ProcessRef } from '../../src/base/process-ref.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
+import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { textClient } from '../../src/client/index.js'
 import { EventType } from '../../src/wire/index.js'
 import { FakeClock, settled } from '../support/fake-clock.js'

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { ProcessRef } from '../../src/base/process-ref.js'
+import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { waitFor } from '../support/wait-for.js'
 import { ServedClient, ways } from './client-fixture.js'
 

@@ -1,9 +1,9 @@
 import { Metadata } from '@grpc/grpc-js'
 import { describe, expect, test, vi } from 'vitest'
-import { endOf } from '../../src/client/grpc-call.js'
-import { Liveness } from '../../src/client/liveness.js'
-import { NameLookup } from '../../src/client/name-lookup.js'
-import { errorOf } from '../../src/client/open-call.js'
+import { endOf } from '../../src/client/transport/grpc-call.js'
+import { Liveness } from '../../src/client/transport/liveness.js'
+import { NameLookup } from '../../src/client/transport/name-lookup.js'
+import { errorOf } from '../../src/client/transport/open-call.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 function afterRequest(requestBytes = 10, isLoggingIn = false) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { prefixRange } from '../../src/base/bytes.js'
-import { MetastoreError } from '../../src/base/errors.js'
+import { prefixRange } from '../../src/base/encoding/bytes.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 import { seededRandom } from '../../src/base/random.js'
 import { readPages } from '../../src/client/concurrency/index.js'
 import type { RangeRequest, RangeResponse } from '../../src/wire/index.js'

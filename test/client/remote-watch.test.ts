@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { RemoteWatch } from '../../src/client/remote-watch.js'
+import { RemoteWatch } from '../../src/client/transport/remote-watch.js'
 
 const mebibyte = 1024 * 1024
 

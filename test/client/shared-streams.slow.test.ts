@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, connect as dial, type Socket } from 'node:net'
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { MetastoreError } from '../../src/base/errors.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 import { Watch } from '../../src/client/concurrency/index.js'
 import { connectStore } from '../../src/client/index.js'
 import { connect } from '../../src/index.js'

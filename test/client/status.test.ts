@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { systemClock } from '../../src/base/clock.js'
-import { clusterStatusOf } from '../../src/client/cluster-status.js'
-import { readStatus } from '../../src/client/status.js'
+import { systemClock } from '../../src/base/time/clock.js'
+import { clusterStatusOf } from '../../src/client/operations/cluster-status.js'
+import { readStatus } from '../../src/client/operations/status.js'
 import { Member, StatusResponse } from '../../src/wire/index.js'
 import { ServedClient, ways } from './client-fixture.js'
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { pause } from '../../src/base/clock.js'
-import { MetastoreError } from '../../src/base/errors.js'
-import { ProcessRef } from '../../src/base/process-ref.js'
-import { nextTurn } from '../../src/base/timers.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
+import { pause } from '../../src/base/time/clock.js'
+import { ProcessRef } from '../../src/base/time/process-ref.js'
+import { nextTurn } from '../../src/base/time/timers.js'
 import { textClient } from '../../src/client/index.js'
-import { errorOf } from '../../src/client/open-call.js'
-import { Producers } from '../../src/topics/partitions/producers.js'
+import { errorOf } from '../../src/client/transport/open-call.js'
+import { Producers } from '../../src/topics/partitions/records/producers.js'
 import {
   type AppendRequest,
   Partition,

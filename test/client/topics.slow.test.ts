@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { remoteStoreOptions } from '../../src/client/connect.js'
-import { RemoteStore } from '../../src/client/remote-store.js'
 import { TopicCalls } from '../../src/client/topics/topic-calls.js'
+import { RemoteStore } from '../../src/client/transport/remote-store.js'
 import { connect } from '../../src/index.js'
 import { serveStore } from '../api/grpc/served-store.js'
 import { FakeClock } from '../support/fake-clock.js'

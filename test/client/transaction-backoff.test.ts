@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ProcessRef } from '../../src/base/process-ref.js'
+import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { textClient } from '../../src/client/index.js'
 import { FakeClock, settled } from '../support/fake-clock.js'
 

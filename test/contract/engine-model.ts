@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { ByteString } from '../../src/base/bytes.js'
+import type { ByteString } from '../../src/base/encoding/bytes.js'
 import type { Engine, EngineView, Row, RowRange } from '../../src/store/engine/index.js'
 import { drain, type EngineUnderTest, rowsOf } from './engine-fixture.js'
 

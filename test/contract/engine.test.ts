@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type ByteString, emptyBuffer } from '../../src/base/bytes.js'
+import { type ByteString, emptyBuffer } from '../../src/base/encoding/bytes.js'
 import {
   type EngineReplacement,
   type EngineView,

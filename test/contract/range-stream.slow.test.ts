@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../src/base/errors.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 import type { Store } from '../../src/store/index.js'
 import {
   type RangeRequest,

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { systemClock } from '../../src/base/clock.js'
-import { MemoryBudget } from '../../src/base/memory-budget.js'
+import { MemoryBudget } from '../../src/base/budgets/memory-budget.js'
+import { systemClock } from '../../src/base/time/clock.js'
 import type { CallOptions, Store } from '../../src/store/index.js'
 import { RangeRequest, RequestOp, SortOrder, SortTarget } from '../../src/wire/index.js'
 import { bytes, putOp, rejection } from '../support/requests.js'

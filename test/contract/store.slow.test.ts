@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { ErrorCode } from '../../src/base/error-catalogue.js'
+import type { ErrorCode } from '../../src/base/errors/error-catalogue.js'
 import {
   Compare,
   CompareResult,

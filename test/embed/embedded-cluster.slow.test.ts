@@ -1,6 +1,6 @@
 import { Etcd3 } from 'etcd3'
 import { expect, test } from 'vitest'
-import { openLogger } from '../../src/cli/logging.js'
+import { openLogger } from '../../src/cli/serve/logging.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { longElectionTimeoutMs } from '../support/cluster-processes.js'
 import { createMetastore } from '../support/embedded-server.js'

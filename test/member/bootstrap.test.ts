@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
-import { systemClock } from '../../src/base/clock.js'
-import { MetastoreError } from '../../src/base/errors.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
+import { systemClock } from '../../src/base/time/clock.js'
 import type { Transport } from '../../src/consensus/driver/index.js'
-import { BootstrapCheck, type MemberHistory } from '../../src/member/bootstrap-check.js'
+import { BootstrapCheck, type MemberHistory } from '../../src/member/bootstrap/bootstrap-check.js'
 import { InMemoryNetwork } from '../support/in-memory-network.js'
 
 const [self, one, other] = [1n, 2n, 3n]

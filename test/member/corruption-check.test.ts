@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { MetastoreError } from '../../src/base/errors.js'
-import { silentLogger } from '../../src/base/logger.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
+import { silentLogger } from '../../src/base/logging/logger.js'
 import { CorruptionCheck, judge } from '../../src/member/corruption-check.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { idOf, type Store, StoreCluster } from '../store/store-cluster.js'

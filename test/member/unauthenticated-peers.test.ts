@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { systemClock } from '../../src/base/clock.js'
-import { readInvocation } from '../../src/cli/command-line.js'
+import { systemClock } from '../../src/base/time/clock.js'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { describeCluster } from '../../src/consensus/peers/index.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { hasOpenPeerPort } from '../../src/member/peer-host.js'

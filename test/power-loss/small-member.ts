@@ -1,4 +1,4 @@
-import { readInvocation } from '../../src/cli/command-line.js'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'

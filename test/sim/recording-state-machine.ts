@@ -1,5 +1,5 @@
-import type { Clock } from '../../src/base/clock.js'
 import type { Random } from '../../src/base/random.js'
+import type { Clock } from '../../src/base/time/clock.js'
 import type {
   AppliedEntry,
   RestoredState,

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path'
-import type { Clock } from '../../src/base/clock.js'
-import type { DiskSpace, FileHandle, FileSystem } from '../../src/base/file-system.js'
+import type { DiskSpace, FileHandle, FileSystem } from '../../src/base/disk/file-system.js'
 import type { Random } from '../../src/base/random.js'
+import type { Clock } from '../../src/base/time/clock.js'
 import { SimulatedFile } from './simulated-file.js'
 
 type Node = SimulatedFile | 'directory'

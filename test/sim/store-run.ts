@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../src/base/errors.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 import { type Random, seededRandom } from '../../src/base/random.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import type { Store } from '../../src/store/index.js'

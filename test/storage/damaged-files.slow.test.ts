@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { messageOf } from '../../src/base/errors.js'
+import { messageOf } from '../../src/base/errors/errors.js'
 import { type EngineName, engineNames, startMember } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { FixtureClient } from '../upgrade/fixture-client.js'

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { KvService, TopicsService } from '../../src/api/grpc/generated/services.js'
-import { readInvocation } from '../../src/cli/command-line.js'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { newIdentities } from '../../src/member/admission/identities.js'
 import { writeIdentities } from '../../src/member/admission/identities-file.js'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { anonymous } from '../../src/base/caller.js'
-import { systemClock } from '../../src/base/clock.js'
+import { systemClock } from '../../src/base/time/clock.js'
 import { ClusterTime } from '../../src/store/cluster-time.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { restoreContents } from '../../src/store/mvcc/contents.js'

@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { systemFileSystem } from '../../src/base/file-system.js'
+import { systemFileSystem } from '../../src/base/disk/file-system.js'
 import { seededRandom } from '../../src/base/random.js'
 import { MemoryEngine, ReplaceableLevelEngine } from '../../src/store/engine/index.js'
 import type { ReplicatedStore as Store } from '../../src/store/index.js'

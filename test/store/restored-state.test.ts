@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import { systemFileSystem } from '../../src/base/file-system.js'
+import { systemFileSystem } from '../../src/base/disk/file-system.js'
 import type { AppliedEntry } from '../../src/consensus/driver/index.js'
 import { MemoryEngine, ReplaceableLevelEngine } from '../../src/store/engine/index.js'
 import { changeRow, requiredVersionRow } from '../../src/store/mvcc/rows/rows.js'

@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/base/clock.js'
+import type { Clock } from '../../src/base/time/clock.js'
 import type { PeerReceiver, Transport } from '../../src/consensus/driver/index.js'
 
 /**

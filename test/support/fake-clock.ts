@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../src/base/clock.js'
+import type { Clock, Timer } from '../../src/base/time/clock.js'
 
 interface Scheduled {
   readonly atMs: number

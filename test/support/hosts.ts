@@ -1,4 +1,4 @@
-import { systemClock } from '../../src/base/clock.js'
+import { systemClock } from '../../src/base/time/clock.js'
 import { GrpcJsHost } from '../../src/net/rpc/grpc-js-host.js'
 import type { Host, HostOptions } from '../../src/net/rpc/host.js'
 import { Http2Host } from '../../src/net/rpc/http2-host.js'

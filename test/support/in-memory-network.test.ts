@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../src/base/errors.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 import type { PeerMessage, PeerReceiver } from '../../src/consensus/driver/index.js'
 import { configurationOf } from '../../src/consensus/raft/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'

@@ -4,7 +4,7 @@ import {
   type CancelSource,
   withLinkedSource,
 } from '../../src/base/cancel-signal.js'
-import { invariant, MetastoreError } from '../../src/base/errors.js'
+import { invariant, MetastoreError } from '../../src/base/errors/errors.js'
 import type {
   PeerMessage,
   PeerReceiver,

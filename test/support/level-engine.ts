@@ -1,7 +1,7 @@
 import { cp, mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ByteString } from '../../src/base/bytes.js'
+import type { ByteString } from '../../src/base/encoding/bytes.js'
 import { type Engine, LevelEngine, type RowRange } from '../../src/store/engine/index.js'
 import {
   createLevelDatabase,

@@ -1,5 +1,5 @@
-import { systemClock } from '../../src/base/clock.js'
 import { seededRandom } from '../../src/base/random.js'
+import { systemClock } from '../../src/base/time/clock.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import {
   BcryptPasswords,

@@ -6,7 +6,7 @@ import {
   Metadata,
   status,
 } from '@grpc/grpc-js'
-import type { Codec } from '../../src/base/bytes.js'
+import type { Codec } from '../../src/base/encoding/bytes.js'
 import type { MethodDescriptor } from '../../src/net/rpc/method.js'
 
 const callTimeoutMs = 20_000

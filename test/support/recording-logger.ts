@@ -1,4 +1,4 @@
-import type { LogFields, Logger } from '../../src/base/logger.js'
+import type { LogFields, Logger } from '../../src/base/logging/logger.js'
 
 export interface Line {
   readonly level: string

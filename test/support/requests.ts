@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../../src/base/error-catalogue.js'
+import type { ErrorCode } from '../../src/base/errors/error-catalogue.js'
 import {
   DeleteRangeRequest,
   PutRequest,

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { systemFileSystem } from '../../src/base/file-system.js'
+import { systemFileSystem } from '../../src/base/disk/file-system.js'
 import { type Engine, MemoryEngine, ReplaceableLevelEngine } from '../../src/store/engine/index.js'
 import type {
   OpenStoreOptions,

@@ -12,8 +12,8 @@ import {
   type Metadata,
   type ServiceError,
 } from '@grpc/grpc-js'
-import type { Codec } from '../../src/base/bytes.js'
-import { MetastoreError, messageOf } from '../../src/base/errors.js'
+import type { Codec } from '../../src/base/encoding/bytes.js'
+import { MetastoreError, messageOf } from '../../src/base/errors/errors.js'
 import type { CallStatus } from '../../src/net/rpc/call-context.js'
 import type { Host, HostOptions } from '../../src/net/rpc/host.js'
 import type { Interceptor } from '../../src/net/rpc/interceptor.js'

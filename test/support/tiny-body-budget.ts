@@ -1,4 +1,4 @@
-import { FairBudget } from '../../src/base/fair-budget.js'
+import { FairBudget } from '../../src/base/budgets/fair-budget.js'
 import { BodyBudget } from '../../src/net/rpc/body-budget.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 

@@ -1,6 +1,6 @@
 import * as files from 'node:fs/promises'
 import { basename } from 'node:path'
-import type { FilePrimitives } from '../../src/base/platform-files.js'
+import type { FilePrimitives } from '../../src/base/disk/platform-files.js'
 
 /** Real files, with the restrictions that Windows puts on them. */
 export class WindowsFiles implements FilePrimitives {

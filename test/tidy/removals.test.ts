@@ -3,18 +3,21 @@ import { calledNames, readSources, type SourceFile } from './source-tree.js'
 
 /**
  * Nothing automatic deletes a member's or a partition's data: it is moved aside (see
- * src/base/set-aside.ts). This lists every call that can delete, truncate or replace a file, by
+ * src/base/disk/set-aside.ts). This lists every call that can delete, truncate or replace a file, by
  * source file, with the reason why it cannot destroy the last copy.
  */
 const permitted: Record<string, readonly [calls: string, reason: string]> = {
-  'base/disk-reserve.ts': ['1 remove', 'the file only holds space'],
-  'base/file-system.ts': ['2 remove, 2 rename, 1 truncate', 'primitives, whose callers are listed'],
-  'base/platform-files.ts': ['1 rename, 1 rm', 'primitives, whose callers are listed'],
-  'base/set-aside.ts': [
+  'base/disk/disk-reserve.ts': ['1 remove', 'the file only holds space'],
+  'base/disk/file-system.ts': [
+    '2 remove, 2 rename, 1 truncate',
+    'primitives, whose callers are listed',
+  ],
+  'base/disk/platform-files.ts': ['1 rename, 1 rm', 'primitives, whose callers are listed'],
+  'base/disk/set-aside.ts': [
     '1 remove, 2 rename',
     'fills a new copy; deletes neither the oldest nor the newest',
   ],
-  'cli/rotating-log.ts': ['1 renameSync', 'log rotation'],
+  'cli/serve/rotating-log.ts': ['1 renameSync', 'log rotation'],
   'consensus/driver/snapshots/snapshot-store.ts': [
     '5 remove, 1 rename',
     'temporary files, and snapshots that a newer durable one supersedes',
@@ -44,7 +47,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '5 remove, 1 rename',
     'staging files and caches; old files are replaced by verified, synced conversions',
   ],
-  'member/scheduled-backups.ts': [
+  'member/backup/scheduled-backups.ts': [
     '1 moveEntries, 1 remove',
     'retention, after backups of another history were set aside',
   ],
@@ -73,18 +76,21 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '2 remove, 1 rename',
     'a temporary file, and the records of a backup that the user overwrites',
   ],
-  'topics/partitions/inventory.ts': ['1 replaceFile', 'the inventory holds no records'],
-  'topics/partitions/kept-copies.ts': [
+  'topics/partitions/recovery/inventory.ts': ['1 replaceFile', 'the inventory holds no records'],
+  'topics/partitions/recovery/kept-copies.ts': [
     '2 remove, 1 rename, 1 replaceFile',
     'fills a new copy; deletes a log that it has copied, and the copies of a deleted topic',
   ],
   'topics/partitions/partition-groups.ts': ['1 remove', 'passes a removal on to the storage'],
-  'topics/partitions/record-files.ts': [
+  'topics/partitions/records/record-files.ts': [
     '2 remove, 1 truncate',
     'retention, and bytes after the checkpoint, which the log or the leader still has',
   ],
-  'topics/partitions/record-repair.ts': ['1 truncate', "stray bytes after a file's last batch"],
-  'topics/partitions/set-aside.ts': [
+  'topics/partitions/recovery/record-repair.ts': [
+    '1 truncate',
+    "stray bytes after a file's last batch",
+  ],
+  'topics/partitions/recovery/set-aside.ts': [
     '1 remove, 1 rename, 1 replaceFile',
     'sets files aside; deletes a partial rebuild only while intact sources respond',
   ],

@@ -13,8 +13,8 @@ test('built-in types are checked with base/realm.ts, which works in the Jest san
   expect(violations).toEqual([])
 })
 
-test('timers come from base/timers.ts, which fake timers do not affect', () => {
-  const timersPath = 'src/base/timers.ts'
+test('timers come from base/time/timers.ts, which fake timers do not affect', () => {
+  const timersPath = 'src/base/time/timers.ts'
   const fakedGlobals = [
     'setTimeout',
     'setInterval',

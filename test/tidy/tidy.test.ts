@@ -78,10 +78,10 @@ const mayImport: Record<string, readonly string[]> = {
 /** Files that use nothing from Node, so the web UI may import them too. */
 const portable = [
   'src/base/paging.ts',
-  'src/base/byte-string.ts',
-  'src/base/point-in-time.ts',
-  'src/base/written-date.ts',
-  'src/base/quoting.ts',
+  'src/base/encoding/byte-string.ts',
+  'src/base/time/point-in-time.ts',
+  'src/base/time/written-date.ts',
+  'src/base/encoding/quoting.ts',
 ]
 const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch', 'transfer']
 const impureNames = [
@@ -159,7 +159,7 @@ describe('the source tree', () => {
 
   test('a member reaches the system only through its environment', () => {
     // Configuration is parsed before a member starts, and restoring is an offline command.
-    const exempt = /^src\/member\/(system\/|configuration\/|restore(-topics)?\.ts)/
+    const exempt = /^src\/member\/(system\/|configuration\/|backup\/restore(-topics)?\.ts)/
     const systemNames = [
       'systemClock',
       'systemFileSystem',
@@ -198,7 +198,7 @@ describe('the source tree', () => {
       'ws',
       'node:http',
     ]
-    const loaded = packagesLoadedBy('src/cli/serve.ts')
+    const loaded = packagesLoadedBy('src/cli/serve/serve.ts')
     expect(loaded).toContain('pino')
     expect(rare.filter((name) => loaded.has(name))).toEqual([])
     expect(packagesLoadedBy('src/cli/command.ts')).not.toContain('pino')

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { toByteString } from '../../src/base/bytes.js'
+import { toByteString } from '../../src/base/encoding/bytes.js'
 import { Metastore, messages } from '../../src/index.js'
 import { fromFile, invoke } from '../member/configuration/invoke.js'
 

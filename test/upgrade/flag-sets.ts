@@ -2,9 +2,9 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
-import type { readInvocation } from '../../src/cli/command-line.js'
+import type { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { knownFlagNames } from '../../src/member/configuration/etcd-flags.js'
-import { variableOf } from '../../src/member/configuration/settings.js'
+import { variableOf } from '../../src/member/configuration/settings/settings.js'
 import { combinations, type FlagSet, probeValues, unusualSets } from './flag-set-samples.js'
 
 export type Reader = typeof readInvocation
@@ -47,7 +47,7 @@ function leaves(value: unknown, path: readonly string[]): [string, unknown][] {
 
 /** Writes `flag-sets/RELEASE.jsonl`: the samples that the release accepts, one per line. */
 export function recordFlagSets(release: string, checkout: string): void {
-  const source = ['cli/command-line.ts', 'server/configuration/invocation.ts']
+  const source = ['cli/parsing/command-line.ts', 'server/configuration/invocation.ts']
     .map((path) => join(checkout, 'src', path))
     .find(existsSync)
   if (source === undefined) throw new Error(`cannot find the configuration reader in ${checkout}`)

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../src/base/errors.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 import {
   AuthUserGetRequest,
   KeyValue,

@@ -1,5 +1,5 @@
-import type { ByteString } from '../../base/byte-string.js'
-import type { Clock, Timer } from '../../base/clock.js'
+import type { ByteString } from '../../base/encoding/byte-string.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import type {
   Activity,
   GetClientActivityRequest,

@@ -1,5 +1,5 @@
-import type { ByteString } from '../../base/byte-string.js'
-import { toByteString } from '../../base/bytes.js'
+import type { ByteString } from '../../base/encoding/byte-string.js'
+import { toByteString } from '../../base/encoding/bytes.js'
 import {
   type Activity,
   type ClientActivity,

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/byte-string.js'
+import type { ByteString } from '../../base/encoding/byte-string.js'
 import type { Activity } from '../../wire/index.js'
 import { addTo, measures, noActivity, sumOf } from './counts.js'
 

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/clock.js'
-import { type Logger, RateLimitedLogger } from '../../base/logger.js'
-import { RequestTiming } from '../../base/request-timing.js'
+import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
+import type { Clock } from '../../base/time/clock.js'
+import { RequestTiming } from '../../base/time/request-timing.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import {
   type DeleteRangeResponse,

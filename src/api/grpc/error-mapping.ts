@@ -1,6 +1,10 @@
-import { type ErrorCode, errorCatalogue, type StatusName } from '../../base/error-catalogue.js'
-import { MetastoreError, messageOf } from '../../base/errors.js'
-import type { Logger } from '../../base/logger.js'
+import {
+  type ErrorCode,
+  errorCatalogue,
+  type StatusName,
+} from '../../base/errors/error-catalogue.js'
+import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import type { Logger } from '../../base/logging/logger.js'
 import type { CallStatus, ErrorToStatus } from '../../net/rpc/call-context.js'
 import { withoutUnsafeRetry } from './write-outcomes.js'
 

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Store } from '../../store/store.js'

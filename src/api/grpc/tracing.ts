@@ -1,5 +1,5 @@
 import type * as OpenTelemetry from '@opentelemetry/api'
-import type { Clock } from '../../base/clock.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { CallContext, CallStatus } from '../../net/rpc/call-context.js'
 
 /** One timed stage of a request. */

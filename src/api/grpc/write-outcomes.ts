@@ -1,4 +1,4 @@
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { FailedCall } from '../../net/rpc/call-context.js'
 
 /**

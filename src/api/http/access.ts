@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { excerpt } from '../../base/quoting.js'
+import { excerpt } from '../../base/encoding/quoting.js'
 import { statusNumbers } from '../grpc/index.js'
 import type { Exchange, Fields } from './exchange.js'
 

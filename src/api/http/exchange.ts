@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
-import { emptyBuffer } from '../../base/bytes.js'
-import { containErrors } from '../../base/contain-errors.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
+import { containErrors } from '../../base/errors/contain-errors.js'
 import {
   errorCodes,
   type Http2Stream,

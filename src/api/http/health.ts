@@ -1,4 +1,4 @@
-import { hasCode, messageOf } from '../../base/errors.js'
+import { hasCode, messageOf } from '../../base/errors/errors.js'
 import type { Store } from '../../store/index.js'
 import { describeTotals } from '../../topics/controller/index.js'
 import { AlarmType } from '../../wire/index.js'

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
-import { containErrors } from '../../base/contain-errors.js'
+import { containErrors } from '../../base/errors/contain-errors.js'
 import { SocketPeer } from '../../net/rpc/call-context.js'
 import { Exchange, type Fields, type Handshake } from './exchange.js'
 import { respondAfterHalfClose } from './half-close.js'

@@ -7,8 +7,8 @@ import {
   toBinary,
 } from '@bufbuild/protobuf'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
-import { asBuffer, emptyBuffer } from '../../base/bytes.js'
-import { hasCode } from '../../base/errors.js'
+import { asBuffer, emptyBuffer } from '../../base/encoding/bytes.js'
+import { hasCode } from '../../base/errors/errors.js'
 import { Reader } from '../../wire/index.js'
 import type { BytesForm } from './json-messages.js'
 

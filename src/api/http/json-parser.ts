@@ -5,7 +5,7 @@ import {
   type JsonValue,
   ScalarType,
 } from '@bufbuild/protobuf'
-import { messageOf } from '../../base/errors.js'
+import { messageOf } from '../../base/errors/errors.js'
 
 /** Bounds the work that parsing one request may cause. */
 export interface ElementLimit {

@@ -1,4 +1,4 @@
-import { setImmediate } from '../../base/timers.js'
+import { setImmediate } from '../../base/time/timers.js'
 import type { Exchange, ExchangeListener } from './exchange.js'
 import { chunkLength, type JsonEncoder } from './json-encoder.js'
 

@@ -1,7 +1,7 @@
 import { collectDefaultMetrics, type Metric, Registry, register } from 'prom-client'
 import type { Histogram } from '../../base/histogram.js'
 import { toHexId } from '../../base/ids.js'
-import { logCounts } from '../../base/logger.js'
+import { logCounts } from '../../base/logging/logger.js'
 import type { CallCounts } from '../../net/rpc/call-counts.js'
 import type { CallStarter, CountedMethod } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'

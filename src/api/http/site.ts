@@ -1,4 +1,4 @@
-import type { Logger } from '../../base/logger.js'
+import type { Logger } from '../../base/logging/logger.js'
 import type { CallStarter } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { type AuditLog, statusNumbers } from '../grpc/index.js'

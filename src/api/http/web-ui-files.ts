@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { extname, join, relative, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { packagePath } from '../../base/package-files.js'
+import { packagePath } from '../../base/disk/package-files.js'
 import type { Exchange, Fields } from './exchange.js'
 
 /**

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { type WebSocket, WebSocketServer } from 'ws'
-import { containErrors } from '../../base/contain-errors.js'
+import { containErrors } from '../../base/errors/contain-errors.js'
 import { RequestBody } from '../../net/rpc/body-budget.js'
 import type { CallStatus, SocketPeer } from '../../net/rpc/call-context.js'
 import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'

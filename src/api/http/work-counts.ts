@@ -1,5 +1,5 @@
+import { abridge, maxQuotedBytes } from '../../base/encoding/quoting.js'
 import { doubled, Histogram } from '../../base/histogram.js'
-import { abridge, maxQuotedBytes } from '../../base/quoting.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import type { ConnectionLimit } from '../../net/rpc/connection-limit.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'

@@ -1,11 +1,11 @@
-import { type ByteString, emptyBuffer, toByteString } from '../../base/bytes.js'
 import {
   abortable,
   type CancelSignal,
   CancelSource,
   readCanceledError,
 } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { type ByteString, emptyBuffer, toByteString } from '../../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Event, EventType, type ResponseHeader } from '../../wire/index.js'
 import { dequeue, enqueue, keyOf, oldest, proclaim, type QueueKey, queueRange } from './queue.js'
 import type { CallOptions, StoreCalls } from './store-calls.js'

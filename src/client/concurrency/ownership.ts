@@ -1,6 +1,6 @@
 import { readCanceledError, withLinkedSource } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
-import { quote } from '../../base/quoting.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { ResponseHeader } from '../../wire/index.js'
 import { enqueue, proclaim, type QueueKey, waitUntilDeleted, waitUntilFirst } from './queue.js'
 import { Retries, type RetryOptions } from './retries.js'

@@ -1,5 +1,5 @@
-import { fromByteString, toByteString } from '../../base/bytes.js'
-import { hasCode } from '../../base/errors.js'
+import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
+import { hasCode } from '../../base/errors/errors.js'
 import { type Page, type PageSource, type PagingOptions, pagesOf } from '../../base/paging.js'
 import type { KeyValue, RangeRequest, RangeResponse } from '../../wire/index.js'
 

@@ -1,6 +1,6 @@
-import { prefixRange, toByteString } from '../../base/bytes.js'
 import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
   Compare,
   CompareResult,

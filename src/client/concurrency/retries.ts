@@ -1,9 +1,9 @@
-import { backoffMs } from '../../base/backoff.js'
 import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
-import { isTemporary } from '../../base/error-kinds.js'
-import { hasCode, type MetastoreError } from '../../base/errors.js'
+import { isTemporary } from '../../base/errors/error-kinds.js'
+import { hasCode, type MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
+import { backoffMs } from '../../base/time/backoff.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 
 const backoff = { firstMs: 50, maxMs: 1000 }
 

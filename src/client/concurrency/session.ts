@@ -1,8 +1,8 @@
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
-import { type Clock, pause, type Timer } from '../../base/clock.js'
-import { isTemporary } from '../../base/error-kinds.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
-import { maxTimerMs } from '../../base/timers.js'
+import { isTemporary } from '../../base/errors/error-kinds.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause, type Timer } from '../../base/time/clock.js'
+import { maxTimerMs } from '../../base/time/timers.js'
 import { Retries } from './retries.js'
 import type { StoreCalls } from './store-calls.js'
 

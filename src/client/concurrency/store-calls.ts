@@ -1,6 +1,6 @@
 import type { Caller } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import type { MetastoreError } from '../../base/errors.js'
+import type { MetastoreError } from '../../base/errors/errors.js'
 import type {
   DeleteRangeRequest,
   DeleteRangeResponse,

@@ -1,6 +1,6 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { MetastoreError } from '../../base/errors.js'
-import { quote } from '../../base/quoting.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { Event, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
 

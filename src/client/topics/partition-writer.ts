@@ -1,9 +1,9 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
-import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
-import { excerpt } from '../../base/quoting.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Random, randomPositiveId } from '../../base/random.js'
-import { nextTurn } from '../../base/timers.js'
+import type { Clock } from '../../base/time/clock.js'
+import { nextTurn } from '../../base/time/timers.js'
 import type { SharedAppends } from './shared-appends.js'
 import { withRetries } from './topic-calls.js'
 

@@ -1,6 +1,6 @@
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
 import { reservedPrefix } from '../../base/reserved-prefix.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 import { type StoreCalls, Watch } from '../concurrency/index.js'
 
 /** A watch can miss a change, for example across a restore. */

@@ -4,10 +4,10 @@ import {
   withLinkedSource,
   writeCanceledError,
 } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { AppendRequest, AppendResponse, PartitionOffset } from '../../wire/index.js'
-import type { RpcOptions } from '../rpc.js'
+import type { RpcOptions } from '../transport/rpc.js'
 import type { SharedReads } from './shared-reads.js'
 import { Slots } from './slots.js'
 

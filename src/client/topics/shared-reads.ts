@@ -4,11 +4,11 @@ import {
   CancelSource,
   readCanceledError,
 } from '../../base/cancel-signal.js'
-import { type Clock, pause, type Timer } from '../../base/clock.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
-import { nextTurn } from '../../base/timers.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause, type Timer } from '../../base/time/clock.js'
+import { nextTurn } from '../../base/time/timers.js'
 import type { DescribeQuorumResponse, PartitionOffset, ReplicaStatus } from '../../wire/index.js'
-import type { Rpc } from '../rpc.js'
+import type { Rpc } from '../transport/rpc.js'
 import { Slots } from './slots.js'
 import { isWorthRetrying, TopicCalls } from './topic-calls.js'
 

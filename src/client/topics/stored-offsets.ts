@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { MetastoreError } from '../../base/errors.js'
-import { quote } from '../../base/quoting.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import {
   Compare,
   CompareResult,

@@ -1,9 +1,9 @@
-import { backoffMs } from '../../base/backoff.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
-import { isTemporary } from '../../base/error-kinds.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { isTemporary } from '../../base/errors/error-kinds.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
+import { backoffMs } from '../../base/time/backoff.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 import {
   AlterTopicConfigRequest,
   AlterTopicConfigResponse,
@@ -29,7 +29,7 @@ import {
   WaitResponse,
 } from '../../wire/index.js'
 import type { ClientConnection } from '../context.js'
-import type { Rpc, RpcOptions } from '../rpc.js'
+import type { Rpc, RpcOptions } from '../transport/rpc.js'
 
 /** How long the server may wait for partitions to start or stop. */
 const partitionWaitMs = 30_000

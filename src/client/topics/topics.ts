@@ -1,5 +1,5 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { hasCode } from '../../base/errors.js'
+import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { type Broker, type Partition, type Topic, TopicConfig } from '../../wire/index.js'
 import type { ClientContext } from '../context.js'

@@ -1,4 +1,4 @@
-import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
+import { invariant, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import {
   type Configuration,
   decodeChange,

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { invariant, MetastoreError } from '../../base/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import {
   configurationOf,
   defaultRaftLimits,

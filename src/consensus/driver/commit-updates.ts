@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../base/clock.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import type { Raft } from '../raft/index.js'
 
 /** Maximum time to wait for new entries to carry the commit index. */

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.js'
-import type { SpaceGuard } from '../../base/disk-guard.js'
+import type { SpaceGuard } from '../../base/disk/disk-guard.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { MemberId, Raft } from '../raft/index.js'
 import type { LogStorage } from '../wal/log-storage.js'
 import type { WriteStall } from '../wal/write-stall.js'

@@ -1,4 +1,4 @@
-import { asBuffer } from '../../base/bytes.js'
+import { asBuffer } from '../../base/encoding/bytes.js'
 import type { NodeContext } from './context.js'
 import { isOverloaded, payloadOf, proposalIdOf } from './proposals.js'
 import type { NodeMessage } from './transport.js'

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import { type MemberId, reachedByQuorum } from '../raft/index.js'
 import type { NodeContext } from './context.js'
 

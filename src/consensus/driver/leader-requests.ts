@@ -1,3 +1,4 @@
+import { FairBudget } from '../../base/budgets/fair-budget.js'
 import {
   abortable,
   type CancelSignal,
@@ -5,8 +6,7 @@ import {
   readCanceledError,
   withLinkedSource,
 } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
-import { FairBudget } from '../../base/fair-budget.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type MemberId, noMember } from '../raft/index.js'
 import type { NodeContext } from './context.js'
 import type { LeaderConditions } from './leadership.js'

@@ -1,6 +1,6 @@
 import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
-import type { Clock, Timer } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import {
   type BasicStatus,
   type MemberId,

@@ -1,4 +1,4 @@
-import { isNoSpace } from '../../base/io-errors.js'
+import { isNoSpace } from '../../base/disk/io-errors.js'
 import type { LogPosition, SnapshotMetadata, StoredLog } from '../raft/index.js'
 import type { LogStorage } from '../wal/log-storage.js'
 import { isSingleMember } from './applier.js'

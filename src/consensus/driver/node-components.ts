@@ -1,4 +1,4 @@
-import type { MetastoreError } from '../../base/errors.js'
+import type { MetastoreError } from '../../base/errors/errors.js'
 import {
   type Entry,
   entriesLost,

@@ -1,5 +1,5 @@
-import { crc32c } from '../../base/crc32c.js'
-import type { FileHandle } from '../../base/file-system.js'
+import type { FileHandle } from '../../base/disk/file-system.js'
+import { crc32c } from '../../base/encoding/crc32c.js'
 import { knownFormats } from '../../base/formats.js'
 import { segmentMagic } from '../wal/segment.js'
 import { frameHeaderBytes, snapshotMagic } from './snapshots/snapshot-store.js'

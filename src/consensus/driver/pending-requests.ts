@@ -1,6 +1,6 @@
 import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
 import { type Linked, LinkedSet } from '../../base/collections.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 
 export interface PendingRequestOwner {
   delete(request: PendingRequest<never>): void

@@ -1,9 +1,9 @@
-import { asBuffer, emptyBuffer } from '../../base/bytes.js'
+import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
+import { programClient } from '../../base/budgets/fair-queue.js'
 import { writeCanceledError } from '../../base/cancel-signal.js'
-import type { ErrorCode } from '../../base/error-catalogue.js'
-import { MetastoreError } from '../../base/errors.js'
-import { maxWaitingRequests } from '../../base/fair-budget.js'
-import { programClient } from '../../base/fair-queue.js'
+import { asBuffer, emptyBuffer } from '../../base/encoding/bytes.js'
+import type { ErrorCode } from '../../base/errors/error-catalogue.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import {
   type ChangeResult,
   decodeChange,

@@ -1,7 +1,7 @@
-import type { Clock, Timer } from '../../base/clock.js'
-import { unguarded } from '../../base/disk-guard.js'
-import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
+import { unguarded } from '../../base/disk/disk-guard.js'
+import { invariant, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { isError } from '../../base/realm.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import {
   type Configuration,
   type MemberChange,

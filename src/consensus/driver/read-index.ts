@@ -1,6 +1,6 @@
+import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
 import { readCanceledError } from '../../base/cancel-signal.js'
-import type { MetastoreError } from '../../base/errors.js'
-import { maxWaitingRequests } from '../../base/fair-budget.js'
+import type { MetastoreError } from '../../base/errors/errors.js'
 import { noMember, type Raft, type ReadState } from '../raft/index.js'
 import type { NodeContext } from './context.js'
 import type { ReadIndexOptions } from './options.js'

@@ -1,4 +1,4 @@
-import { hasCode, type MetastoreError } from '../../base/errors.js'
+import { hasCode, type MetastoreError } from '../../base/errors/errors.js'
 import {
   type Entry,
   entriesLost,

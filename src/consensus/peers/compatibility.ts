@@ -1,4 +1,4 @@
-import { errorCatalogue } from '../../base/error-catalogue.js'
+import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { type CallStatus, statusCodes } from '../../net/rpc/call-context.js'
 import type { ClientConnection } from '../../net/rpc/client-connection.js'
 import { PeerClusterRequest } from '../../wire/index.js'

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
-import type { Codec } from '../../base/bytes.js'
-import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
+import type { Codec } from '../../base/encoding/bytes.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { RateLimitedLogger } from '../../base/logger.js'
+import { RateLimitedLogger } from '../../base/logging/logger.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import { type ResponseSink, type Route, stream, unary } from '../../net/rpc/method.js'
 import {

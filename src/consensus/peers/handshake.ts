@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import type { MemberId } from '../raft/index.js'

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { Timer } from '../../base/clock.js'
+import type { Timer } from '../../base/time/clock.js'
 import {
   type ClientCall,
   type ClientCallListener,

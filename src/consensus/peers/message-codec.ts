@@ -1,5 +1,5 @@
-import { asBuffer } from '../../base/bytes.js'
-import { invariant } from '../../base/errors.js'
+import { asBuffer } from '../../base/encoding/bytes.js'
+import { invariant } from '../../base/errors/errors.js'
 import {
   type PeerAppendRequest,
   type PeerEntry,

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { type CallStatus, statusCodes } from '../../net/rpc/call-context.js'
 import type { ClientCall, ClientCallListener } from '../../net/rpc/client-connection.js'
 import {

@@ -1,6 +1,6 @@
 import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
-import { type ErrorCode, errorCatalogue } from '../../base/error-catalogue.js'
-import { MetastoreError } from '../../base/errors.js'
+import { type ErrorCode, errorCatalogue } from '../../base/errors/error-catalogue.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { type CallStatus, statusCodes } from '../../net/rpc/call-context.js'
 import type { ClientCall, ClientCallListener } from '../../net/rpc/client-connection.js'
 import { type PeerError, PeerRequest, PeerResponse } from '../../wire/index.js'

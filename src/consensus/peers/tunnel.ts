@@ -2,7 +2,7 @@
 // member that cannot connect to a peer makes its usual RPCs, which pass the usual checks.
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { messageOf } from '../../base/errors.js'
+import { messageOf } from '../../base/errors/errors.js'
 import { statusCodes } from '../../net/rpc/call-context.js'
 import type { ClientCall, ClientCallListener } from '../../net/rpc/client-connection.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'

@@ -1,4 +1,4 @@
-import { invariant, MetastoreError } from '../../base/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { isVoter } from './quorum.js'
 import type { LeaderState, RaftState } from './raft-state.js'
 import { completeReads } from './read-index.js'

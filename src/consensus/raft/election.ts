@@ -1,4 +1,4 @@
-import { emptyBuffer } from '../../base/bytes.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { findOwnRemoval } from './configuration-change.js'
 import { countVotes, isVoter } from './quorum.js'
 import type { LeaderState, RaftState } from './raft-state.js'

@@ -1,4 +1,4 @@
-import { invariant, MetastoreError } from '../../base/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { LogPosition, StoredLog } from './options.js'
 import type { Entry, SnapshotMetadata } from './types.js'
 

@@ -1,4 +1,4 @@
-import { invariant } from '../../base/errors.js'
+import { invariant } from '../../base/errors/errors.js'
 import { membersOf, reachedByQuorum } from './quorum.js'
 import type { Configuration, MemberId } from './types.js'
 

@@ -1,4 +1,4 @@
-import { invariant } from '../../base/errors.js'
+import { invariant } from '../../base/errors/errors.js'
 import type { Random } from '../../base/random.js'
 import { RaftLog } from './log.js'
 import type { RaftLimits, RaftOptions } from './options.js'

@@ -1,4 +1,4 @@
-import { invariant } from '../../base/errors.js'
+import { invariant } from '../../base/errors/errors.js'
 import {
   applyChange,
   type ConfigurationChange,

@@ -1,4 +1,4 @@
-import { invariant } from '../../base/errors.js'
+import { invariant } from '../../base/errors/errors.js'
 import type { Progress } from './progress.js'
 import type { LeaderState, RaftState } from './raft-state.js'
 import type {

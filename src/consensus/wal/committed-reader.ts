@@ -1,4 +1,4 @@
-import { readingFile } from '../../base/file-system.js'
+import { readingFile } from '../../base/disk/file-system.js'
 import type { Entry, HardState, LogPosition } from '../raft/index.js'
 import {
   ByteReader,

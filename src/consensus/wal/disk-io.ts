@@ -1,7 +1,7 @@
 import { dirname } from 'node:path'
-import { MetastoreError, messageOf } from '../../base/errors.js'
-import type { FileHandle, FileSystem } from '../../base/file-system.js'
-import { isNoSpace, systemCodeOf } from '../../base/io-errors.js'
+import type { FileHandle, FileSystem } from '../../base/disk/file-system.js'
+import { isNoSpace, systemCodeOf } from '../../base/disk/io-errors.js'
+import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 
 /**
  * Creates a directory and its missing parents. Each is synced before the next one is created, so

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { Configuration, Entry, HardState, SnapshotMetadata } from '../raft/index.js'
 import type { LoggedConfiguration } from './log-storage.js'
 

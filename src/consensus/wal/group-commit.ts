@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { ByteWriter } from './format.js'
 import type { LogStart, SegmentWriter } from './segment-writer.js'
 

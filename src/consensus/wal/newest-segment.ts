@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path'
-import { MetastoreError } from '../../base/errors.js'
-import type { FileSystem } from '../../base/file-system.js'
+import type { FileSystem } from '../../base/disk/file-system.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { asDiskError } from './disk-io.js'
 import { type Segment, segmentPath } from './segment.js'
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { hasCode, MetastoreError } from '../../base/errors.js'
-import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import type { FileHandle, FileSystem } from '../../base/disk/file-system.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Entry, HardState, LogPosition, SnapshotMetadata } from '../raft/index.js'
 import { BufferedFileReader, makeDurableDirectory } from './disk-io.js'
 import {

@@ -1,4 +1,4 @@
-import { type FileSystem, readingFile } from '../../base/file-system.js'
+import { type FileSystem, readingFile } from '../../base/disk/file-system.js'
 import { BufferedFileReader } from './disk-io.js'
 import {
   frameBytes,

@@ -1,5 +1,5 @@
-import { type SpaceGuard, unguarded } from '../../base/disk-guard.js'
-import { invariant, MetastoreError } from '../../base/errors.js'
+import { type SpaceGuard, unguarded } from '../../base/disk/disk-guard.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import {
   configurationOf,
   type Entry,

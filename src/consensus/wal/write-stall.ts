@@ -1,8 +1,8 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
-import { type SpaceGuard, unguarded } from '../../base/disk-guard.js'
-import { MetastoreError } from '../../base/errors.js'
-import { isNoSpace } from '../../base/io-errors.js'
+import { type SpaceGuard, unguarded } from '../../base/disk/disk-guard.js'
+import { isNoSpace } from '../../base/disk/io-errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 
 const retryMs = 250
 

@@ -4,7 +4,7 @@ import {
   type FileHandle,
   type FileSystem,
   unlimitedSpace,
-} from '../../base/file-system.js'
+} from '../../base/disk/file-system.js'
 
 /**
  * An in-memory file system. It outlives a stopped member and is reused when the member restarts.

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { PeerReceiver, Transport } from '../../consensus/driver/index.js'
 import type { MemberId } from '../../consensus/raft/index.js'
 import type { MemberNetwork } from '../../member/environment.js'

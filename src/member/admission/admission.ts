@@ -4,10 +4,10 @@ import {
   CancelSource,
   withLinkedSource,
 } from '../../base/cancel-signal.js'
-import type { Clock, Timer } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { type Logger, RateLimitedLogger } from '../../base/logger.js'
+import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import { type PeerMessage, restoredPosition } from '../../consensus/driver/index.js'
 import { Introduction, type TakenPartResponse } from '../../wire/index.js'
 import type { Gate } from './gated-transport.js'

@@ -1,18 +1,18 @@
 // Maps the keys and values of etcd's configuration file to flags.
 
 import { types } from 'node:util'
-import { configurationError, messageOf } from '../../base/errors.js'
-import { excerpt } from '../../base/quoting.js'
-import { readTextFile } from '../../base/text-file.js'
+import { readTextFile } from '../../base/disk/text-file.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { isSwitch, knownFlagNames, toleratesAnyValue } from './etcd-flags.js'
-import { parseGoInteger } from './go-syntax.js'
 import { isAmbiguousInteger, octalWarning } from './leading-zeros.js'
 import { type GivenValues, presentName } from './old-names.js'
-import type { Setting } from './setting.js'
-import { isSettingName, type RawValue, settings } from './settings.js'
-import { suggestion } from './suggestion.js'
-import { readValue } from './values.js'
-import { parseYaml, type YamlMap, type YamlValue } from './yaml-document.js'
+import type { Setting } from './settings/setting.js'
+import { isSettingName, type RawValue, settings } from './settings/settings.js'
+import { parseGoInteger } from './syntax/go-syntax.js'
+import { suggestion } from './syntax/suggestion.js'
+import { readValue } from './syntax/values.js'
+import { parseYaml, type YamlMap, type YamlValue } from './syntax/yaml-document.js'
 
 const maxFileBytes = 256 * 1024
 const maxWarnings = 50

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import * as v from 'valibot'
-import { configurationError } from '../../base/errors.js'
-import { quote } from '../../base/quoting.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { configurationError } from '../../base/errors/errors.js'
 import type {
   ClientCheck,
   CredentialFile,
@@ -23,7 +23,7 @@ import {
   sharedAddressProblem,
 } from './listeners.js'
 import { type LogRotation, readLogRotation } from './log-rotation.js'
-import type { Setting } from './setting.js'
+import type { Setting } from './settings/setting.js'
 import {
   type GrpcServerKind,
   type InitialClusterState,
@@ -34,10 +34,10 @@ import {
   type SettingValues,
   settingNames,
   settings,
-} from './settings.js'
+} from './settings/settings.js'
+import type { InitialMember, ListenUrl } from './syntax/urls.js'
+import { type JwtConfiguration, readValue, retention, type ValueSchema } from './syntax/values.js'
 import { combineTlsSettings } from './tls-combinations.js'
-import type { InitialMember, ListenUrl } from './urls.js'
-import { type JwtConfiguration, readValue, retention, type ValueSchema } from './values.js'
 
 /** A member's validated configuration. */
 export interface Configuration extends ListenerConfiguration {

@@ -1,4 +1,4 @@
-import type { RawValues, SettingName, SettingValues } from './settings.js'
+import type { RawValues, SettingName, SettingValues } from './settings/settings.js'
 
 /** Where a member without data finds the initial members, instead of `--initial-cluster`. */
 export type DiscoveryConfiguration =

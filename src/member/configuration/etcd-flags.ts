@@ -1,13 +1,13 @@
 import { deprecatedSettings, deprecationWarning, isDeprecatedFlag } from './deprecated.js'
-import { ignoredGates } from './feature-gates.js'
 import { type GivenValues, gateFlags, presentName, renamedFlags } from './old-names.js'
+import { ignoredGates } from './settings/feature-gates.js'
 import {
   isSettingName,
   type RawValue,
   type SettingName,
   settingNames,
   settings,
-} from './settings.js'
+} from './settings/settings.js'
 
 /**
  * Flags that are accepted and ignored because they tune parts of etcd that do not exist here. Flags

@@ -1,9 +1,9 @@
-import { excerpt, quote } from '../../base/quoting.js'
+import { excerpt, quote } from '../../base/encoding/quoting.js'
 import { formerlyIgnored } from './etcd-flags.js'
-import { parseGoDuration, parseGoInteger } from './go-syntax.js'
-import type { Setting } from './setting.js'
-import { type RawValue, type RawValues, type SettingName, settings } from './settings.js'
-import { jwtOptionNames, readValue } from './values.js'
+import type { Setting } from './settings/setting.js'
+import { type RawValue, type RawValues, type SettingName, settings } from './settings/settings.js'
+import { parseGoDuration, parseGoInteger } from './syntax/go-syntax.js'
+import { jwtOptionNames, readValue } from './syntax/values.js'
 
 /** What stands in for a value. */
 interface Replacement {

@@ -11,10 +11,9 @@ export {
 } from './configuration.js'
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { obsoleteFlagNames, otherFlagNames } from './etcd-flags.js'
-export { parseGoDuration } from './go-syntax.js'
 export type { LogRotation } from './log-rotation.js'
 export { checkInitialCluster, comparePeerUrls } from './peer-url-match.js'
-export type { Setting } from './setting.js'
+export type { Setting } from './settings/setting.js'
 export {
   type LogLevel,
   type LogOutput,
@@ -22,12 +21,13 @@ export {
   type SettingName,
   settingNames,
   settings,
-} from './settings.js'
+} from './settings/settings.js'
 export {
   type ConfigurationSources,
   readConfiguration,
   type ServerSetup,
 } from './sources.js'
-export { suggestion } from './suggestion.js'
-export type { HostUrl, InitialMember, ListenUrl, SocketUrl } from './urls.js'
-export { wordsOf } from './values.js'
+export { parseGoDuration } from './syntax/go-syntax.js'
+export { suggestion } from './syntax/suggestion.js'
+export type { HostUrl, InitialMember, ListenUrl, SocketUrl } from './syntax/urls.js'
+export { wordsOf } from './syntax/values.js'

@@ -1,6 +1,6 @@
-import { quote } from '../../base/quoting.js'
-import type { SettingValues } from './settings.js'
-import { differingUrls, type InitialMember, parseInitialMembers } from './urls.js'
+import { quote } from '../../base/encoding/quoting.js'
+import type { SettingValues } from './settings/settings.js'
+import { differingUrls, type InitialMember, parseInitialMembers } from './syntax/urls.js'
 
 /** Why `--initial-cluster` cannot be used. It is an error only for a member without data. */
 export interface InitialClusterProblem {

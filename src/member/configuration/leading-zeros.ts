@@ -1,8 +1,8 @@
 // An integer with a leading zero is octal, as in etcd. Releases before 0.3.0 read it as decimal.
 
-import type { Setting } from './setting.js'
-import { type RawValue, type RawValues, type SettingName, settings } from './settings.js'
-import { readValue } from './values.js'
+import type { Setting } from './settings/setting.js'
+import { type RawValue, type RawValues, type SettingName, settings } from './settings/settings.js'
+import { readValue } from './syntax/values.js'
 
 /** Whether the text is a different number in octal than in decimal. */
 export function isAmbiguousInteger(text: string): boolean {

@@ -1,5 +1,5 @@
-import type { SettingValues } from './settings.js'
-import type { ListenUrl } from './urls.js'
+import type { SettingValues } from './settings/settings.js'
+import type { ListenUrl } from './syntax/urls.js'
 
 export interface ListenerConfiguration {
   /** URLs that serve only HTTP. If there are any, the client URLs serve only gRPC. */

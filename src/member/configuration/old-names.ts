@@ -1,9 +1,9 @@
 // Translates the names that etcd 3.4 to 3.6 used for settings that etcd has since renamed.
 
-import { quote } from '../../base/quoting.js'
-import { type FeatureGate, givenGates } from './feature-gates.js'
-import type { RawValue } from './settings.js'
-import { booleanValue, readValue } from './values.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { type FeatureGate, givenGates } from './settings/feature-gates.js'
+import type { RawValue } from './settings/settings.js'
+import { booleanValue, readValue } from './syntax/values.js'
 
 /** Unvalidated values by flag name, whether or not the flag is a setting. */
 export type GivenValues = ReadonlyMap<string, RawValue>

@@ -1,10 +1,10 @@
 import { isIP, SocketAddress } from 'node:net'
 import { endpointOf } from '../../base/address.js'
 import { CancelSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
-import { configurationError } from '../../base/errors.js'
+import { configurationError } from '../../base/errors/errors.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 import type { MemberConfiguration } from './configuration.js'
-import { parseAnyUrl } from './urls.js'
+import { parseAnyUrl } from './syntax/urls.js'
 
 export interface ResolveOptions {
   /** Returns the addresses of a host name. */

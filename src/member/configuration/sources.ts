@@ -1,4 +1,4 @@
-import { excerpt } from '../../base/quoting.js'
+import { excerpt } from '../../base/encoding/quoting.js'
 import { readConfigFile } from './config-file.js'
 import { type Configuration, resolveEtcdConfiguration } from './configuration.js'
 import {
@@ -8,10 +8,10 @@ import {
   knownFlagNames,
   unsupportedFlagProblems,
 } from './etcd-flags.js'
-import { unknownGateWarnings } from './feature-gates.js'
 import { type GivenValues, translateOldNames } from './old-names.js'
-import { isSettingName, type RawValue, type SettingName, variableOf } from './settings.js'
-import { suggestion } from './suggestion.js'
+import { unknownGateWarnings } from './settings/feature-gates.js'
+import { isSettingName, type RawValue, type SettingName, variableOf } from './settings/settings.js'
+import { suggestion } from './syntax/suggestion.js'
 
 export interface ServerSetup {
   /** Whether `--data-dir` is unset or empty. */

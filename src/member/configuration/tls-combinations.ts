@@ -1,6 +1,6 @@
 import { BlockList, isIP } from 'node:net'
-import type { SettingName, SettingValues } from './settings.js'
-import type { ListenUrl } from './urls.js'
+import type { SettingName, SettingValues } from './settings/settings.js'
+import type { ListenUrl } from './syntax/urls.js'
 
 /** The names of the TLS settings for clients or for peers. */
 export interface TlsSettingNames {

@@ -1,6 +1,5 @@
 import { basename, join } from 'node:path'
-import { MetastoreError } from '../../base/errors.js'
-import { type FileSystem, measureSpace, readingFile } from '../../base/file-system.js'
+import { type FileSystem, measureSpace, readingFile } from '../../base/disk/file-system.js'
 import {
   copyNumbers,
   makeCopyFolder,
@@ -8,7 +7,8 @@ import {
   nextCopyNumber,
   setAsideFolderName,
   surplusCopies,
-} from '../../base/set-aside.js'
+} from '../../base/disk/set-aside.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { MemberDisk } from '../environment.js'
 
 /** An empty file that schedules the member's data to become the copy with this number. */

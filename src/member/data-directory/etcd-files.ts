@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { shellWord } from '../../base/quoting.js'
+import { shellWord } from '../../base/encoding/quoting.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { buildingFolder, isCreatedByRestore } from './restored-files.js'
 

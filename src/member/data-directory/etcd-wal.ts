@@ -1,6 +1,6 @@
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 import * as v from 'valibot'
-import { crc32c } from '../../base/crc32c.js'
+import { crc32c } from '../../base/encoding/crc32c.js'
 import type { ClusterMember, MemberIdentity } from './data-directory.js'
 
 const recordTypes = { metadata: 1n, entry: 2n, state: 3n, checksum: 4n, snapshot: 5n } as const

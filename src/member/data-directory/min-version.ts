@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { type FileSystem, readingFile, replaceFile } from '../../base/file-system.js'
-import { systemCodeOf } from '../../base/io-errors.js'
+import { type FileSystem, readingFile, replaceFile } from '../../base/disk/file-system.js'
+import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { isOlder } from '../../base/version.js'
 
 /**

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { invariant } from '../../base/errors.js'
-import type { FileSystem } from '../../base/file-system.js'
-import { makeSyncedDirectory } from '../../base/synced-directory.js'
+import type { FileSystem } from '../../base/disk/file-system.js'
+import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
+import { invariant } from '../../base/errors/errors.js'
 import type { DiskLock } from '../environment.js'
 import {
   DataDirectory,

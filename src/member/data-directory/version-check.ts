@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { MetastoreError } from '../../base/errors.js'
-import { type FileHandle, type FileSystem, readingFile } from '../../base/file-system.js'
+import { type FileHandle, type FileSystem, readingFile } from '../../base/disk/file-system.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat, type FormatKind, newerFormatProblem } from '../../base/formats.js'
-import { excerpt } from '../../base/quoting.js'
 import { isOlder, metastoreVersion } from '../../base/version.js'
 import {
   peekSegmentFormat,

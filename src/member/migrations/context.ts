@@ -1,5 +1,5 @@
-import type { FileSystem } from '../../base/file-system.js'
-import type { Logger } from '../../base/logger.js'
+import type { FileSystem } from '../../base/disk/file-system.js'
+import type { Logger } from '../../base/logging/logger.js'
 
 /** State shared by all migration steps. */
 export interface MigrationContext {

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { Row } from '../../store/engine/index.js'
 import { RestoredPrefix } from '../../store/mvcc/prefix-reservation.js'
 import { isTombstone, prefixOwnerRow } from '../../store/mvcc/rows/rows.js'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
   SnapshotReader,
   SnapshotStore,

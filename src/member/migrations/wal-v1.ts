@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path'
-import { type FileHandle, type FileSystem, readWholeFile } from '../../base/file-system.js'
+import { type FileHandle, type FileSystem, readWholeFile } from '../../base/disk/file-system.js'
 import { proposalIdBytes } from '../../consensus/driver/index.js'
 import type { Entry } from '../../consensus/raft/index.js'
 import {

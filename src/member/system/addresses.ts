@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { networkInterfaces } from 'node:os'
 import { endpointOf } from '../../base/address.js'
-import { invariant } from '../../base/errors.js'
+import { invariant } from '../../base/errors/errors.js'
 import type { Host } from '../../net/rpc/host.js'
 import { allAddresses, Listeners } from '../../net/rpc/listeners.js'
 import type { HostUrl, ListenUrl, MemberConfiguration, SocketUrl } from '../configuration/index.js'

@@ -6,8 +6,8 @@ import {
   withAudit,
 } from '../../api/grpc/index.js'
 import { type SiteOptions, WebServer } from '../../api/http/index.js'
-import { systemClock } from '../../base/clock.js'
-import { type Logger, RateLimitedLogger } from '../../base/logger.js'
+import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
+import { systemClock } from '../../base/time/clock.js'
 import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import { canReusePorts } from '../../net/rpc/listeners.js'

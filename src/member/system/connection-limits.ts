@@ -1,5 +1,5 @@
-import { systemClock } from '../../base/clock.js'
-import { RateLimitedLogger } from '../../base/logger.js'
+import { RateLimitedLogger } from '../../base/logging/logger.js'
+import { systemClock } from '../../base/time/clock.js'
 import { ConnectionLimit, type ConnectionPool } from '../../net/rpc/connection-limit.js'
 import type { ListenerOptions } from '../environment.js'
 import {

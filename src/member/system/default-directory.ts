@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { systemFileSystem as files } from '../../base/file-system.js'
-import type { Logger } from '../../base/logger.js'
+import { systemFileSystem as files } from '../../base/disk/file-system.js'
+import type { Logger } from '../../base/logging/logger.js'
 import type { Configuration } from '../configuration/index.js'
 import { importRecordName, migrationAdvice } from '../data-directory/etcd-files.js'
 import { hasEtcdData } from './etcd-import.js'

@@ -1,6 +1,6 @@
 import { access, constants, readFile } from 'node:fs/promises'
 import { ClassicLevel } from 'classic-level'
-import { systemFileSystem } from '../../base/file-system.js'
+import { systemFileSystem } from '../../base/disk/file-system.js'
 import { ReplaceableLevelEngine, resetUnfinishedDatabase } from '../../store/engine/index.js'
 import type { BackupDatabase } from '../../topics/controller/index.js'
 import type { MemberDisk } from '../environment.js'

@@ -7,7 +7,7 @@ import {
   readingFile,
   readWholeFile,
   replaceFile,
-} from '../../base/file-system.js'
+} from '../../base/disk/file-system.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
 import { directoryError } from '../data-directory/data-directory.js'
 import {

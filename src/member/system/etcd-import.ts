@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { MetastoreError, messageOf } from '../../base/errors.js'
-import { systemFileSystem as files } from '../../base/file-system.js'
+import { systemFileSystem as files } from '../../base/disk/file-system.js'
+import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import {
   directoryError,
@@ -120,7 +120,7 @@ class EtcdImport {
       const leftovers = (await files.list(directory)).filter(isCreatedByImport)
       for (const name of leftovers) await files.remove(join(directory, name))
     }
-    const { restoreDataDirectory } = await import('../restore.js')
+    const { restoreDataDirectory } = await import('../backup/restore.js')
     const { revision, changes, leases, topics } = await restoreDataDirectory({
       path,
       configuration,

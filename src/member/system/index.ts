@@ -1,6 +1,6 @@
-import { systemClock } from '../../base/clock.js'
 import { SystemRandom } from '../../base/random.js'
-import { nextTurn, setImmediate } from '../../base/timers.js'
+import { systemClock } from '../../base/time/clock.js'
+import { nextTurn, setImmediate } from '../../base/time/timers.js'
 import type { MemberEnvironment } from '../environment.js'
 import { systemDisk } from './disk.js'
 import { importEtcdData } from './etcd-import.js'

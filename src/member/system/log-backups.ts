@@ -3,7 +3,7 @@ import { readdir, rm, stat } from 'node:fs/promises'
 import { join, parse } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { platformFiles } from '../../base/platform-files.js'
+import { platformFiles } from '../../base/disk/platform-files.js'
 import type { LogRotation } from '../configuration/index.js'
 
 const timestampPattern = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3})$/

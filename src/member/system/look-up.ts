@@ -1,4 +1,4 @@
-import { systemClock } from '../../base/clock.js'
+import { systemClock } from '../../base/time/clock.js'
 import { NameResolver } from '../../net/dns/index.js'
 
 /** Returns the addresses of a host name. Rejects if there are none, or once `signal` aborts. */

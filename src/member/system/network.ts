@@ -1,5 +1,5 @@
 import { errorMapping } from '../../api/grpc/index.js'
-import { systemClock } from '../../base/clock.js'
+import { systemClock } from '../../base/time/clock.js'
 import {
   describeCluster,
   maxPeerStreams,

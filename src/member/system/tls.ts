@@ -1,6 +1,6 @@
-import { systemClock } from '../../base/clock.js'
-import { configurationError, messageOf } from '../../base/errors.js'
-import { type Logger, RateLimitedLogger } from '../../base/logger.js'
+import { configurationError, messageOf } from '../../base/errors/errors.js'
+import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
+import { systemClock } from '../../base/time/clock.js'
 import { type CredentialFiles, Credentials } from '../../net/tls/index.js'
 import type {
   MemberConfiguration,

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.js'
-import { systemCodeOf } from '../../base/io-errors.js'
+import { systemCodeOf } from '../../base/disk/io-errors.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { DnsClient, NameSources } from './name-sources.js'
 
 export const notFound = 'ENOTFOUND'

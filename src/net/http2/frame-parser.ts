@@ -1,4 +1,4 @@
-import { emptyBuffer } from '../../base/bytes.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import {
   ConnectionError,
   clientPreface,

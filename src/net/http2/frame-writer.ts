@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
-import { emptyBuffer } from '../../base/bytes.js'
-import { setImmediate, setTimeout } from '../../base/timers.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
+import { setImmediate, setTimeout } from '../../base/time/timers.js'
 import { flags, frameHeaderBytes, frameTypes } from './protocol.js'
 
 /** Maximum size of the GOAWAY debug data. */

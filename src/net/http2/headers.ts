@@ -1,4 +1,4 @@
-import { excerpt, quote } from '../../base/quoting.js'
+import { excerpt, quote } from '../../base/encoding/quoting.js'
 import { type DecodedBlock, HpackDecoder } from './hpack/decoder.js'
 import { HpackEncoder, type OutgoingField } from './hpack/encoder.js'
 import { type HeaderField, HpackError } from './hpack/tables.js'

@@ -1,4 +1,4 @@
-import { emptyBuffer } from '../../base/bytes.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import type { PreparedHeaders } from './headers.js'
 import type { OutgoingField } from './hpack/encoder.js'
 import { errorCodes, maxWindowBytes, StreamError } from './protocol.js'

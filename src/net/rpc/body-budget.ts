@@ -1,8 +1,8 @@
+import { FairBudget } from '../../base/budgets/fair-budget.js'
+import type { ClientId } from '../../base/budgets/fair-queue.js'
 import { CancelSource } from '../../base/cancel-signal.js'
-import type { Clock, Timer } from '../../base/clock.js'
-import { hasCode } from '../../base/errors.js'
-import { FairBudget } from '../../base/fair-budget.js'
-import type { ClientId } from '../../base/fair-queue.js'
+import { hasCode } from '../../base/errors/errors.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import { type CallStatus, type Peer, statusCodes } from './call-context.js'
 
 /** The handler of a dropped request has not seen it, so a retry is safe. */

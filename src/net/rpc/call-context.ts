@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net'
 import { type PeerCertificate, TLSSocket } from 'node:tls'
 import { endpointOf } from '../../base/address.js'
+import type { ResponseMemory } from '../../base/budgets/response-memory.js'
 import type { Caller } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import type { MetastoreError } from '../../base/errors.js'
-import type { RequestTiming } from '../../base/request-timing.js'
-import type { ResponseMemory } from '../../base/response-memory.js'
+import type { MetastoreError } from '../../base/errors/errors.js'
+import type { RequestTiming } from '../../base/time/request-timing.js'
 
 /** The client side of a call's connection. */
 export interface Peer {

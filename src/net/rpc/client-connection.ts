@@ -1,5 +1,5 @@
 // Must be evaluated before node:http2, which would otherwise capture fake timers.
-import '../../base/timers.js'
+import '../../base/time/timers.js'
 import type { EventEmitter } from 'node:events'
 import {
   type ClientHttp2Session,
@@ -11,10 +11,10 @@ import {
 import { connect as connectSocket, type LookupFunction, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/address.js'
-import type { Clock, Timer } from '../../base/clock.js'
-import { containErrors } from '../../base/contain-errors.js'
-import { messageOf } from '../../base/errors.js'
-import { setImmediate } from '../../base/timers.js'
+import { containErrors } from '../../base/errors/contain-errors.js'
+import { messageOf } from '../../base/errors/errors.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
+import { setImmediate } from '../../base/time/timers.js'
 import { closedReason, connectTls, describeTlsFailure } from '../tls/index.js'
 import { type CallStatus, statusCodes } from './call-context.js'
 import { MessageError, MessageReader, messagePrefixBytes } from './message-reader.js'

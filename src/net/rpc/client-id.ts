@@ -1,4 +1,4 @@
-import { type ClientId, programClient } from '../../base/fair-queue.js'
+import { type ClientId, programClient } from '../../base/budgets/fair-queue.js'
 import type { Peer } from './call-context.js'
 import { inProcessPeer } from './in-process-peer.js'
 

@@ -11,9 +11,9 @@ import {
   type ServerInterceptor,
   status,
 } from '@grpc/grpc-js'
-import { containErrors } from '../../base/contain-errors.js'
-import { abridge, maxQuotedBytes } from '../../base/quoting.js'
-import { maxTimerMs, setImmediate } from '../../base/timers.js'
+import { abridge, maxQuotedBytes } from '../../base/encoding/quoting.js'
+import { containErrors } from '../../base/errors/contain-errors.js'
+import { maxTimerMs, setImmediate } from '../../base/time/timers.js'
 import { type CallStatus, errorCodeTrailer, type Peer } from './call-context.js'
 import { BaseHost, type HostOptions } from './host.js'
 import type { CallTransport, ServerCall } from './server-call.js'

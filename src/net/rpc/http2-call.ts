@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../base/clock.js'
-import { quote } from '../../base/quoting.js'
-import { maxTimerMs } from '../../base/timers.js'
+import { quote } from '../../base/encoding/quoting.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
+import { maxTimerMs } from '../../base/time/timers.js'
 import {
   errorCodes,
   type Http2Stream,

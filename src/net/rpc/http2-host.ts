@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { Clock, Timer } from '../../base/clock.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import {
   FlushScheduler,
   Http2Connection,

@@ -1,7 +1,7 @@
 import { lstat, unlink } from 'node:fs/promises'
 import { connect, createServer, type ListenOptions, type Server, type Socket } from 'node:net'
 import { endpointOf, tcpKeepaliveMs } from '../../base/address.js'
-import { MetastoreError, messageOf } from '../../base/errors.js'
+import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 
 /** Returns why `path` cannot be a socket on this platform, or undefined if it can. */
 export function socketPathProblem(path: string, platform: NodeJS.Platform): string | undefined {

@@ -1,6 +1,6 @@
 import { gunzipSync, inflateSync } from 'node:zlib'
-import { emptyBuffer } from '../../base/bytes.js'
-import { messageOf } from '../../base/errors.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
+import { messageOf } from '../../base/errors/errors.js'
 import { isError } from '../../base/realm.js'
 import { type CallStatus, statusCodes } from './call-context.js'
 

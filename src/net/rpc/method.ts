@@ -1,4 +1,4 @@
-import type { Codec } from '../../base/bytes.js'
+import type { Codec } from '../../base/encoding/bytes.js'
 import type { CallContext } from './call-context.js'
 import type { RequestLimits } from './request-limits.js'
 

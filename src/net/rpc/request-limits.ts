@@ -1,5 +1,5 @@
-import type { MetastoreError } from '../../base/errors.js'
-import type { ClientId } from '../../base/fair-queue.js'
+import type { ClientId } from '../../base/budgets/fair-queue.js'
+import type { MetastoreError } from '../../base/errors/errors.js'
 import type { BodyBudget } from './body-budget.js'
 import type { CallContext } from './call-context.js'
 

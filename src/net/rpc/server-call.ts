@@ -1,12 +1,12 @@
+import { type ResponseMemory, UnsentResponses } from '../../base/budgets/response-memory.js'
 import type { Caller } from '../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import type { Linked } from '../../base/collections.js'
-import { hasCode, invariant, MetastoreError, messageOf } from '../../base/errors.js'
-import { abridge } from '../../base/quoting.js'
+import { abridge } from '../../base/encoding/quoting.js'
+import { hasCode, invariant, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { isPromise } from '../../base/realm.js'
-import type { RequestTiming } from '../../base/request-timing.js'
-import { type ResponseMemory, UnsentResponses } from '../../base/response-memory.js'
-import { monotonicMs } from '../../base/timers.js'
+import type { RequestTiming } from '../../base/time/request-timing.js'
+import { monotonicMs } from '../../base/time/timers.js'
 import {
   type CallContext,
   type CallEndListener,

@@ -1,7 +1,7 @@
 import { type CipherGCMTypes, createCipheriv, createHmac } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Server, TLSSocket } from 'node:tls'
-import { clearTimeout, setTimeout } from '../../base/timers.js'
+import { clearTimeout, setTimeout } from '../../base/time/timers.js'
 import { contentTypes, plainRecords, recordHeader, vector } from './records.js'
 
 /** RFC 8446, section 6. */

@@ -1,8 +1,8 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
-import { configurationError, messageOf } from '../../base/errors.js'
-import type { Logger } from '../../base/logger.js'
+import { configurationError, messageOf } from '../../base/errors/errors.js'
+import type { Logger } from '../../base/logging/logger.js'
 import { subjectText } from './certificate-fields.js'
 import {
   maxRevocationListBytes,

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
-import { FairQueue } from '../../base/fair-queue.js'
-import { setImmediate } from '../../base/timers.js'
+import { FairQueue } from '../../base/budgets/fair-queue.js'
+import { setImmediate } from '../../base/time/timers.js'
 
 /**
  * Starts one handshake per event loop turn, because each blocks the loop for a millisecond or more.

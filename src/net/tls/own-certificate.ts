@@ -1,9 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { systemFileSystem } from '../../base/file-system.js'
-import { platformFiles } from '../../base/platform-files.js'
-import { makeSyncedDirectory } from '../../base/synced-directory.js'
+import { systemFileSystem } from '../../base/disk/file-system.js'
+import { platformFiles } from '../../base/disk/platform-files.js'
+import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
 import { issueCertificate } from './issue-certificate.js'
 
 export interface OwnCertificate {

@@ -1,5 +1,5 @@
 import { anonymous, type Caller, program } from '../../base/caller.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
   AuthenticateRequest,
   AuthenticateResponse,

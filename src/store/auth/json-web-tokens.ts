@@ -10,8 +10,8 @@ import {
   timingSafeEqual,
   verify,
 } from 'node:crypto'
-import { MetastoreError, messageOf } from '../../base/errors.js'
-import { quote } from '../../base/quoting.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 
 export interface JsonWebTokenOptions {
   /** JWT algorithm name, such as `RS256`. Tokens that use any other algorithm are rejected. */

@@ -1,9 +1,9 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
-import { MetastoreError } from '../../base/errors.js'
-import { type Claimant, FairBudget } from '../../base/fair-budget.js'
-import { programClient } from '../../base/fair-queue.js'
+import { type Claimant, FairBudget } from '../../base/budgets/fair-budget.js'
+import { programClient } from '../../base/budgets/fair-queue.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 
 interface PasswordOptions extends Claimant {
   /** The size of the request that stays in memory while it waits. */

@@ -1,6 +1,6 @@
 import type { Caller } from '../../base/caller.js'
-import type { Clock } from '../../base/clock.js'
 import type { Random } from '../../base/random.js'
+import type { Clock } from '../../base/time/clock.js'
 
 /** Bounds memory use when clients log in before every request. */
 const maxTokens = 100_000

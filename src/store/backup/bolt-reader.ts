@@ -1,6 +1,6 @@
-import { emptyBuffer } from '../../base/bytes.js'
-import { MetastoreError } from '../../base/errors.js'
-import type { FileHandle } from '../../base/file-system.js'
+import type { FileHandle } from '../../base/disk/file-system.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import {
   branchFlag,
   bucketElementFlag,

@@ -1,4 +1,4 @@
-import { invariant } from '../../base/errors.js'
+import { invariant } from '../../base/errors/errors.js'
 import {
   branchFlag,
   bucketElementFlag,

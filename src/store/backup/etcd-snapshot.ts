@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import { emptyBuffer } from '../../base/bytes.js'
-import { MetastoreError, messageOf } from '../../base/errors.js'
-import type { FileHandle } from '../../base/file-system.js'
-import { excerpt } from '../../base/quoting.js'
+import type { FileHandle } from '../../base/disk/file-system.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import {
   Alarm,
   AlarmMember,

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
-import { MetastoreError } from '../../base/errors.js'
-import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import type { FileHandle, FileSystem } from '../../base/disk/file-system.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { SnapshotResponse } from '../../wire/index.js'
 import { EtcdSnapshot, type SnapshotSummary } from './etcd-snapshot.js'
 

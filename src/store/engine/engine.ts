@@ -1,6 +1,6 @@
-import type { ByteString } from '../../base/bytes.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 
 /** A key and its value. Rows are ordered by the bytes of their keys. */
 export interface Row {

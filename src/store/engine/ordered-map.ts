@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/bytes.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
 import type { Row } from './engine.js'
 
 /** Maximum entries per node. 16 and 64 were both slower for random writes. */

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/bytes.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
 import type { Row } from './engine.js'
 
 export interface RowCursor {

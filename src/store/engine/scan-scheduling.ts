@@ -1,4 +1,4 @@
-import { nextTurn as nextTurnOfProcess } from '../../base/timers.js'
+import { nextTurn as nextTurnOfProcess } from '../../base/time/timers.js'
 import type { ScanPriority } from './engine.js'
 
 /** About a millisecond of work. */

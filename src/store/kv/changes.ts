@@ -1,6 +1,6 @@
-import { toByteString } from '../../base/bytes.js'
 import { program } from '../../base/caller.js'
 import { readCanceledError } from '../../base/cancel-signal.js'
+import { toByteString } from '../../base/encoding/bytes.js'
 import {
   ChangesRequest,
   ChangesResponse,

@@ -1,6 +1,6 @@
 import { type Caller, program } from '../../base/caller.js'
-import { MetastoreError } from '../../base/errors.js'
-import { maxDateMs } from '../../base/point-in-time.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { maxDateMs } from '../../base/time/point-in-time.js'
 import {
   type DiffRequest,
   type DiffResponse,

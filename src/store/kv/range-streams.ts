@@ -1,6 +1,6 @@
 import { readCanceledError } from '../../base/cancel-signal.js'
-import type { Timer } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Timer } from '../../base/time/clock.js'
 import { type RangeRequest, RangeResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { RangePiece, RangePieces } from '../mvcc/index.js'

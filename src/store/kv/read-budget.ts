@@ -1,11 +1,11 @@
-import type { ByteShare } from '../../base/byte-budget.js'
+import type { ByteShare } from '../../base/budgets/byte-budget.js'
+import type { Claimant } from '../../base/budgets/fair-budget.js'
+import { FairQueue, programClient } from '../../base/budgets/fair-queue.js'
+import { Reservation, type ResponseMemory } from '../../base/budgets/response-memory.js'
 import { readCanceledError } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
-import type { Claimant } from '../../base/fair-budget.js'
-import { FairQueue, programClient } from '../../base/fair-queue.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { isPromise } from '../../base/realm.js'
-import { Reservation, type ResponseMemory } from '../../base/response-memory.js'
+import type { Clock } from '../../base/time/clock.js'
 
 /** A read up to this size costs no more than its request, and reserves nothing. */
 const freeReadBytes = 4 * 1024

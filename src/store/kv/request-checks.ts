@@ -1,5 +1,5 @@
-import { type ByteString, toByteString } from '../../base/bytes.js'
-import { MetastoreError } from '../../base/errors.js'
+import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import {
   type DeleteRangeRequest,
   type PutRequest,

@@ -1,5 +1,5 @@
 import { program } from '../../base/caller.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { DiffRequest, DiffResponse, RollbackRequest, RollbackResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { keysOf, permissionsForRange, planRollback, readDiff } from '../mvcc/index.js'

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../base/clock.js'
 import { type HeapItem, MinHeap } from '../../base/min-heap.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 
 /** Longer delays overflow Node's timers. Firing early is harmless. */
 const longestTimerMs = 24 * 60 * 60 * 1000

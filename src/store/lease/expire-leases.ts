@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.js'
+import { hasCode } from '../../base/errors/errors.js'
 import { isOlder } from '../../base/version.js'
 import { CommandHeader, LeaseCheckpointRequest, LeaseRevokeRequest } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.js'
 import type { HeapItem } from '../../base/min-heap.js'
+import type { Clock } from '../../base/time/clock.js'
 import { DueBatches, type Pace } from './due-batches.js'
 
 /** Checkpoint interval per lease, as in etcd. */

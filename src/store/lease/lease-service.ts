@@ -1,4 +1,3 @@
-import { type Codec, toByteString } from '../../base/bytes.js'
 import { program } from '../../base/caller.js'
 import {
   abortable,
@@ -6,10 +5,11 @@ import {
   CancelSource,
   writeCanceledError,
 } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { type Codec, toByteString } from '../../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { randomPositiveId } from '../../base/random.js'
-import { queueMicrotask } from '../../base/timers.js'
+import type { Clock } from '../../base/time/clock.js'
+import { queueMicrotask } from '../../base/time/timers.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
 import {
   ForwardedRequest,

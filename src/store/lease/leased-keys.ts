@@ -1,6 +1,6 @@
-import { fromByteString, toByteString } from '../../base/bytes.js'
 import { type Caller, program } from '../../base/caller.js'
 import { readCanceledError } from '../../base/cancel-signal.js'
+import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { LeasedKeys, LeasedResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { singleKey } from '../mvcc/index.js'

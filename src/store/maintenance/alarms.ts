@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { AlarmAction, AlarmRequest, AlarmResponse, AlarmType } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { CallOptions } from '../store.js'

@@ -1,6 +1,6 @@
 import { abortable, CancelSource, writeCanceledError } from '../../base/cancel-signal.js'
-import { type Clock, pause, type Timer } from '../../base/clock.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 import { CompactionRequest, type CompactionResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { followLeadership, type LeaderDuties } from '../membership/leadership.js'

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { minorVersionOf } from '../../base/version.js'
 import { DowngradeAction, DowngradeRequest, DowngradeResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'

@@ -1,6 +1,6 @@
+import { FairBudget } from '../../base/budgets/fair-budget.js'
 import { abortable } from '../../base/cancel-signal.js'
-import { MetastoreError } from '../../base/errors.js'
-import { FairBudget } from '../../base/fair-budget.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { HashKVRequest, HashKVResponse, HashResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { Compaction, Pause, StateHash } from '../mvcc/index.js'

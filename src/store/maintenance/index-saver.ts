@@ -1,6 +1,6 @@
 import { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { pause } from '../../base/clock.js'
+import { pause } from '../../base/time/clock.js'
 import type { StoreContext } from '../context.js'
 import type { IndexFolder } from '../mvcc/index.js'
 

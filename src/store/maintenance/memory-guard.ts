@@ -1,6 +1,6 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import type { Timer } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Timer } from '../../base/time/clock.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { MemoryStatus } from '../store.js'

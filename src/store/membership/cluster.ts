@@ -1,9 +1,9 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { pause, type Timer } from '../../base/clock.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { excerpt } from '../../base/quoting.js'
 import { randomPositiveId } from '../../base/random.js'
+import { pause, type Timer } from '../../base/time/clock.js'
 import { chooseSuccessor, type MemberChange } from '../../consensus/driver/index.js'
 import {
   AddedMember,

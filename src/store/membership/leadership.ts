@@ -1,6 +1,6 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
 
 const retryDelayMs = 100

@@ -1,6 +1,6 @@
-import { MetastoreError } from '../../base/errors.js'
+import { excerpt, quote } from '../../base/encoding/quoting.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, toHexId } from '../../base/ids.js'
-import { excerpt, quote } from '../../base/quoting.js'
 import { parseSocketUrl } from '../../base/socket-url.js'
 import type { MemberInfo } from './members.js'
 

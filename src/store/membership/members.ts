@@ -1,6 +1,6 @@
-import { MetastoreError } from '../../base/errors.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { excerpt } from '../../base/quoting.js'
 import { isOlder, minorVersionOf } from '../../base/version.js'
 import { type Configuration, membersOf } from '../../consensus/driver/index.js'
 import { type Command, CommandHeader, Member } from '../../wire/index.js'

@@ -1,6 +1,6 @@
-import { MetastoreError } from '../../base/errors.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { quote } from '../../base/quoting.js'
 import type { MemberInfo } from './members.js'
 
 /**

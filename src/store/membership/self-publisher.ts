@@ -1,6 +1,6 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import { pause } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { pause } from '../../base/time/clock.js'
 import { PublishMember, type SetQuota } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { type Release, recordedMember } from '../mvcc/index.js'

@@ -1,4 +1,4 @@
-import type { ByteShare } from '../../base/byte-budget.js'
+import type { ByteShare } from '../../base/budgets/byte-budget.js'
 import type { Caller } from '../../base/caller.js'
 import type { RangeRequest, TxnRequest } from '../../wire/index.js'
 import {

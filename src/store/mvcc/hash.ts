@@ -1,5 +1,5 @@
-import { crc32c } from '../../base/crc32c.js'
-import { MetastoreError } from '../../base/errors.js'
+import { crc32c } from '../../base/encoding/crc32c.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { KeyValue } from '../../wire/index.js'
 import type { EngineView, Row, RowRange } from '../engine/engine.js'
 import { ChangeCensus, emptyTally } from './reads/change-census.js'

@@ -1,4 +1,4 @@
-import { type ByteString, toByteString } from '../../base/bytes.js'
+import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
 
 /** The keys in [start, end). Unbounded if `end` is undefined. */
 export interface KeyRange {

@@ -1,5 +1,5 @@
-import type { ByteShare } from '../../base/byte-budget.js'
-import { invariant, MetastoreError } from '../../base/errors.js'
+import type { ByteShare } from '../../base/budgets/byte-budget.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { isOlder } from '../../base/version.js'
 import {
   type Alarm,

@@ -1,5 +1,5 @@
-import { type ByteString, prefixRange, toByteString } from '../../base/bytes.js'
-import { excerpt } from '../../base/quoting.js'
+import { type ByteString, prefixRange, toByteString } from '../../base/encoding/bytes.js'
+import { excerpt } from '../../base/encoding/quoting.js'
 import { isReservedKey, reservedSpan } from '../../base/reserved-keys.js'
 import { reservedPrefix } from '../../base/reserved-prefix.js'
 import type { Command } from '../../wire/index.js'

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 
 /**
  * A deterministic rejection of a command, for example because its lease does not exist. Every

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { etcdApiVersion, isOlder, metastoreVersion } from '../../base/version.js'
 import type { Command } from '../../wire/index.js'
 import type { Engine } from '../engine/engine.js'

@@ -1,5 +1,5 @@
-import { crc32 } from '../../base/crc32.js'
-import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import type { FileHandle, FileSystem } from '../../base/disk/file-system.js'
+import { crc32 } from '../../base/encoding/crc32.js'
 import type { Engine } from '../engine/engine.js'
 import { imageOf, restoreImage } from './key-index/index-image.js'
 import type { KeyIndex } from './key-index/key-index.js'

@@ -1,5 +1,5 @@
-import { emptyBuffer } from '../../base/bytes.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { EngineReplacement, EngineView, Row } from '../engine/engine.js'
 import { KeyIndex } from './key-index/key-index.js'
 import { ChangeCensus, emptyTally } from './reads/change-census.js'

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/bytes.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
 import { metaRow, requiredVersionRow, snapshotMetadataRow } from './rows/rows.js'
 import { decodeRows } from './snapshot.js'
 

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/bytes.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
 import type { KeyIndex } from './key-index/key-index.js'
 import type { InfoTable } from './revision-info/info-table.js'
 import { SweptChanges } from './revision-info/swept-changes.js'

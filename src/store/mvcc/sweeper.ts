@@ -1,5 +1,5 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Engine } from '../engine/engine.js'
 
 export interface SweepTarget {

@@ -1,5 +1,5 @@
-import type { ByteString } from '../../base/bytes.js'
 import type { Linked } from '../../base/collections.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
 import type { HeapItem } from '../../base/min-heap.js'
 import type { TurnBudget } from './event-batch.js'
 import { IntervalIndex } from './interval-index.js'

@@ -1,5 +1,5 @@
-import type { ByteString } from '../../base/bytes.js'
 import { firstIndex } from '../../base/collections.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
 import type { Event } from '../../wire/index.js'
 import type { KeyRange, KeySet } from '../mvcc/key-set.js'
 import type { RevisionEvents } from '../mvcc/reads/history.js'

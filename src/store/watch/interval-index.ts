@@ -1,4 +1,4 @@
-import type { ByteString } from '../../base/bytes.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
 import type { Event } from '../../wire/index.js'
 
 /** Sorts after every key. Used as the end of unbounded intervals. */

@@ -1,5 +1,5 @@
+import { FairQueue, type Ticket } from '../../base/budgets/fair-queue.js'
 import { LinkedSet } from '../../base/collections.js'
-import { FairQueue, type Ticket } from '../../base/fair-queue.js'
 import { type HeapItem, MinHeap } from '../../base/min-heap.js'
 import { type KeyRange, KeySet } from '../mvcc/key-set.js'
 import { Cohort, Cohorts } from './cohort.js'

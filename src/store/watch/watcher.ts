@@ -1,4 +1,4 @@
-import type { ClientId } from '../../base/fair-queue.js'
+import type { ClientId } from '../../base/budgets/fair-queue.js'
 import {
   type Event,
   EventType,

@@ -1,7 +1,7 @@
 import { createHash, type Hash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
-import { MetastoreError } from '../../base/errors.js'
-import type { FileHandle } from '../../base/file-system.js'
+import type { FileHandle } from '../../base/disk/file-system.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat, knownFormats, newerFormatProblem } from '../../base/formats.js'
 
 /**

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { emptyBuffer } from '../../base/bytes.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import type { Change, StateContents } from '../../store/mvcc/index.js'
 import { KeyValue } from '../../wire/index.js'
 import {

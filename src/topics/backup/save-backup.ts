@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
-import { emptyBuffer } from '../../base/bytes.js'
-import { invariant, MetastoreError } from '../../base/errors.js'
-import { type FileSystem, readingFile } from '../../base/file-system.js'
+import { type FileSystem, readingFile } from '../../base/disk/file-system.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import {
   type EtcdSnapshot,
   type SnapshotFileOptions,

@@ -1,5 +1,5 @@
-import { invariant } from '../../base/errors.js'
-import { type FileSystem, readingFile } from '../../base/file-system.js'
+import { type FileSystem, readingFile } from '../../base/disk/file-system.js'
+import { invariant } from '../../base/errors/errors.js'
 import type { EtcdSnapshot } from '../../store/backup/index.js'
 import { RecordsFileReader, type SavedPartition } from './records-file.js'
 import type { SavedTopics } from './saved-topics.js'

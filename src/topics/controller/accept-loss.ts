@@ -1,12 +1,12 @@
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
-import { excerpt } from '../../base/quoting.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 import type { CallOptions } from '../../store/index.js'
 import { AcceptDataLossResponse, ReadRequest, type ReadResponse } from '../../wire/index.js'
 import type { LocalBroker } from './local-broker.js'
-import { groupIdOf, hostsOf, type TopicMetadata } from './metadata-schema.js'
-import type { PartitionCalls } from './partition-calls.js'
+import { groupIdOf, hostsOf, type TopicMetadata } from './metadata/metadata-schema.js'
+import type { PartitionCalls } from './routing/partition-calls.js'
 import { within } from './within.js'
 
 /** How long the restarted partition may take to elect a leader. */

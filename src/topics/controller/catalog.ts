@@ -1,6 +1,6 @@
-import { prefixEnd, prefixRange, toByteString } from '../../base/bytes.js'
 import { topicKeeper } from '../../base/caller.js'
-import { MetastoreError } from '../../base/errors.js'
+import { prefixEnd, prefixRange, toByteString } from '../../base/encoding/bytes.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { CallOptions, ReplicatedStore } from '../../store/index.js'
 import { singleKey } from '../../store/mvcc/index.js'
 import {
@@ -19,8 +19,8 @@ import {
   Topic,
   TopicConfig,
 } from '../../wire/index.js'
-import { brokerRanges, readBrokers } from './brokers.js'
-import { rangeMetadata, readMetadata } from './metadata-reads.js'
+import { brokerRanges, readBrokers } from './metadata/brokers.js'
+import { rangeMetadata, readMetadata } from './metadata/metadata-reads.js'
 import {
   decodeLeader,
   decodeTopic,
@@ -30,9 +30,9 @@ import {
   nameIn,
   type TopicMetadata,
   topicKey,
-} from './metadata-schema.js'
-import { topicNotFound } from './partition-calls.js'
-import { range } from './requests.js'
+} from './metadata/metadata-schema.js'
+import { range } from './metadata/requests.js'
+import { topicNotFound } from './routing/partition-calls.js'
 
 const defaultTopics = 100
 const maxTopics = 1000

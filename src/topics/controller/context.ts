@@ -1,9 +1,9 @@
-import type { Clock } from '../../base/clock.js'
-import type { Logger } from '../../base/logger.js'
+import type { Logger } from '../../base/logging/logger.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
-import type { ReplicaCapacity } from './replica-capacity.js'
-import type { TopicCounts } from './topic-counts.js'
+import type { TopicCounts } from './health/topic-counts.js'
+import type { ReplicaCapacity } from './placement/replica-capacity.js'
 
 /** What the topic components of one member share. */
 export interface BrokerContext {

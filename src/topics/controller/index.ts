@@ -1,5 +1,6 @@
-export { substitute } from './healer.js'
-export type { BackupDatabase } from './metadata-backup.js'
+export { describeTotals } from './health/partition-health.js'
+export { TopicCounts } from './health/topic-counts.js'
+export type { BackupDatabase } from './metadata/metadata-backup.js'
 export {
   brokerKey,
   decodeBroker,
@@ -14,7 +15,6 @@ export {
   type TopicMetadata,
   topicKey,
   withReplicas,
-} from './metadata-schema.js'
-export { describeTotals } from './partition-health.js'
-export { TopicCounts } from './topic-counts.js'
+} from './metadata/metadata-schema.js'
+export { substitute } from './placement/healer.js'
 export { Topics } from './topics.js'

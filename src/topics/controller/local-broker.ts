@@ -1,7 +1,7 @@
 import type { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { pause } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { pause } from '../../base/time/clock.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import {
   AppendResponse,
@@ -17,17 +17,17 @@ import {
   WaitResponse,
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
-import { BrokerCalls, brokerCallsId, waitingReadsId } from './broker-calls.js'
 import type { BrokerContext } from './context.js'
-import { HealthMonitor } from './health-monitor.js'
-import { Heartbeat } from './heartbeat.js'
-import { acceptLocalLoss, impairmentOf } from './impairments.js'
-import { needsConfirmation, readAsLeader } from './leader-reads.js'
-import { Metadata } from './metadata.js'
-import { partitionOf, topicIdOf } from './metadata-schema.js'
-import { Reconciler } from './reconciler.js'
-import { waitAsLeader } from './record-waits.js'
+import { HealthMonitor } from './health/health-monitor.js'
+import { Heartbeat } from './health/heartbeat.js'
+import { acceptLocalLoss, impairmentOf } from './health/impairments.js'
+import { Metadata } from './metadata/metadata.js'
+import { partitionOf, topicIdOf } from './metadata/metadata-schema.js'
+import { Reconciler } from './placement/reconciler.js'
 import { startCleaner } from './retention.js'
+import { BrokerCalls, brokerCallsId, waitingReadsId } from './routing/broker-calls.js'
+import { needsConfirmation, readAsLeader } from './routing/leader-reads.js'
+import { waitAsLeader } from './routing/record-waits.js'
 
 /** Transports to the other members. */
 export interface BrokerNetwork {

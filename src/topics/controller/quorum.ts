@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/clock.js'
-import { messageOf } from '../../base/errors.js'
+import { messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { CallOptions } from '../../store/index.js'
 import { DescribeQuorumResponse, type ReplicaStatus } from '../../wire/index.js'
 import type { LocalBroker } from './local-broker.js'
-import { allHostsOf, type TopicMetadata } from './metadata-schema.js'
+import { allHostsOf, type TopicMetadata } from './metadata/metadata-schema.js'
 import { within } from './within.js'
 
 const timeoutMs = 2_000

@@ -1,12 +1,12 @@
 import { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { pause } from '../../base/clock.js'
-import { quote } from '../../base/quoting.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { pause } from '../../base/time/clock.js'
 import type { Retention } from '../partitions/index.js'
 import type { BrokerContext } from './context.js'
-import type { Metadata } from './metadata.js'
-import { groupIdOf, type TopicMetadata } from './metadata-schema.js'
-import { invalidTopic } from './placement.js'
+import type { Metadata } from './metadata/metadata.js'
+import { groupIdOf, type TopicMetadata } from './metadata/metadata-schema.js'
+import { invalidTopic } from './placement/placement.js'
 
 /** How often leaders enforce retention. */
 const intervalMs = 10_000

@@ -1,9 +1,9 @@
 import { essentialTopicKeeper, topicKeeper } from '../../base/caller.js'
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
-import { pause } from '../../base/clock.js'
-import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { excerpt } from '../../base/quoting.js'
+import { pause } from '../../base/time/clock.js'
 import type { CallOptions } from '../../store/index.js'
 import {
   type AlterTopicConfigRequest,
@@ -22,10 +22,10 @@ import {
   type ReassignPartitionsRequest,
   ReassignPartitionsResponse,
 } from '../../wire/index.js'
-import type { Brokers } from './brokers.js'
 import type { Catalog, FoundTopic } from './catalog.js'
 import type { BrokerContext } from './context.js'
 import type { LocalBroker } from './local-broker.js'
+import type { Brokers } from './metadata/brokers.js'
 import {
   allHostsOf,
   groupIdOf,
@@ -34,10 +34,10 @@ import {
   type TopicMetadata,
   topicKey,
   withMoves,
-} from './metadata-schema.js'
-import { checkTopic, placePartitions, type TopicSpec } from './placement.js'
-import { ReplicaLimits } from './replica-limits.js'
-import { modifiedAt, remove, removeAll, txn } from './requests.js'
+} from './metadata/metadata-schema.js'
+import { modifiedAt, remove, removeAll, txn } from './metadata/requests.js'
+import { checkTopic, placePartitions, type TopicSpec } from './placement/placement.js'
+import { ReplicaLimits } from './placement/replica-limits.js'
 import { readConfig } from './retention.js'
 import { within } from './within.js'
 

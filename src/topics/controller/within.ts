@@ -1,6 +1,6 @@
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
 
 /** Runs `work` with a timeout. On timeout, aborts its signal and returns false. */
 export async function within(

@@ -1,5 +1,5 @@
-import { MetastoreError } from '../../base/errors.js'
-import { classifyIoError } from '../../base/io-errors.js'
+import { classifyIoError } from '../../base/disk/io-errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 
 /** Why a replica's stored data cannot be trusted. */
 export interface ReplicaDamage {

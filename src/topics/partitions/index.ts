@@ -3,7 +3,7 @@ export {
   openPartitionGroups,
   type PartitionGroups,
 } from './partition-groups.js'
-export type { Retention } from './record-store.js'
-export { type RestoredReplica, restoreReplicas } from './restored-replicas.js'
+export type { Retention } from './records/record-store.js'
+export { type RestoredReplica, restoreReplicas } from './recovery/restored-replicas.js'
 export type { PartitionStatus, ReplicaCondition } from './status.js'
 export type { RemovalReason } from './storage.js'

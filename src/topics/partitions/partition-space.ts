@@ -1,12 +1,12 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
-import { type SpaceGuard, unguarded } from '../../base/disk-guard.js'
-import { MetastoreError } from '../../base/errors.js'
+import { type SpaceGuard, unguarded } from '../../base/disk/disk-guard.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { PeerMessage, Transport } from '../../consensus/driver/index.js'
 import type { MemberId } from '../../consensus/raft/index.js'
 import { WriteStall } from '../../consensus/wal/write-stall.js'
 import { heartbeatGroupId } from './presence.js'
-import { encodeRemoval } from './record-batch.js'
+import { encodeRemoval } from './records/record-batch.js'
 
 /** A request to the heartbeat group. Earlier releases reject it, which is harmless. */
 const lowSpaceNotice = Buffer.from('low-space')

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { noMember, type ProposeResult, type Raft } from '../../consensus/raft/index.js'
 import { DamageError } from './damage.js'

@@ -1,6 +1,6 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
 import type { Random } from '../../base/random.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { Transport, WaitOptions } from '../../consensus/driver/index.js'
 import type { ReadyScheduler } from '../../consensus/driver/ready-loop.js'
 import type { Entry, HardState, MemberId, SnapshotMetadata } from '../../consensus/raft/index.js'
@@ -8,9 +8,9 @@ import type { GroupWrite } from '../../consensus/wal/shared-log.js'
 import type { TransferQueue } from './catch-up.js'
 import type { ReplicaDamage } from './damage.js'
 import type { PartitionSpace } from './partition-space.js'
-import type { RebuildSources } from './rebuild-plan.js'
-import type { AppendOrigin } from './record-batch.js'
-import type { Records } from './records.js'
+import type { AppendOrigin } from './records/record-batch.js'
+import type { Records } from './records/records.js'
+import type { RebuildSources } from './recovery/rebuild-plan.js'
 
 export interface ReplicaOptions {
   readonly groupId: bigint

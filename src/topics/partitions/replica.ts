@@ -1,7 +1,7 @@
-import { asBuffer } from '../../base/bytes.js'
+import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { MetastoreError } from '../../base/errors.js'
-import { maxWaitingRequests } from '../../base/fair-budget.js'
+import { asBuffer } from '../../base/encoding/bytes.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { PeerMessage, SnapshotRequest, WaitOptions } from '../../consensus/driver/index.js'
 import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
 import { type ReadyHost, ReadyLoop } from '../../consensus/driver/ready-loop.js'
@@ -20,21 +20,26 @@ import {
   type SoftState,
 } from '../../consensus/raft/index.js'
 import { invalidSequence, PendingAppend, PendingAppends } from './appends.js'
-import { decodeBatchRequest, serveBatches } from './batch-requests.js'
 import { Campaigns } from './campaigns.js'
 import { handleReplicaRequest, RecordSender, receiveRecords } from './catch-up.js'
 import { DamageError } from './damage.js'
 import { Idleness } from './idleness.js'
-import { abandonedHistory, Integrity, lostEntries } from './integrity.js'
 import { defaultTimeoutMs, PartitionLeader } from './partition-leader.js'
-import { RecordAges } from './record-ages.js'
-import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
-import { type ExportedPage, type ExportRange, exportPage } from './record-export.js'
-import type { ReadLimits, Retention } from './record-store.js'
-import type { ReadRecords } from './records.js'
+import { RecordAges } from './records/record-ages.js'
+import {
+  type AppendOrigin,
+  encodedBytes,
+  encodeRecords,
+  encodeRemoval,
+} from './records/record-batch.js'
+import { type ExportedPage, type ExportRange, exportPage } from './records/record-export.js'
+import type { ReadLimits, Retention } from './records/record-store.js'
+import type { ReadRecords } from './records/records.js'
+import { decodeBatchRequest, serveBatches } from './recovery/batch-requests.js'
+import { abandonedHistory, Integrity, lostEntries } from './recovery/integrity.js'
+import { decodeReportRequest, encodeReport } from './recovery/replica-reports.js'
 import { proposalError, retriable } from './replica-errors.js'
 import type { AppendOptions, ReadOptions, ReplicaOptions } from './replica-options.js'
-import { decodeReportRequest, encodeReport } from './replica-reports.js'
 import type { PartitionStatus } from './status.js'
 
 const mebibyte = 1024 * 1024

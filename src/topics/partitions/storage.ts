@@ -1,11 +1,11 @@
 import { basename, dirname, join } from 'node:path'
 import type { BackgroundTask } from '../../base/background-task.js'
-import type { Clock, Timer } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
-import type { FileSystem } from '../../base/file-system.js'
+import type { FileSystem } from '../../base/disk/file-system.js'
+import type { SetAsideEvent } from '../../base/disk/set-aside.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Random } from '../../base/random.js'
-import type { SetAsideEvent } from '../../base/set-aside.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 import {
   configurationOf,
   type Entry,
@@ -16,24 +16,24 @@ import {
 } from '../../consensus/raft/index.js'
 import { creationFailed, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
 import type { GroupWrite, OpenedSharedLog, SharedLog } from '../../consensus/wal/shared-log.js'
-import { AsideLogs } from './aside-logs.js'
 import { TransferQueue } from './catch-up.js'
-import { findMissingRecords, scrubLog, scrubRecords } from './checks.js'
 import type { ReplicaDamage } from './damage.js'
-import { Inventory } from './inventory.js'
-import { KeptCopies } from './kept-copies.js'
-import { openLog } from './open-log.js'
-import { RecordFiles } from './record-files.js'
-import { MemoryRecordStore, type RecordBatch } from './record-store.js'
-import { Records } from './records.js'
+import { RecordFiles } from './records/record-files.js'
+import { MemoryRecordStore, type RecordBatch } from './records/record-store.js'
+import { Records } from './records/records.js'
+import { AsideLogs } from './recovery/aside-logs.js'
+import { findMissingRecords, scrubLog, scrubRecords } from './recovery/checks.js'
+import { Inventory } from './recovery/inventory.js'
+import { KeptCopies } from './recovery/kept-copies.js'
+import { openLog } from './recovery/open-log.js'
 import {
   type Remains,
   readableBatches,
   remainsOf,
   type SalvageExtras,
   salvageRecords,
-} from './salvage.js'
-import { type Pace, startScrub } from './scrub.js'
+} from './recovery/salvage.js'
+import { type Pace, startScrub } from './recovery/scrub.js'
 import {
   GroupLog,
   hasRemains,
@@ -41,7 +41,7 @@ import {
   readRemains,
   setRecordsAside,
   setReplicaAside,
-} from './set-aside.js'
+} from './recovery/set-aside.js'
 
 /** Marks quarantined groups. Their data stays in place, because part of it is in the shared log. */
 const quarantineFolder = 'unknown'

@@ -1,5 +1,5 @@
-import { formatLocalTime } from '../../base/point-in-time.js'
-import { escapeControls } from '../../base/quoting.js'
+import { escapeControls } from '../../base/encoding/quoting.js'
+import { formatLocalTime } from '../../base/time/point-in-time.js'
 import type { RevisionInfo } from './revision-info.js'
 
 const causes: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { parsePointInTime } from '../../base/point-in-time.js'
+import { parsePointInTime } from '../../base/time/point-in-time.js'
 import { useLoaded, useSettled, useSurroundings } from '../base/hooks.js'
 import { TextField } from './text-field.js'
 

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { parsePointInTime } from '../../base/point-in-time.js'
+import { parsePointInTime } from '../../base/time/point-in-time.js'
 import { type Bytes, bytesOf, excerpt, shown } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCount, formatCounted } from '../base/format.js'

@@ -1,4 +1,4 @@
-import type { PointInTime } from '../../base/point-in-time.js'
+import type { PointInTime } from '../../base/time/point-in-time.js'
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import type { Header, KeyValue } from '../base/messages.js'

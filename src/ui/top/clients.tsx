@@ -1,4 +1,4 @@
-import { escapeControls } from '../../base/quoting.js'
+import { escapeControls } from '../../base/encoding/quoting.js'
 import { type Bytes, fromBase64 } from '../base/bytes.js'
 import {
   formatBytes,

@@ -1,4 +1,4 @@
-import { escapeControls } from '../../base/quoting.js'
+import { escapeControls } from '../../base/encoding/quoting.js'
 import { type Bytes, excerpt, fromBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount, formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'

@@ -1,6 +1,7 @@
 // Frozen: keeps the behaviour of release cabc7d8.
-import type { ByteString } from '../../base/bytes.js'
+
 import { firstIndex } from '../../base/collections.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
 import type { KeyValue } from '../key-value.js'
 
 /** Tag of `RangeResponse.kvs`. */

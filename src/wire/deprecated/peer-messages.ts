@@ -1,5 +1,5 @@
 // Frozen: these messages are no longer in proto/, and keep the fields and bytes of release cabc7d8.
-import { emptyBuffer } from '../../base/bytes.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import {
   LeaseKeepAliveRequest,
   LeaseLeasesRequest,

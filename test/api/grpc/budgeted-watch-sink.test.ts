@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest'
-import { BudgetedWatchSink, WaitingEvents } from '../../../src/api/grpc/budgeted-watch-sink.js'
+import {
+  BudgetedWatchSink,
+  WaitingEvents,
+} from '../../../src/api/grpc/services/budgeted-watch-sink.js'
+import { Reservation, ResponseMemory } from '../../../src/base/budgets/response-memory.js'
 import { anonymous } from '../../../src/base/caller.js'
 import { CancelSource } from '../../../src/base/cancel-signal.js'
-import { Reservation, ResponseMemory } from '../../../src/base/response-memory.js'
 import type { CallContext } from '../../../src/net/rpc/call-context.js'
 import type { Event, WatchResponse } from '../../../src/wire/index.js'
 import { FakeClock } from '../../support/fake-clock.js'

@@ -15,8 +15,8 @@ import {
   loadTracing,
   memberServices,
 } from '../../../src/api/grpc/index.js'
-import { systemClock } from '../../../src/base/clock.js'
-import { silentLogger } from '../../../src/base/logger.js'
+import { silentLogger } from '../../../src/base/logging/logger.js'
+import { systemClock } from '../../../src/base/time/clock.js'
 import {
   DeleteRangeRequest,
   PutRequest,

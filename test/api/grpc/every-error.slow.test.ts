@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { errorCatalogue } from '../../../src/base/error-catalogue.js'
+import { errorCatalogue } from '../../../src/base/errors/error-catalogue.js'
 import { hostKinds } from '../../support/hosts.js'
 import type { Failure } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'

@@ -8,12 +8,12 @@ import {
   MaintenanceService,
   WatchService,
 } from '../../../src/api/grpc/generated/services.js'
-import { MetastoreError } from '../../../src/base/errors.js'
 import {
   type FileHandle,
   type FileSystem,
   systemFileSystem,
-} from '../../../src/base/file-system.js'
+} from '../../../src/base/disk/file-system.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { PendingRequests } from '../../../src/consensus/driver/pending-requests.js'
 import { ReplaceableLevelEngine } from '../../../src/store/engine/index.js'
 import {

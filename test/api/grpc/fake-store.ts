@@ -1,5 +1,5 @@
 import { anonymous } from '../../../src/base/caller.js'
-import type { Clock, Timer } from '../../../src/base/clock.js'
+import type { Clock, Timer } from '../../../src/base/time/clock.js'
 import type { CallOptions, StorageStatus, Store, WatchStatus } from '../../../src/store/store.js'
 import {
   AlarmResponse,

@@ -1,5 +1,5 @@
 import { errorMapping, memberServices } from '../../../src/api/grpc/index.js'
-import { type Logger, silentLogger } from '../../../src/base/logger.js'
+import { type Logger, silentLogger } from '../../../src/base/logging/logger.js'
 import type { Host } from '../../../src/net/rpc/host.js'
 import { newHost, testHost } from '../../support/hosts.js'
 import { RawClient } from '../../support/raw-client.js'

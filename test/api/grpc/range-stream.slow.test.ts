@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { KvService } from '../../../src/api/grpc/generated/services.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { KeyValue, RangeRequest, RangeResponse } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'
 import { header } from './fake-store.js'

@@ -1,6 +1,6 @@
 import { errorMapping, memberServices } from '../../../src/api/grpc/index.js'
-import { type Clock, systemClock } from '../../../src/base/clock.js'
-import { silentLogger } from '../../../src/base/logger.js'
+import { silentLogger } from '../../../src/base/logging/logger.js'
+import { type Clock, systemClock } from '../../../src/base/time/clock.js'
 import type { Host } from '../../../src/net/rpc/host.js'
 import type { ReplaceableEngine } from '../../../src/store/engine/index.js'
 import type { OpenStoreOptions, ReplicatedStore, Store } from '../../../src/store/index.js'

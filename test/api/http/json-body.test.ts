@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
 import { JsonBody } from '../../../src/api/http/json-body.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { BodyBudget } from '../../../src/net/rpc/body-budget.js'
 import { tinyBodyBudget } from '../../support/tiny-body-budget.js'
 import { waitFor } from '../../support/wait-for.js'

@@ -16,7 +16,7 @@ import { descriptors } from '../../../src/api/http/generated/descriptors.js'
 import { chunkLength, JsonEncoder } from '../../../src/api/http/json-encoder.js'
 import type { BytesForm } from '../../../src/api/http/json-messages.js'
 import { JsonResponse } from '../../../src/api/http/json-response.js'
-import { nextTurn } from '../../../src/base/timers.js'
+import { nextTurn } from '../../../src/base/time/timers.js'
 import type { SocketPeer } from '../../../src/net/rpc/call-context.js'
 import { cases } from '../../support/effort.js'
 

@@ -1,4 +1,4 @@
-import { prefixRange } from '../../../src/base/bytes.js'
+import { prefixRange } from '../../../src/base/encoding/bytes.js'
 import {
   PutRequest,
   RequestOp,

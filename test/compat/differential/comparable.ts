@@ -1,4 +1,4 @@
-import { toByteString } from '../../../src/base/bytes.js'
+import { toByteString } from '../../../src/base/encoding/bytes.js'
 import { Event, KeyValue } from '../../../src/wire/index.js'
 
 /** A message as a plain tree, for printing and comparison. */

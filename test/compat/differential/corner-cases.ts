@@ -1,5 +1,5 @@
 import { KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
-import type { Codec } from '../../../src/base/bytes.js'
+import type { Codec } from '../../../src/base/encoding/bytes.js'
 import {
   CompactionRequest,
   Compare,

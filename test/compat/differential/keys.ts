@@ -1,4 +1,4 @@
-import { fromByteString, prefixEnd, toByteString } from '../../../src/base/bytes.js'
+import { fromByteString, prefixEnd, toByteString } from '../../../src/base/encoding/bytes.js'
 import type { Draw } from './draw.js'
 
 /** At most twelve, because etcd's sort is stable only up to twelve rows. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Clock } from '../../../src/base/clock.js'
+import type { Clock } from '../../../src/base/time/clock.js'
 import { ServingClock } from '../../../src/consensus/driver/leader-health.js'
 import { FakeClock } from '../../support/fake-clock.js'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { codeOf } from '../../support/test-node.js'
 import { RaftGroup } from './raft-group.js'

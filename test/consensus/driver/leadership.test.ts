@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { CancelSource } from '../../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { envelopeOf } from '../../../src/consensus/driver/index.js'
 import { Elections, LeaderConditions } from '../../../src/consensus/driver/leadership.js'
 import { ProposalEncoder } from '../../../src/consensus/driver/proposals.js'

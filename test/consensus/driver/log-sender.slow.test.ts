@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { unguarded } from '../../../src/base/disk-guard.js'
+import { unguarded } from '../../../src/base/disk/disk-guard.js'
 import type { PeerMessage } from '../../../src/consensus/driver/index.js'
 import { type Persistence, SnapshotGroup } from './snapshot-group.js'
 

@@ -4,7 +4,7 @@ import {
   type FileHandle,
   type FileSystem,
   unlimitedSpace,
-} from '../../../src/base/file-system.js'
+} from '../../../src/base/disk/file-system.js'
 
 interface MemoryFile {
   path: string

@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { envelopeOf } from '../../../src/consensus/driver/index.js'
 import { reachableFrom } from '../../support/reachable-from.js'
 import { codeOf, never, startLeader, startNode, TestTransport } from '../../support/test-node.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { seededRandom } from '../../../src/base/random.js'
 import type { PeerMessage } from '../../../src/consensus/driver/index.js'
 import { envelopeOf } from '../../../src/consensus/driver/index.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { seededRandom } from '../../../src/base/random.js'
 import type { Transport } from '../../../src/consensus/driver/index.js'
 import { ReadyLoop, ReadyScheduler } from '../../../src/consensus/driver/ready-loop.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { messageOf } from '../../../src/base/errors.js'
+import { messageOf } from '../../../src/base/errors/errors.js'
 import type { SnapshotCapture, SnapshotSource } from '../../../src/consensus/driver/index.js'
 import { SnapshotStore } from '../../../src/consensus/driver/snapshots/snapshot-store.js'
 import { configurationOf } from '../../../src/consensus/raft/index.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import {
   memberClient,
   type ThrottledWrite,

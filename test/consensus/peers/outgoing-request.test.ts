@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { CancelSource } from '../../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { hostKinds } from '../../support/hosts.js'
 import { waitFor } from '../../support/wait-for.js'
 import { connectPeers, FaultyProxy, never, TestPeer, waitUntilConnected } from './test-peer.js'

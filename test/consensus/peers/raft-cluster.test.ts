@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import { systemClock } from '../../../src/base/clock.js'
 import { seededRandom } from '../../../src/base/random.js'
+import { systemClock } from '../../../src/base/time/clock.js'
 import { envelopeOf, RaftNode } from '../../../src/consensus/driver/index.js'
 import { hostKinds } from '../../support/hosts.js'
 import { EchoMachine } from '../../support/test-node.js'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Entry } from '../../../src/consensus/raft/index.js'
 import { EntryRing } from '../../../src/consensus/raft/log.js'
 

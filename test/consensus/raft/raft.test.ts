@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { seededRandom } from '../../../src/base/random.js'
 import {
   configurationOf,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { messageOf } from '../../../src/base/errors.js'
+import { messageOf } from '../../../src/base/errors/errors.js'
 import { places } from '../../support/effort.js'
 import { MemoryFiles } from '../driver/memory-files.js'
 import { directory, entries, openLog, plain, segmentName, write } from './wal-fixture.js'

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { systemFileSystem as fileSystem } from '../../../src/base/file-system.js'
+import { systemFileSystem as fileSystem } from '../../../src/base/disk/file-system.js'
 import { readIdentities } from '../../../src/member/admission/identities-file.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { settingNames, settings } from '../../../src/member/configuration/settings.js'
+import { settingNames, settings } from '../../../src/member/configuration/settings/settings.js'
 import { fromFile, rejection } from './invoke.js'
 import { setup } from './setup.js'
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { flagsPage, flagsPagePath } from '../../../scripts/generate/flags-page.js'
-import { commandTree } from '../../../src/cli/command-line.js'
+import { commandTree } from '../../../src/cli/parsing/command-line.js'
 import { projectRoot } from '../../tidy/source-tree.js'
 
 test('docs/flags.md is up to date (run `npm run generate` if not)', () => {

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { type Invocation, readInvocation } from '../../../src/cli/command-line.js'
+import { type Invocation, readInvocation } from '../../../src/cli/parsing/command-line.js'
 
 /** The external sources of configuration. */
 export interface Given {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { variableOf } from '../../../src/member/configuration/settings.js'
+import { variableOf } from '../../../src/member/configuration/settings/settings.js'
 import { invoke, rejection } from './invoke.js'
 import { setup } from './setup.js'
 

@@ -1,7 +1,7 @@
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { FileSystem } from '../../../src/base/file-system.js'
+import type { FileSystem } from '../../../src/base/disk/file-system.js'
 import {
   DataDirectory,
   type DataDirectoryOptions,

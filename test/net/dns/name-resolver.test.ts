@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { systemClock } from '../../../src/base/clock.js'
+import { systemClock } from '../../../src/base/time/clock.js'
 import { NameResolver } from '../../../src/net/dns/index.js'
 import { resolverSettings, searchNames } from '../../../src/net/dns/system-files.js'
 import { FakeClock } from '../../support/fake-clock.js'

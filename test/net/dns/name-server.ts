@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import { systemCodeOf } from '../../../src/base/io-errors.js'
+import { systemCodeOf } from '../../../src/base/disk/io-errors.js'
 import type { NameSources } from '../../../src/net/dns/index.js'
 import { systemNameSources } from '../../../src/net/dns/name-sources.js'
 import { resolverSettings } from '../../../src/net/dns/system-files.js'

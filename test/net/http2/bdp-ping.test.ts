@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { Writable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
-import { nextTurn } from '../../../src/base/timers.js'
+import { nextTurn } from '../../../src/base/time/timers.js'
 import { FlushScheduler, FrameWriter, WriteBuffer } from '../../../src/net/http2/frame-writer.js'
 import { flags, frameTypes } from '../../../src/net/http2/protocol.js'
 import { data, headers, ping, settings } from '../../support/frames.js'

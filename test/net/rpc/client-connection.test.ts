@@ -1,7 +1,7 @@
 import { constants, createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2'
 import { createServer, type Server } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
-import { systemClock } from '../../../src/base/clock.js'
+import { systemClock } from '../../../src/base/time/clock.js'
 import type { CallStatus } from '../../../src/net/rpc/call-context.js'
 import {
   type ClientCallListener,

@@ -1,7 +1,7 @@
 import { connect } from 'node:http2'
 import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { unary } from '../../../src/net/rpc/method.js'
 import { data, resetStream } from '../../support/frames.js'
 import { newHost } from '../../support/hosts.js'

@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js'
 import { afterEach, describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { CallContext } from '../../../src/net/rpc/call-context.js'
 import type { Interceptor } from '../../../src/net/rpc/interceptor.js'
 import { type Route, stream, unary } from '../../../src/net/rpc/method.js'

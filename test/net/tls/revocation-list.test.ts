@@ -1,7 +1,7 @@
 import { truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.js'
+import { silentLogger } from '../../../src/base/logging/logger.js'
 import { Credentials, defaultProtocol } from '../../../src/net/tls/credentials.js'
 import {
   maxRevocationListBytes,

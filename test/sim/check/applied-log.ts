@@ -1,4 +1,4 @@
-import { asBuffer } from '../../../src/base/bytes.js'
+import { asBuffer } from '../../../src/base/encoding/bytes.js'
 import type { AppliedEntry } from '../../../src/consensus/driver/index.js'
 import { Command } from '../../../src/wire/index.js'
 import { emptyState, execute, type ModelState } from './model.js'

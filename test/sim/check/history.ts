@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { AppliedLog } from './applied-log.js'
 import { describeRange } from './describe.js'
 import { valuesIn } from './model.js'

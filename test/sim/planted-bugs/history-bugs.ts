@@ -1,4 +1,4 @@
-import { BootstrapCheck } from '../../../src/member/bootstrap-check.js'
+import { BootstrapCheck } from '../../../src/member/bootstrap/bootstrap-check.js'
 import { InfoTable } from '../../../src/store/mvcc/revision-info/info-table.js'
 import { ProcessRequest, WallClockResponse } from '../../../src/wire/index.js'
 import { patch } from '../check/patch.js'

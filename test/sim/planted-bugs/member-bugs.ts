@@ -1,4 +1,4 @@
-import { hasCode } from '../../../src/base/errors.js'
+import { hasCode } from '../../../src/base/errors/errors.js'
 import { RaftNode } from '../../../src/consensus/driver/index.js'
 import {
   type ChangeResult,

@@ -1,4 +1,4 @@
-import type { FileHandle } from '../../../src/base/file-system.js'
+import type { FileHandle } from '../../../src/base/disk/file-system.js'
 import { DuplicateFilter } from '../../../src/consensus/driver/forwarded-proposals.js'
 import { LinearizableReads } from '../../../src/consensus/driver/read-index.js'
 import type { ReadState } from '../../../src/consensus/raft/index.js'

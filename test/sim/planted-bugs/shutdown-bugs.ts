@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { ServerCall } from '../../../src/net/rpc/server-call.js'
 import { patch } from '../check/patch.js'
 import type { PlantedBug } from './planted-bug.js'

@@ -1,4 +1,4 @@
-import { hasCode } from '../../../src/base/errors.js'
+import { hasCode } from '../../../src/base/errors/errors.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
 import {
   RaftNode,

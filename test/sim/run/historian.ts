@@ -1,4 +1,4 @@
-import { hasCode, MetastoreError } from '../../../src/base/errors.js'
+import { hasCode, MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Store } from '../../../src/store/index.js'
 import type { RevisionInfo } from '../../../src/wire/index.js'
 import { describeRollback } from '../check/describe.js'

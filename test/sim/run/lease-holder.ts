@@ -1,5 +1,5 @@
 import { CancelSource } from '../../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { assert } from '../check/violation.js'
 import { type ClientWorld, callerOf } from './client-world.js'
 import type { Serving, SimulatedMember } from './member.js'

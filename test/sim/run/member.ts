@@ -1,4 +1,4 @@
-import { hasCode, MetastoreError, messageOf } from '../../../src/base/errors.js'
+import { hasCode, MetastoreError, messageOf } from '../../../src/base/errors/errors.js'
 import { initialMemberId } from '../../../src/base/ids.js'
 import type { RaftNode } from '../../../src/consensus/driver/index.js'
 import type { MemberTuning } from '../../../src/member/environment.js'

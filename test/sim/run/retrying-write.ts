@@ -1,5 +1,5 @@
 import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Store } from '../../../src/store/index.js'
 import { goClientRetries } from '../../support/retry-rules.js'
 import type { CallResult, ClientWorld } from './client-world.js'

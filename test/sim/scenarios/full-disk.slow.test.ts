@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { hasCode } from '../../../src/base/errors.js'
+import { hasCode } from '../../../src/base/errors/errors.js'
 import {
   AlarmAction,
   AlarmType,

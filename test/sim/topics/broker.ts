@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { hasCode } from '../../../src/base/errors.js'
+import { hasCode } from '../../../src/base/errors/errors.js'
 import { toHexId } from '../../../src/base/ids.js'
 import type { MemberTuning } from '../../../src/member/environment.js'
 import type { Topics } from '../../../src/topics/controller/index.js'

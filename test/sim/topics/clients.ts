@@ -1,6 +1,6 @@
 import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
-import type { ErrorCode } from '../../../src/base/error-catalogue.js'
-import { hasCode, MetastoreError, messageOf } from '../../../src/base/errors.js'
+import type { ErrorCode } from '../../../src/base/errors/error-catalogue.js'
+import { hasCode, MetastoreError, messageOf } from '../../../src/base/errors/errors.js'
 import type { Topics } from '../../../src/topics/controller/index.js'
 import { AppendRequest, ReadRequest } from '../../../src/wire/index.js'
 import type { SimulatedBroker } from './broker.js'

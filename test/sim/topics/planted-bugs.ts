@@ -1,5 +1,5 @@
-import { Integrity } from '../../../src/topics/partitions/integrity.js'
 import { PartitionGroups } from '../../../src/topics/partitions/partition-groups.js'
+import { Integrity } from '../../../src/topics/partitions/recovery/integrity.js'
 import { DiskStorage } from '../../../src/topics/partitions/storage.js'
 import { patch, patchAll } from '../check/patch.js'
 

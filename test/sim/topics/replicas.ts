@@ -1,6 +1,6 @@
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { toHexId } from '../../../src/base/ids.js'
-import { groupIdOf, hostsOf } from '../../../src/topics/controller/metadata-schema.js'
+import { groupIdOf, hostsOf } from '../../../src/topics/controller/metadata/metadata-schema.js'
 import type { PartitionStatus } from '../../../src/topics/partitions/index.js'
 import type { SimulatedBroker } from './broker.js'
 import type { Ledger } from './ledger.js'

@@ -1,4 +1,4 @@
-import { messageOf } from '../../../src/base/errors.js'
+import { messageOf } from '../../../src/base/errors/errors.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
 import { Trace } from '../run/trace.js'
 import { SimulatedClock } from '../simulated-clock.js'

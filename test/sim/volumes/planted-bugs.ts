@@ -1,5 +1,5 @@
 import { Admission } from '../../../src/member/admission/admission.js'
-import { Bootstrap } from '../../../src/member/bootstrap.js'
+import { Bootstrap } from '../../../src/member/bootstrap/bootstrap.js'
 import { patch, patchAll } from '../check/patch.js'
 
 export interface VolumeBug {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { messageOf } from '../../../src/base/errors.js'
+import { messageOf } from '../../../src/base/errors/errors.js'
 import { volumeBugs } from './planted-bugs.js'
 import { runVolumeSeed } from './volume-run.js'
 

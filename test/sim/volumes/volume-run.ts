@@ -1,4 +1,4 @@
-import { hasCode, messageOf } from '../../../src/base/errors.js'
+import { hasCode, messageOf } from '../../../src/base/errors/errors.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
 import type { ReplicatedStore } from '../../../src/store/index.js'
 import { Violation } from '../check/violation.js'

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../src/base/clock.js'
-import type { MetastoreError } from '../../../src/base/errors.js'
+import type { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Random } from '../../../src/base/random.js'
+import type { Clock } from '../../../src/base/time/clock.js'
 import {
   type EngineReplacement,
   type EngineSizes,

@@ -1,4 +1,4 @@
-import type { Logger } from '../../../src/base/logger.js'
+import type { Logger } from '../../../src/base/logging/logger.js'
 import type { Random } from '../../../src/base/random.js'
 import type {
   MemberClock,

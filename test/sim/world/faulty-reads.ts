@@ -1,5 +1,5 @@
-import { messageOf } from '../../../src/base/errors.js'
-import { classifyIoError, readFailure, systemCodeOf } from '../../../src/base/io-errors.js'
+import { classifyIoError, readFailure, systemCodeOf } from '../../../src/base/disk/io-errors.js'
+import { messageOf } from '../../../src/base/errors/errors.js'
 import type { Random } from '../../../src/base/random.js'
 import type { EngineView, Row, RowRange, RowScan } from '../../../src/store/engine/index.js'
 import { isChangeRow } from '../../../src/store/mvcc/rows/rows.js'

@@ -1,5 +1,5 @@
 import { isError } from '../../../src/base/realm.js'
-import { readInvocation } from '../../../src/cli/command-line.js'
+import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
 import type { MemberTuning } from '../../../src/member/environment.js'
 import { Member } from '../../../src/member/member.js'

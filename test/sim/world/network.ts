@@ -1,6 +1,6 @@
-import type { Clock } from '../../../src/base/clock.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Random } from '../../../src/base/random.js'
+import type { Clock } from '../../../src/base/time/clock.js'
 import type { PeerMessage, PeerReceiver } from '../../../src/consensus/driver/index.js'
 import { peerTimeouts } from '../../../src/consensus/peers/index.js'
 import type { PeerCluster, PeerClusterRequest } from '../../../src/wire/index.js'

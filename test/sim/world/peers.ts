@@ -1,4 +1,4 @@
-import { invariant } from '../../../src/base/errors.js'
+import { invariant } from '../../../src/base/errors/errors.js'
 import { ExitDetector } from '../../../src/consensus/peers/exit-detector.js'
 import type { PeerNetworkOptions, PeerUrls } from '../../../src/consensus/peers/index.js'
 import type { PeerConnections } from '../../../src/member/environment.js'

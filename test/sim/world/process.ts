@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../../src/base/clock.js'
+import type { Clock, Timer } from '../../../src/base/time/clock.js'
 
 /** The maximum initial offset of a machine's clock. */
 const largestStartMs = 1_000_000

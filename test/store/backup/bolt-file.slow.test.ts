@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { hasCode } from '../../../src/base/errors.js'
+import { hasCode } from '../../../src/base/errors/errors.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
 import { BoltReader } from '../../../src/store/backup/bolt-reader.js'
 import { type BoltRow, encodeBoltFile } from '../../../src/store/backup/bolt-writer.js'

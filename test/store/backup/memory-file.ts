@@ -1,4 +1,4 @@
-import type { FileHandle } from '../../../src/base/file-system.js'
+import type { FileHandle } from '../../../src/base/disk/file-system.js'
 
 /** A read-only in-memory file. */
 export function memoryFile(content: Buffer): FileHandle {

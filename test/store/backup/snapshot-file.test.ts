@@ -1,6 +1,6 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { systemFileSystem as files } from '../../../src/base/file-system.js'
+import { systemFileSystem as files } from '../../../src/base/disk/file-system.js'
 import { writeSnapshotFile } from '../../../src/store/backup/index.js'
 import { SnapshotResponse } from '../../../src/wire/index.js'
 import { createMetastore } from '../../support/embedded-server.js'

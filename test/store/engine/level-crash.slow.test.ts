@@ -1,9 +1,9 @@
 import { copyFile, mkdir, open, readdir, readFile, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { Clock } from '../../../src/base/clock.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Clock } from '../../../src/base/time/clock.js'
 import { LevelEngine } from '../../../src/store/engine/index.js'
 import { cases } from '../../support/effort.js'
 import {

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import type { Clock } from '../../../src/base/clock.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import type { Clock } from '../../../src/base/time/clock.js'
 import { LevelEngine } from '../../../src/store/engine/index.js'
 import { writeFailure } from '../../../src/store/engine/level/batch-writer.js'
 import {

@@ -1,7 +1,7 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import { orderedNumber } from '../../../src/base/bytes.js'
+import { orderedNumber } from '../../../src/base/encoding/bytes.js'
 import { LevelEngine, type LevelEngineOptions } from '../../../src/store/engine/index.js'
 import { createLevelDatabase } from '../../../src/store/engine/level/level-database.js'
 import { readAll, rows, TemporaryFolders } from '../../support/level-engine.js'

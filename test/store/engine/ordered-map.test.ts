@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type ByteString, emptyBuffer } from '../../../src/base/bytes.js'
+import { type ByteString, emptyBuffer } from '../../../src/base/encoding/bytes.js'
 import { OrderedMap } from '../../../src/store/engine/ordered-map.js'
 import { cases } from '../../support/effort.js'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ResponseMemory } from '../../../src/base/response-memory.js'
+import { ResponseMemory } from '../../../src/base/budgets/response-memory.js'
 import { ReadBudget } from '../../../src/store/kv/read-budget.js'
 import { FakeClock } from '../../support/fake-clock.js'
 

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { LeaseRemainder } from '../../../src/store/lease/lease-checkpoints.js'
 import { Lessor } from '../../../src/store/lease/lessor.js'
 import { FakeClock, settled } from '../../support/fake-clock.js'

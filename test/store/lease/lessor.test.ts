@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { Lessor } from '../../../src/store/lease/lessor.js'
 import { FakeClock, settled } from '../../support/fake-clock.js'
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { AutoCompactor, scheduleOf } from '../../../src/store/maintenance/compaction.js'
 import { FakeClock } from '../../support/fake-clock.js'
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { CancelSource } from '../../../src/base/cancel-signal.js'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import type { Store } from '../../../src/store/index.js'
 import { openMemberStore } from '../../support/member-store.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { RaftNode } from '../../../src/consensus/driver/index.js'
 import { followLeadership } from '../../../src/store/membership/leadership.js'
 import { FakeClock, settled } from '../../support/fake-clock.js'

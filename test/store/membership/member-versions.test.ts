@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { systemFileSystem } from '../../../src/base/file-system.js'
+import { systemFileSystem } from '../../../src/base/disk/file-system.js'
 import type { OpenStoreOptions, ReplicatedStore } from '../../../src/store/index.js'
 import { type Release, thisRelease } from '../../../src/store/mvcc/index.js'
 import { PutRequest, RequestOp } from '../../../src/wire/index.js'

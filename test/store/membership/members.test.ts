@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { systemFileSystem } from '../../../src/base/file-system.js'
+import { systemFileSystem } from '../../../src/base/disk/file-system.js'
 import { ReplaceableLevelEngine } from '../../../src/store/engine/index.js'
 import type { OpenStoreOptions, ReplicatedStore } from '../../../src/store/index.js'
 import { openMemberStore } from '../../support/member-store.js'

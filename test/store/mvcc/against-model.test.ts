@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { ApplyOutcome } from '../../../src/store/mvcc/index.js'
 import { type Command, EventType, RangeRequest, SortOrder } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { crc32c } from '../../../src/base/crc32c.js'
+import { crc32c } from '../../../src/base/encoding/crc32c.js'
 import { seededRandom } from '../../../src/base/random.js'
 import { type Command, KeyValue } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import { ByteLimit } from '../../../src/base/byte-budget.js'
+import { ByteLimit } from '../../../src/base/budgets/byte-budget.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeySet, KeyValueState } from '../../../src/store/mvcc/index.js'
 import {

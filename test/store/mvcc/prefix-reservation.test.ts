@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeyValueState, restoreContents } from '../../../src/store/mvcc/index.js'
 import { prefixOwnerRow } from '../../../src/store/mvcc/rows/rows.js'

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../src/base/bytes.js'
+import type { ByteString } from '../../../src/base/encoding/bytes.js'
 import type { Engine, EngineView, RowChanges } from '../../../src/store/engine/index.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { isOlder, metastoreVersion } from '../../../src/base/version.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeyValueState, Rejection, thisRelease } from '../../../src/store/mvcc/index.js'

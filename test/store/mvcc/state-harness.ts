@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { type Engine, LevelEngine, MemoryEngine } from '../../../src/store/engine/index.js'
 import { type ApplyOutcome, KeySet, KeyValueState, Sweeper } from '../../../src/store/mvcc/index.js'
 import {

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type {
   History,
   HistoryChunk,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { KeySet } from '../../../src/store/mvcc/index.js'
 import type { WatchSink } from '../../../src/store/watch/watch-stream.js'
 import { Event, FilterType, type KeyValue, WatchResponse } from '../../../src/wire/index.js'

@@ -1,7 +1,7 @@
-import { systemFileSystem as files, readingFile } from '../../../src/base/file-system.js'
+import { systemFileSystem as files, readingFile } from '../../../src/base/disk/file-system.js'
 import { EtcdSnapshot } from '../../../src/store/backup/index.js'
 import { readRecords, SavedTopics } from '../../../src/topics/backup/index.js'
-import { headerOf, visitRecords } from '../../../src/topics/partitions/record-batch.js'
+import { headerOf, visitRecords } from '../../../src/topics/partitions/records/record-batch.js'
 
 /** Returns the partitions in a backup's records file, in order. */
 export function savedPartitions(path: string) {

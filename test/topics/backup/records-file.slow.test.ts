@@ -4,17 +4,20 @@ import { brotliDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { TopicsService } from '../../../src/api/grpc/index.js'
 import { WorkCounts } from '../../../src/api/http/index.js'
-import { MetastoreError } from '../../../src/base/errors.js'
-import { systemFileSystem as files } from '../../../src/base/file-system.js'
+import { systemFileSystem as files } from '../../../src/base/disk/file-system.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { ScheduledBackups } from '../../../src/member/backup/scheduled-backups.js'
 import { recordFileName } from '../../../src/member/data-directory/data-directory.js'
-import { ScheduledBackups } from '../../../src/member/scheduled-backups.js'
 import { saveBackup } from '../../../src/topics/backup/index.js'
 import { RecordsFileReader } from '../../../src/topics/backup/records-file.js'
 import { groupIdOf } from '../../../src/topics/controller/index.js'
-import { encodeRecords, encodeRemoval } from '../../../src/topics/partitions/record-batch.js'
-import { exportPage } from '../../../src/topics/partitions/record-export.js'
-import { MemoryRecordStore } from '../../../src/topics/partitions/record-store.js'
-import { Records } from '../../../src/topics/partitions/records.js'
+import {
+  encodeRecords,
+  encodeRemoval,
+} from '../../../src/topics/partitions/records/record-batch.js'
+import { exportPage } from '../../../src/topics/partitions/records/record-export.js'
+import { MemoryRecordStore } from '../../../src/topics/partitions/records/record-store.js'
+import { Records } from '../../../src/topics/partitions/records/records.js'
 import {
   AppendRequest,
   ExportRecordsResponse,

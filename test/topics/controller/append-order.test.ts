@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
-import { AppendOrder } from '../../../src/topics/controller/append-order.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { AppendOrder } from '../../../src/topics/controller/routing/append-order.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
 test('concurrent appends stay in order when they wait for a new leader', async () => {

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { toHexId } from '../../../src/base/ids.js'
-import { groupIdOf } from '../../../src/topics/controller/metadata-schema.js'
+import { groupIdOf } from '../../../src/topics/controller/metadata/metadata-schema.js'
 import { DiskStorage } from '../../../src/topics/partitions/storage.js'
 import { AppendRequest, CreateTopicRequest, DeleteTopicRequest } from '../../../src/wire/index.js'
 import { partitionsDirectory, SimulatedBrokers } from './simulated-brokers.js'

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Metastore } from '../../../src/index.js'
-import { substitute } from '../../../src/topics/controller/healer.js'
+import { substitute } from '../../../src/topics/controller/placement/healer.js'
 import { DiskStorage } from '../../../src/topics/partitions/storage.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Reservation } from '../../../src/base/response-memory.js'
+import { Reservation } from '../../../src/base/budgets/response-memory.js'
 import { ReadRequest } from '../../../src/wire/index.js'
 import { SimulatedTopic } from './simulated-topic.js'
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { pause } from '../../../src/base/clock.js'
-import { MetastoreError } from '../../../src/base/errors.js'
-import { waitForRecords } from '../../../src/topics/controller/record-waits.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { pause } from '../../../src/base/time/clock.js'
+import { waitForRecords } from '../../../src/topics/controller/routing/record-waits.js'
 import { WaitResponse } from '../../../src/wire/index.js'
 import { FakeClock } from '../../support/fake-clock.js'
 

@@ -1,13 +1,13 @@
 import { expect, test, vi } from 'vitest'
 import { topicKeeper } from '../../../src/base/caller.js'
-import type { MetastoreError } from '../../../src/base/errors.js'
+import type { MetastoreError } from '../../../src/base/errors/errors.js'
 import {
   brokerKey,
   encodeBroker,
   encodeTopic,
   topicKey,
-} from '../../../src/topics/controller/metadata-schema.js'
-import { put, txn } from '../../../src/topics/controller/requests.js'
+} from '../../../src/topics/controller/metadata/metadata-schema.js'
+import { put, txn } from '../../../src/topics/controller/metadata/requests.js'
 import {
   CreatePartitionsRequest,
   CreateTopicRequest,

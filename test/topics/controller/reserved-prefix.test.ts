@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { prefixRange } from '../../../src/base/bytes.js'
+import { prefixRange } from '../../../src/base/encoding/bytes.js'
 import { bytes, putOp, rejection } from '../../support/requests.js'
 import { TopicsCluster } from './topics-cluster.js'
 

@@ -1,6 +1,6 @@
-import { silentLogger } from '../../../src/base/logger.js'
+import { silentLogger } from '../../../src/base/logging/logger.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
-import { readInvocation } from '../../../src/cli/command-line.js'
+import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import type { Transport } from '../../../src/consensus/driver/index.js'
 import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
 import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'

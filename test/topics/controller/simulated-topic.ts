@@ -1,4 +1,4 @@
-import { groupIdOf } from '../../../src/topics/controller/metadata-schema.js'
+import { groupIdOf } from '../../../src/topics/controller/metadata/metadata-schema.js'
 import {
   AppendRequest,
   Broker,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { MetastoreError } from '../../../src/base/errors.js'
-import { partitionOf, topicIdOf } from '../../../src/topics/controller/metadata-schema.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { partitionOf, topicIdOf } from '../../../src/topics/controller/metadata/metadata-schema.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
 test('creation waits at most 30 seconds, reports a missing leader and records it once elected', async () => {

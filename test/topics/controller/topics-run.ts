@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert'
-import { groupIdOf } from '../../../src/topics/controller/metadata-schema.js'
+import { groupIdOf } from '../../../src/topics/controller/metadata/metadata-schema.js'
 import {
   AppendRequest,
   Broker,

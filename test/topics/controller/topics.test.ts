@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TopicsService, WatchService } from '../../../src/api/grpc/generated/services.js'
-import { prefixRange } from '../../../src/base/bytes.js'
+import { prefixRange } from '../../../src/base/encoding/bytes.js'
 import {
   EventType,
   ReadRequest,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { encodeRemoval } from '../../../src/topics/partitions/record-batch.js'
+import { encodeRemoval } from '../../../src/topics/partitions/records/record-batch.js'
 import { failed } from '../../sim/simulated-disk.js'
 import {
   group,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ByteWriter } from '../../../src/consensus/wal/format.js'
-import { encodeRecords } from '../../../src/topics/partitions/record-batch.js'
-import { intactBatchesIn, writeBatch } from '../../../src/topics/partitions/record-files.js'
+import { encodeRecords } from '../../../src/topics/partitions/records/record-batch.js'
+import { intactBatchesIn, writeBatch } from '../../../src/topics/partitions/records/record-files.js'
 
 /** A record file with one record per batch. */
 function fileOf(firstOffset: number, records: readonly Buffer[]): Buffer {

@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.js'
-import { Inventory } from '../../../src/topics/partitions/inventory.js'
-import { decodeInventory } from '../../../src/topics/partitions/inventory-file.js'
+import { Inventory } from '../../../src/topics/partitions/recovery/inventory.js'
+import { decodeInventory } from '../../../src/topics/partitions/recovery/inventory-file.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
 

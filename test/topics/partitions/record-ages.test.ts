@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { RecordAges } from '../../../src/topics/partitions/record-ages.js'
-import { encodeGap } from '../../../src/topics/partitions/record-batch.js'
-import { OldBatchReader } from '../../../src/topics/partitions/record-store.js'
+import { RecordAges } from '../../../src/topics/partitions/records/record-ages.js'
+import { encodeGap } from '../../../src/topics/partitions/records/record-batch.js'
+import { OldBatchReader } from '../../../src/topics/partitions/records/record-store.js'
 
 const hourMs = 3_600_000
 const yearMs = 8760 * hourMs

@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest'
-import { encodeRecords, encodeRemoval } from '../../../src/topics/partitions/record-batch.js'
+import {
+  encodeRecords,
+  encodeRemoval,
+} from '../../../src/topics/partitions/records/record-batch.js'
 import {
   MemoryRecordStore,
   type RecordReader,
-} from '../../../src/topics/partitions/record-store.js'
-import { Records } from '../../../src/topics/partitions/records.js'
+} from '../../../src/topics/partitions/records/record-store.js'
+import { Records } from '../../../src/topics/partitions/records/records.js'
 
 const batch = (sequence: number) =>
   encodeRecords([Buffer.alloc(1000)], { producerId: 1n, sequence }, 0)

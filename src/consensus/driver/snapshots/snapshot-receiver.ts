@@ -1,6 +1,6 @@
 import { abortable, CancelSource } from '../../../base/cancel-signal.js'
-import type { Clock } from '../../../base/clock.js'
-import { invariant, MetastoreError } from '../../../base/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
 import { noMember } from '../../raft/index.js'
 import type { NodeContext } from '../context.js'
 import type { RestoredState } from '../state-machine.js'

@@ -1,5 +1,5 @@
 import { CancelSource } from '../../../base/cancel-signal.js'
-import { MetastoreError } from '../../../base/errors.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 import type { LogPosition, MemberId, Message, Raft } from '../../raft/index.js'
 import type { NodeContext } from '../context.js'
 import type { SnapshotCapture } from '../state-machine.js'

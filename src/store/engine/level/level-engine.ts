@@ -1,7 +1,7 @@
-import type { ByteString } from '../../../base/bytes.js'
 import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
-import { type Clock, pause, systemClock } from '../../../base/clock.js'
-import { invariant, MetastoreError } from '../../../base/errors.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
+import { type Clock, pause, systemClock } from '../../../base/time/clock.js'
 import {
   closedError,
   corruptionIn,

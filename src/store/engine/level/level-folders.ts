@@ -1,8 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { MetastoreError, messageOf } from '../../../base/errors.js'
-import { classifyIoError } from '../../../base/io-errors.js'
-import { type PlatformFiles, platformFiles } from '../../../base/platform-files.js'
+import { classifyIoError } from '../../../base/disk/io-errors.js'
+import { type PlatformFiles, platformFiles } from '../../../base/disk/platform-files.js'
+import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import { listFolder, openFailure } from './level-database.js'
 
 /**

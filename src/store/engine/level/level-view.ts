@@ -1,7 +1,7 @@
 import type { Iterator as LevelIterator } from 'classic-level'
-import type { ByteString } from '../../../base/bytes.js'
-import { invariant, type MetastoreError } from '../../../base/errors.js'
-import { readFailure } from '../../../base/io-errors.js'
+import { readFailure } from '../../../base/disk/io-errors.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
+import { invariant, type MetastoreError } from '../../../base/errors/errors.js'
 import {
   type CorruptionSink,
   closedError,

@@ -1,11 +1,11 @@
 import { join } from 'node:path'
-import type { ByteString } from '../../../base/bytes.js'
 import {
   type FileHandle,
   type FileSystem,
   readingFile,
   readWholeFile,
-} from '../../../base/file-system.js'
+} from '../../../base/disk/file-system.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
 import { formatName, formatPrefix, internalPrefix } from './batch-writer.js'
 import { RowChecksum } from './level-database.js'
 import {

@@ -1,8 +1,8 @@
 import { BackgroundTask } from '../../../base/background-task.js'
-import type { ByteString } from '../../../base/bytes.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
-import { pause, systemClock } from '../../../base/clock.js'
-import { hasCode, invariant, type MetastoreError } from '../../../base/errors.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
+import { hasCode, invariant, type MetastoreError } from '../../../base/errors/errors.js'
+import { pause, systemClock } from '../../../base/time/clock.js'
 import {
   closedError,
   type EngineReplacement,

@@ -1,11 +1,15 @@
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { emptyBuffer } from '../../../base/bytes.js'
-import type { Clock, Timer } from '../../../base/clock.js'
-import { crc32c } from '../../../base/crc32c.js'
-import { MetastoreError, messageOf } from '../../../base/errors.js'
-import { type FileHandle, type FileSystem, systemFileSystem } from '../../../base/file-system.js'
-import { classifyIoError } from '../../../base/io-errors.js'
+import {
+  type FileHandle,
+  type FileSystem,
+  systemFileSystem,
+} from '../../../base/disk/file-system.js'
+import { classifyIoError } from '../../../base/disk/io-errors.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
+import { crc32c } from '../../../base/encoding/crc32c.js'
+import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
+import type { Clock, Timer } from '../../../base/time/clock.js'
 import { listFolder, openFailure } from './level-database.js'
 
 /** Bytes verified per background step, for about 2% CPU time. */

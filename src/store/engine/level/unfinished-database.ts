@@ -1,6 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { platformFiles } from '../../../base/platform-files.js'
+import { platformFiles } from '../../../base/disk/platform-files.js'
 
 /** What LevelDB writes while it creates a database, apart from CURRENT and its first log. */
 const creationPattern = /^(LOCK|LOG|LOG\.old|MANIFEST-00000[12]|00000[12]\.dbtmp)$/

@@ -1,5 +1,5 @@
 import type { Caller } from '../../../base/caller.js'
-import { MetastoreError } from '../../../base/errors.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 import {
   type AuthRoleGrantPermissionRequest,
   type AuthRoleRevokePermissionRequest,

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../base/errors.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 import type {
   Command,
   Compare,

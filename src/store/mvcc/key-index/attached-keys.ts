@@ -1,4 +1,4 @@
-import { toByteString } from '../../../base/bytes.js'
+import { toByteString } from '../../../base/encoding/bytes.js'
 import type { KeySet } from '../key-set.js'
 import type { KeyRecords } from './key-records.js'
 

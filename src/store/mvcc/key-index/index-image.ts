@@ -1,4 +1,4 @@
-import { emptyBuffer } from '../../../base/bytes.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { currentFormat } from '../../../base/formats.js'
 import { deletionAt, type KeyIndex } from './key-index.js'
 import { KeyRecords } from './key-records.js'

@@ -1,4 +1,4 @@
-import { keyAfter } from '../../../base/bytes.js'
+import { keyAfter } from '../../../base/encoding/bytes.js'
 import { AttachedKeys } from './attached-keys.js'
 import { type KeyChange, KeyRecords } from './key-records.js'
 import { Leaf, leafCapacity } from './leaf.js'

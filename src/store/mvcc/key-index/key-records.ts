@@ -1,4 +1,4 @@
-import { invariant } from '../../../base/errors.js'
+import { invariant } from '../../../base/errors/errors.js'
 import { FreeRecords } from './free-records.js'
 import { Segments } from './segments.js'
 

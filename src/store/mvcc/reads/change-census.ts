@@ -1,4 +1,4 @@
-import { type ByteString, emptyBuffer } from '../../../base/bytes.js'
+import { type ByteString, emptyBuffer } from '../../../base/encoding/bytes.js'
 import { KeyValue } from '../../../wire/index.js'
 import { corruptionIn, type EngineView, type Row } from '../../engine/engine.js'
 import type { KeyIndex } from '../key-index/key-index.js'

@@ -1,5 +1,5 @@
-import { keyAfter } from '../../../base/bytes.js'
-import { errorCatalogue } from '../../../base/error-catalogue.js'
+import { keyAfter } from '../../../base/encoding/bytes.js'
+import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
 import { reservedSpan } from '../../../base/reserved-keys.js'
 import { type DiffRequest, DiffResponse, KeyDiff, type KeyValue } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'

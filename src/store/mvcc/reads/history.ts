@@ -1,5 +1,5 @@
-import { emptyBuffer } from '../../../base/bytes.js'
-import { MetastoreError } from '../../../base/errors.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 import { Event, EventType, KeyValue } from '../../../wire/index.js'
 import type { Row } from '../../engine/engine.js'
 import type { KeySet } from '../key-set.js'

@@ -1,5 +1,5 @@
-import type { ByteShare } from '../../../base/byte-budget.js'
-import type { ByteString } from '../../../base/bytes.js'
+import type { ByteShare } from '../../../base/budgets/byte-budget.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
 import { EncodedKeyValues, KeyValue, KeyValueFieldWriter } from '../../../wire/index.js'
 import { type CorruptionSink, corruptionIn } from '../../engine/engine.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'

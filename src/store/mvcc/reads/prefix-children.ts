@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../base/bytes.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
 import { SizeOrder } from '../../../wire/index.js'
 
 /** The most children that a response lists. */

@@ -1,4 +1,4 @@
-import { toByteString } from '../../../base/bytes.js'
+import { toByteString } from '../../../base/encoding/bytes.js'
 import type { GetPrefixSizesRequest } from '../../../wire/index.js'
 import type { Pause, Steps } from '../steps.js'
 import type { CommittedReader } from './committed-reader.js'

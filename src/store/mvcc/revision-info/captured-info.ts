@@ -1,4 +1,4 @@
-import { readOrderedNumber } from '../../../base/bytes.js'
+import { readOrderedNumber } from '../../../base/encoding/bytes.js'
 import type { RevisionInfo } from '../../../wire/index.js'
 import type { EngineView } from '../../engine/engine.js'
 import { readRows } from '../rows/row-reader.js'

@@ -1,5 +1,5 @@
-import { emptyBuffer } from '../../../base/bytes.js'
-import { MetastoreError } from '../../../base/errors.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 
 /** Part of the format: block `n` covers the revisions from `n * 128`. */
 export const revisionsPerBlock = 128

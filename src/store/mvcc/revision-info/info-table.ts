@@ -1,5 +1,5 @@
-import type { ByteString } from '../../../base/bytes.js'
-import { invariant } from '../../../base/errors.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
+import { invariant } from '../../../base/errors/errors.js'
 import {
   ClockGlitch,
   RevisionInfo,

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../base/bytes.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
 import type { EngineView, Row, ScanPriority } from '../../engine/engine.js'
 import type { RecentRevisions } from '../key-index/recent-revisions.js'
 import { requireRecordedChanges } from '../revision-info/lost-rows.js'

@@ -1,5 +1,5 @@
-import { invariant } from '../../../base/errors.js'
-import { Slabs } from '../../../base/slabs.js'
+import { Slabs } from '../../../base/encoding/slabs.js'
+import { invariant } from '../../../base/errors/errors.js'
 
 /** Allocation unit. A row never spans chunks. */
 const mostChunkBytes = 1024 * 1024

@@ -7,8 +7,8 @@ import {
   prefixEnd,
   readOrderedNumber,
   toByteString,
-} from '../../../base/bytes.js'
-import { invariant, MetastoreError } from '../../../base/errors.js'
+} from '../../../base/encoding/bytes.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { currentFormat } from '../../../base/formats.js'
 import { KeyValue } from '../../../wire/index.js'
 

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../base/errors.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 
 /** The rows are stored, but a scan did not return them. The data is intact, and a later scan may succeed. */
 export function skippedRowsError(what: string): MetastoreError {

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../base/bytes.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
 import type { Engine } from '../../engine/engine.js'
 import { isChangeRow } from '../rows/rows.js'
 

@@ -1,5 +1,5 @@
-import { emptyBuffer } from '../../../base/bytes.js'
-import { invariant } from '../../../base/errors.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
+import { invariant } from '../../../base/errors/errors.js'
 import {
   type Compare,
   CompareResult,

@@ -1,6 +1,6 @@
-import { ByteLimit, type ByteShare } from '../../../base/byte-budget.js'
-import { toByteString } from '../../../base/bytes.js'
-import { hasCode } from '../../../base/errors.js'
+import { ByteLimit, type ByteShare } from '../../../base/budgets/byte-budget.js'
+import { toByteString } from '../../../base/encoding/bytes.js'
+import { hasCode } from '../../../base/errors/errors.js'
 import {
   type DeleteRangeRequest,
   Event,

@@ -1,6 +1,6 @@
-import { activityRoute } from '../../../../src/api/grpc/cluster-activity.js'
 import { ActivityLog, errorMapping, memberServices } from '../../../../src/api/grpc/index.js'
-import { silentLogger } from '../../../../src/base/logger.js'
+import { activityRoute } from '../../../../src/api/grpc/services/cluster-activity.js'
+import { silentLogger } from '../../../../src/base/logging/logger.js'
 import type { CallStatus } from '../../../../src/net/rpc/call-context.js'
 import type { CallStarter, Host, WebHandler } from '../../../../src/net/rpc/host.js'
 import type { CallTransport, ServerCall } from '../../../../src/net/rpc/server-call.js'

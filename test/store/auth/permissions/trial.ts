@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { MetastoreError } from '../../../../src/base/errors.js'
+import { MetastoreError } from '../../../../src/base/errors/errors.js'
 import type { Store } from '../../../../src/store/index.js'
 import {
   ChangeAuth,

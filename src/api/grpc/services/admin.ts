@@ -1,0 +1,61 @@
+import { type CancelSignal, withLinkedSource } from '../../../base/cancel-signal.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
+import { type Route, unary } from '../../../net/rpc/method.js'
+import type { CallOptions, Store } from '../../../store/store.js'
+import { GetClusterStatusResponse, MemberStatus } from '../../../wire/index.js'
+import { storeRoute } from '../call-options.js'
+import { AdminService } from '../generated/services.js'
+
+/** Provides member statuses. Each member reports its own. */
+export interface MemberStatuses {
+  own(): MemberStatus
+  /**
+   * Queries another member.
+   * @throws MetastoreError if it does not respond
+   */
+  ask(memberId: bigint, signal: CancelSignal): Promise<MemberStatus>
+}
+
+export interface AdminOptions {
+  readonly store: Store
+  readonly clock: Clock
+  /** If undefined, GetClusterStatus is unimplemented. */
+  readonly statuses?: MemberStatuses | undefined
+}
+
+/** Timeout for another member's status. */
+const statusTimeoutMs = 1000
+
+/** metastore.v1.Admin. */
+export function adminRoutes(options: AdminOptions): Route[] {
+  return [
+    unary(AdminService.getRaftStatus, () => options.store.getRaftStatus()),
+    storeRoute(AdminService.getClusterStatus, (_request, call) => clusterStatus(options, call)),
+    storeRoute(AdminService.getPrefixSizes, (request, call) =>
+      options.store.prefixSizes(request, call),
+    ),
+  ]
+}
+
+/** Queries all members. A member that does not respond in time has no `status`. */
+export async function clusterStatus(
+  { store, clock, statuses }: AdminOptions,
+  { signal, ...call }: CallOptions,
+): Promise<GetClusterStatusResponse> {
+  if (statuses === undefined) throw new MetastoreError('unimplemented')
+  const own = statuses.own()
+  const all = await store.members(call)
+  const members = await withLinkedSource(signal, async (source) => {
+    const timer = clock.schedule(statusTimeoutMs, () => source.abort(undefined))
+    const requests = all.map(({ id: memberId }) =>
+      memberId === own.memberId
+        ? own
+        : statuses.ask(memberId, source).catch(() => MemberStatus.create({ memberId })),
+    )
+    const members = await Promise.all(requests)
+    timer.cancel()
+    return members
+  })
+  return GetClusterStatusResponse.create({ members })
+}

@@ -1,0 +1,51 @@
+import { type CancelSignal, withLinkedSource } from '../../../base/cancel-signal.js'
+import { hasCode } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
+import type { Route } from '../../../net/rpc/method.js'
+import type { Store } from '../../../store/store.js'
+import type {
+  GetClientActivityRequest,
+  GetClientActivityResponse,
+  MissingMember,
+} from '../../../wire/index.js'
+import { type ActivityLog, mergeReports } from '../../activity/index.js'
+import { storeRoute } from '../call-options.js'
+import { AdminService } from '../generated/services.js'
+
+/** Provides the client activity of each member. */
+export interface MemberActivities {
+  readonly activity: ActivityLog
+  /** @throws MetastoreError if the member does not respond; `unimplemented` before 0.4.0 */
+  askActivity(
+    memberId: bigint,
+    request: GetClientActivityRequest,
+    signal: CancelSignal,
+  ): Promise<GetClientActivityResponse>
+}
+
+/** Timeout for another member's report. */
+const reportTimeoutMs = 1000
+
+/** Admin.GetClientActivity. It needs no leader. */
+export function activityRoute(store: Store, clock: Clock, members: MemberActivities): Route {
+  return storeRoute(AdminService.getClientActivity, async (request, { signal, ...call }) => {
+    const { nodeId } = store.getRaftStatus()
+    const others = (await store.members(call)).filter(({ id }) => id !== nodeId)
+    const own = members.activity.report(request)
+    const missing: MissingMember[] = []
+    const reports = await withLinkedSource(signal, async (source) => {
+      const timer = clock.schedule(reportTimeoutMs, () => source.abort(undefined))
+      const asked = others.map(({ id: memberId, name }) =>
+        members.askActivity(memberId, request, source).catch((error: unknown) => {
+          const reason = hasCode(error, 'unimplemented') ? 'unsupported' : 'unreachable'
+          missing.push({ memberId, name, reason })
+          return []
+        }),
+      )
+      const reports = await Promise.all(asked)
+      timer.cancel()
+      return reports.flat()
+    })
+    return { ...mergeReports([own, ...reports], request), missing }
+  })
+}

@@ -1,0 +1,23 @@
+import type { Route } from '../../../net/rpc/method.js'
+import { type Store, wireMember } from '../../../store/index.js'
+import { MemberListResponse, ResponseHeader } from '../../../wire/index.js'
+import { storeRoute } from '../call-options.js'
+import { ClusterService } from '../generated/services.js'
+
+/** etcdserverpb.Cluster */
+export function clusterRoutes(store: Store): Route[] {
+  const { memberAdd, memberRemove, memberUpdate, memberPromote } = ClusterService
+  const { cluster } = store
+  return [
+    storeRoute(ClusterService.memberList, async ({ linearizable }, options) => {
+      const members = await store.members({ ...options, linearizable })
+      // As in etcd, membership responses carry no revision.
+      const header = ResponseHeader.create({ ...store.header(), revision: 0 })
+      return MemberListResponse.create({ header, members: members.map(wireMember) })
+    }),
+    storeRoute(memberAdd, (request, options) => cluster.addMember(request, options)),
+    storeRoute(memberRemove, (request, options) => cluster.removeMember(request, options)),
+    storeRoute(memberUpdate, (request, options) => cluster.updateMember(request, options)),
+    storeRoute(memberPromote, (request, options) => cluster.promoteMember(request, options)),
+  ]
+}

@@ -1,0 +1,53 @@
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { type Clock, pause } from '../../../base/time/clock.js'
+import type { CallContext } from '../../../net/rpc/call-context.js'
+import { type ResponseSink, type Route, stream, unary } from '../../../net/rpc/method.js'
+import type { Store } from '../../../store/store.js'
+import { type HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../../../wire/index.js'
+import { HealthService } from '../generated/services.js'
+import { lacksLeader } from '../interceptors.js'
+
+/** Polling interval for Health.Watch. */
+const pollIntervalMs = 1000
+
+/** grpc.health.v1.Health. Only the empty service name, meaning the whole member, is supported. */
+export function healthRoutes(store: Store, clock: Clock): Route[] {
+  return [
+    unary(HealthService.check, (request) => check(store, request)),
+    stream(HealthService.watch, (requests, sink, context) =>
+      watch(store, clock, requests, sink, context),
+    ),
+  ]
+}
+
+function check(store: Store, request: HealthCheckRequest): HealthCheckResponse {
+  if (request.service !== '') throw new MetastoreError('unknown-service')
+  return { status: healthOf(store) }
+}
+
+/** Streams the current status and every change until the client cancels. */
+async function watch(
+  store: Store,
+  clock: Clock,
+  requests: AsyncIterable<HealthCheckRequest>,
+  sink: ResponseSink<HealthCheckResponse>,
+  context: CallContext,
+): Promise<void> {
+  for await (const request of requests) {
+    const look = () => (request.service === '' ? healthOf(store) : ServingStatus.SERVICE_UNKNOWN)
+    let told: number | undefined
+    while (!context.signal.aborted) {
+      const status = look()
+      if (status !== told) sink.send(HealthCheckResponse.create({ status }))
+      told = status
+      await pause(clock, pollIntervalMs, context.signal)
+    }
+    return
+  }
+}
+
+function healthOf(store: Store): number {
+  const raft = store.getRaftStatus()
+  const serves = raft.state !== 'unknown' && !lacksLeader(raft)
+  return serves ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
+}

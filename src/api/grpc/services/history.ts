@@ -1,0 +1,15 @@
+import type { Route } from '../../../net/rpc/method.js'
+import type { Store } from '../../../store/store.js'
+import { storeRoute } from '../call-options.js'
+import { HistoryService } from '../generated/services.js'
+
+/** metastore.v1.History. The store enforces permissions. */
+export function historyRoutes({ history }: Store): Route[] {
+  return [
+    storeRoute(HistoryService.list, (request, options) => history.list(request, options)),
+    storeRoute(HistoryService.info, (request, options) => history.info(request, options)),
+    storeRoute(HistoryService.resolve, (request, options) => history.resolve(request, options)),
+    storeRoute(HistoryService.diff, (request, options) => history.diff(request, options)),
+    storeRoute(HistoryService.rollback, (request, options) => history.rollback(request, options)),
+  ]
+}

@@ -1,0 +1,136 @@
+import { keyAfter, prefixEnd, prefixRange, toByteString } from '../../../base/encoding/bytes.js'
+import type { Route } from '../../../net/rpc/method.js'
+import type { CallOptions, Store } from '../../../store/store.js'
+import {
+  KeyEntry,
+  type KeyValue,
+  type ListKeysRequest,
+  ListKeysResponse,
+  type SearchRequest,
+  SearchResponse,
+} from '../../../wire/index.js'
+import { storeRoute } from '../call-options.js'
+import { KeysService } from '../generated/services.js'
+import { readPage } from './key-page.js'
+
+const defaultEntries = 100
+const maxEntries = 1000
+/** Scan limits per search request. Reaching them takes a few hundred milliseconds. */
+const maxSearchedKeys = 200_000
+const maxSearchedBytes = 128 * 1024 * 1024
+/** Maximum keys per read. */
+const keysPerRead = 100
+
+/** metastore.v1.Keys. Permissions are enforced by the underlying store reads. */
+export function keysRoutes(store: Store): Route[] {
+  return [
+    storeRoute(KeysService.list, (request, options) => listKeys(store, request, options)),
+    storeRoute(KeysService.page, (request, options) =>
+      readPage(store, request, limitOf(request), options),
+    ),
+    storeRoute(KeysService.changes, (request, options) => store.changes(request, options)),
+    storeRoute(KeysService.search, (request, options) => search(store, request, options)),
+    storeRoute(KeysService.leased, (request, options) => store.leased(limitOf(request), options)),
+  ]
+}
+
+/** Entries may come from different revisions, because historical counts would require a scan. */
+async function listKeys(
+  store: Store,
+  request: ListKeysRequest,
+  options: CallOptions,
+): Promise<ListKeysResponse> {
+  const prefix = toByteString(request.prefix)
+  const delimiter = toByteString(request.delimiter) || '/'
+  const limit = limitOf(request)
+  const after = toByteString(request.after)
+  const { rangeEnd } = prefixRange(prefix)
+  const entries: KeyEntry[] = []
+  let next = after < prefix || after === '' ? prefix : startAfter(after, prefix, delimiter)
+  let header: ListKeysResponse['header']
+  let readSize = keysPerRead
+  while (next !== undefined) {
+    const page = await store.range(
+      {
+        key: Buffer.from(next || '\0', 'latin1'),
+        rangeEnd,
+        limit: readSize,
+        keysOnly: true,
+        serializable: header !== undefined,
+      },
+      options,
+    )
+    header ??= page.header
+    next = page.more ? `${toByteString(page.kvs.at(-1)?.key ?? Buffer.of())}\0` : undefined
+    for (const kv of page.kvs) {
+      const folder = folderOf(kv, prefix, delimiter)
+      // Already covered by the previous folder.
+      if (folder !== undefined && entries.at(-1)?.name.equals(folder)) continue
+      if (entries.length === limit) return ListKeysResponse.create({ header, entries, more: true })
+      entries.push(
+        folder === undefined
+          ? KeyEntry.create({ name: kv.key, kv })
+          : await folderEntry(store, folder, options),
+      )
+    }
+    const last = entries.at(-1)
+    const isInFolder = next !== undefined && last !== undefined && last.count > 0
+    if (isInFolder) next = prefixEnd(toByteString(last.name))
+    // Folder contents are skipped, so shrink the batch size while inside a folder.
+    readSize = isInFolder ? Math.max(2, readSize >> 1) : Math.min(keysPerRead, readSize * 2)
+  }
+  return ListKeysResponse.create({ header, entries, more: false })
+}
+
+/** Returns the first key after a key, or after all keys of a folder. */
+function startAfter(name: string, prefix: string, delimiter: string): string | undefined {
+  return name.includes(delimiter, prefix.length) ? prefixEnd(name) : `${name}\0`
+}
+
+/**
+ * Returns the folder directly under `prefix` that contains the key, or undefined if the key is a
+ * direct child.
+ */
+function folderOf({ key }: KeyValue, prefix: string, delimiter: string): Buffer | undefined {
+  const at = key.indexOf(delimiter, prefix.length, 'latin1')
+  return at < 0 ? undefined : key.subarray(0, at + delimiter.length)
+}
+
+async function folderEntry(store: Store, folder: Buffer, options: CallOptions): Promise<KeyEntry> {
+  const keys = prefixRange(toByteString(folder))
+  const { count } = await store.range({ ...keys, countOnly: true, serializable: true }, options)
+  return KeyEntry.create({ name: folder, count })
+}
+
+/** Streams the range, so that only a small part of it is in memory. */
+async function search(
+  store: Store,
+  request: SearchRequest,
+  options: CallOptions,
+): Promise<SearchResponse> {
+  const { text } = request
+  const limit = limitOf(request)
+  const range = prefixRange(toByteString(request.prefix))
+  const isFurther = Buffer.compare(request.after, range.key) >= 0
+  const key = isFurther ? keyAfter(request.after) : range.key
+  const kvs: KeyValue[] = []
+  let keys = 0
+  let bytes = 0
+  let header: SearchResponse['header']
+  for await (const piece of store.rangeStream({ ...range, key }, options)) {
+    header = piece.header ?? store.header()
+    for (const kv of piece.kvs) {
+      keys++
+      bytes += kv.value.length
+      if (kv.key.includes(text) || kv.value.includes(text)) kvs.push(kv.withoutValue())
+      if (kvs.length === limit || keys === maxSearchedKeys || bytes > maxSearchedBytes) {
+        return SearchResponse.create({ header, kvs, nextAfter: kv.key })
+      }
+    }
+  }
+  return SearchResponse.create({ header, kvs })
+}
+
+function limitOf({ limit }: { readonly limit: number }): number {
+  return Math.min(limit > 0 ? limit : defaultEntries, maxEntries)
+}

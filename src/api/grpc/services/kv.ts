@@ -1,0 +1,29 @@
+import type { Route } from '../../../net/rpc/method.js'
+import type { Store } from '../../../store/store.js'
+import { EncodingRangeResponse, RangeStreamResponse } from '../../../wire/index.js'
+import { storeRoute, streamingRoute } from '../call-options.js'
+import { KvService } from '../generated/services.js'
+
+/** etcdserverpb.KV. */
+export function kvRoutes(store: Store): Route[] {
+  return [
+    storeRoute({ ...KvService.range, response: EncodingRangeResponse }, (request, options) =>
+      store.range(request, options),
+    ),
+    streamingRoute(
+      KvService.rangeStream,
+      async function* (request, options) {
+        for await (const rangeResponse of store.rangeStream(request, options)) {
+          yield RangeStreamResponse.create({ rangeResponse })
+        }
+      },
+      ({ rangeResponse }) => {
+        if (rangeResponse !== undefined) rangeResponse.kvs = []
+      },
+    ),
+    storeRoute(KvService.put, (request, options) => store.put(request, options)),
+    storeRoute(KvService.deleteRange, (request, options) => store.deleteRange(request, options)),
+    storeRoute(KvService.txn, (request, options) => store.txn(request, options)),
+    storeRoute(KvService.compact, (request, options) => store.compact(request, options)),
+  ]
+}

@@ -1,0 +1,101 @@
+import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
+import type { CallContext } from '../../../net/rpc/call-context.js'
+import { type ResponseSink, type Route, stream } from '../../../net/rpc/method.js'
+import type { Store } from '../../../store/store.js'
+import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../../wire/index.js'
+import { callOptions, PacedSink, storeRoute } from '../call-options.js'
+import { LeaseService } from '../generated/services.js'
+
+/** etcdserverpb.Lease. */
+export function leaseRoutes(store: Store): Route[] {
+  return [
+    storeRoute(LeaseService.leaseGrant, (request, options) => store.leaseGrant(request, options)),
+    storeRoute(LeaseService.leaseRevoke, (request, options) => store.leaseRevoke(request, options)),
+    stream(LeaseService.leaseKeepAlive, (requests, sink, context) =>
+      keepAlive(store, requests, sink, context),
+    ),
+    storeRoute(LeaseService.leaseTimeToLive, (request, options) =>
+      store.leaseTimeToLive(request, options),
+    ),
+    storeRoute(LeaseService.leaseLeases, (_request, options) => store.leaseLeases(options)),
+  ]
+}
+
+/** Maximum in-flight renewals per stream. At the limit, the stream stops reading. */
+const maxInFlight = 1024
+
+/**
+ * Sends one response per renewal, normally in order. Renewals share leadership confirmations.
+ * Renewals of expired leases wait for the revocation without blocking others.
+ */
+async function keepAlive(
+  store: Store,
+  requests: AsyncIterable<LeaseKeepAliveRequest>,
+  sink: ResponseSink<LeaseKeepAliveResponse>,
+  context: CallContext,
+): Promise<void> {
+  const renewals = new Renewals(store, sink, context)
+  for await (const request of requests) {
+    renewals.begin(request)
+    await renewals.ready()
+  }
+  await renewals.ended()
+}
+
+class Renewals {
+  readonly #store: Store
+  readonly #context: CallContext
+  readonly #sink: PacedSink<LeaseKeepAliveResponse>
+  #inFlight = 0
+  #wake: () => void = () => {}
+
+  constructor(store: Store, sink: ResponseSink<LeaseKeepAliveResponse>, context: CallContext) {
+    this.#store = store
+    this.#context = context
+    this.#sink = new PacedSink(sink, context.signal)
+  }
+
+  begin(request: LeaseKeepAliveRequest): void {
+    this.#inFlight++
+    void this.#renew(request)
+  }
+
+  /** Resolves when another renewal may begin. */
+  async ready(): Promise<void> {
+    await this.#until(() => this.#inFlight < maxInFlight)
+    await this.#sink.ready()
+  }
+
+  /**
+   * Resolves when all renewals have completed.
+   * @throws the first failure
+   */
+  async ended(): Promise<void> {
+    await this.#until(() => this.#inFlight === 0)
+    if (this.#context.signal.aborted) throw this.#context.signal.reason
+  }
+
+  /** The first failure aborts the stream, which also wakes the request loop. */
+  async #renew(request: LeaseKeepAliveRequest): Promise<void> {
+    try {
+      // The user's password may have changed since the stream opened.
+      const { caller } = this.#context
+      const options = { ...callOptions(this.#context), caller: caller.refresh?.() ?? caller }
+      this.#sink.send(await this.#store.leaseKeepAlive(request, options))
+    } catch (error) {
+      const known = error instanceof MetastoreError
+      const reason = known ? error : new MetastoreError('invariant-violated', messageOf(error))
+      this.#context.abort(reason)
+    }
+    this.#inFlight--
+    this.#wake()
+  }
+
+  async #until(condition: () => boolean): Promise<void> {
+    while (!condition()) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
+    }
+  }
+}

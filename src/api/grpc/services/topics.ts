@@ -1,0 +1,47 @@
+import type { Route } from '../../../net/rpc/method.js'
+import type { Topics } from '../../../topics/controller/index.js'
+import { storeRoute, streamingRoute } from '../call-options.js'
+import { TopicsService } from '../generated/services.js'
+
+/** metastore.v1.Topics. */
+export function topicsRoutes(topics: Topics): Route[] {
+  const { brokers, catalog } = topics
+  const service = TopicsService
+  return [
+    storeRoute(service.registerBroker, (request, options) => brokers.register(request, options)),
+    storeRoute(service.unregisterBroker, (request, options) =>
+      brokers.unregister(request, options),
+    ),
+    storeRoute(service.listBrokers, (request, options) => brokers.list(request, options)),
+    storeRoute(service.createTopic, (request, options) => topics.create(request, options)),
+    storeRoute(service.deleteTopic, (request, options) => topics.delete(request, options)),
+    storeRoute(service.describeTopic, (request, options) => topics.describe(request, options)),
+    storeRoute(service.listTopics, (request, options) => catalog.list(request, options)),
+    storeRoute(service.createPartitions, (request, options) =>
+      topics.createPartitions(request, options),
+    ),
+    storeRoute(service.alterTopicConfig, (request, options) =>
+      topics.alterConfig(request, options),
+    ),
+    storeRoute(service.reassignPartitions, (request, options) => topics.reassign(request, options)),
+    storeRoute(service.listReassignments, (request, options) =>
+      catalog.reassignments(request, options),
+    ),
+    storeRoute(service.electPreferredLeaders, (request, options) =>
+      topics.electPreferred(request, options),
+    ),
+    storeRoute(service.describeQuorum, (request, options) => topics.quorum(request, options)),
+    storeRoute(service.acceptDataLoss, (request, options) => topics.acceptLoss(request, options)),
+    storeRoute(service.exportRecords, (request, options) => topics.exportRecords(request, options)),
+    storeRoute(service.append, (request, options) => topics.append(request, options)),
+    storeRoute(service.read, (request, options) => topics.read(request, options)),
+    storeRoute(service.wait, (request, options) => topics.wait(request, options)),
+    streamingRoute(
+      service.follow,
+      (request, options) => topics.follow(request, options),
+      (response) => {
+        response.records = []
+      },
+    ),
+  ]
+}

@@ -1,0 +1,70 @@
+import type { CancelSignal } from '../../../base/cancel-signal.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { nextTurn } from '../../../base/time/timers.js'
+import type { CallContext } from '../../../net/rpc/call-context.js'
+import { clientOf } from '../../../net/rpc/client-id.js'
+import { type ResponseSink, type Route, stream } from '../../../net/rpc/method.js'
+import type { Store } from '../../../store/store.js'
+import { SharingWatchResponse, type WatchRequest, type WatchResponse } from '../../../wire/index.js'
+import { PacedSink } from '../call-options.js'
+import { WatchService } from '../generated/services.js'
+import { BudgetedWatchSink, WaitingEvents } from './budgeted-watch-sink.js'
+
+/** A client that reconnects sends all of its create requests at once. */
+const requestsPerTurn = 64
+
+/** etcdserverpb.Watch. */
+export function watchRoutes(store: Store): Route[] {
+  const events = new WaitingEvents()
+  return [
+    stream({ ...WatchService.watch, response: SharingWatchResponse }, (requests, sink, context) => {
+      const { responseMemory: memory } = context
+      const budgeted = memory ? new BudgetedWatchSink(sink, context, memory, events) : sink
+      return watch(store, requests, budgeted, context).catch(throwAsWatch)
+    }),
+  ]
+}
+
+/** Events continue after the client half-closes, until the stream ends. */
+async function watch(
+  store: Store,
+  requests: AsyncIterable<WatchRequest>,
+  sink: ResponseSink<WatchResponse>,
+  context: CallContext,
+): Promise<void> {
+  const paced = new PacedSink(sink, context.signal)
+  const { caller, peer } = context
+  const watches = store.watch(paced, { caller, client: clientOf(peer, caller.user) })
+  let served = 0
+  paced.onDrain(() => watches.drained())
+  try {
+    for await (const request of requests) {
+      serve(watches, request)
+      // Create and cancel responses ignore backpressure, so pause reading requests instead.
+      await paced.ready()
+      if (++served % requestsPerTurn === 0) await nextTurn()
+    }
+    await aborted(context.signal)
+  } finally {
+    watches.close()
+  }
+}
+
+function serve(watches: ReturnType<Store['watch']>, request: WatchRequest): void {
+  if (request.createRequest !== undefined) watches.create(request.createRequest)
+  else if (request.cancelRequest !== undefined) watches.cancel(request.cancelRequest.watchId)
+  else if (request.progressRequest !== undefined) watches.requestProgress()
+}
+
+/** Rejects with the signal's reason. */
+function aborted(signal: CancelSignal): Promise<never> {
+  return new Promise((_resolve, reject) => {
+    if (signal.aborted) reject(signal.reason)
+    else signal.addEventListener('abort', () => reject(signal.reason), { once: true })
+  })
+}
+
+function throwAsWatch(thrown: unknown): never {
+  const canceled = hasCode(thrown, 'context-canceled')
+  throw canceled ? new MetastoreError('watch-canceled') : thrown
+}

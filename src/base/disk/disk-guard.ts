@@ -1,0 +1,208 @@
+import { BackgroundTask } from '../background-task.js'
+import type { CancelSignal } from '../cancel-signal.js'
+import { type Clock, pause } from '../time/clock.js'
+import { DiskReserve } from './disk-reserve.js'
+import { type DiskSpace, type FileSystem, measureSpace, unlimitedSpace } from './file-system.js'
+
+const mebibyte = 1024 * 1024
+const pollMs = 1000
+/** A write triggers a new measurement if the last one is older than this. */
+const freshMs = 50
+const minReserveBytes = 256 * 1024
+const maxReserveBytes = 32 * mebibyte
+const maxMarginBytes = 128 * mebibyte
+/** The most that one LevelDB compaction writes before it removes its inputs. */
+const maxCompactionBytes = 64 * mebibyte
+/** Data is written to a log, and then to its final place. */
+const copies = 2
+
+/**
+ * How many margins each kind of write must leave free. Records stop before keys, and a follower
+ * still accepts the records that a leader with a similar disk has just accepted.
+ */
+const margins = { records: 3, 'replicated-records': 2, 'transferred-records': 1.5, keys: 1 }
+
+export type Growth = keyof typeof margins
+
+/** What writers need to know about their disk. */
+export interface SpaceGuard {
+  /**
+   * As of the last measurement, less the writes admitted since. Excludes the space that the reserves
+   * and the engine's compactions need.
+   */
+  readonly freeBytes: number
+  /** Whether this kind of data must stop growing. */
+  isLow(growth: Growth): boolean
+  /** Accounts for a write of `bytes`. Returns false if it would leave too little space. */
+  admit(growth: Growth, bytes: number): boolean
+  /** Call after ENOSPC. Resolves with whether it freed any space. */
+  releaseReserve(): Promise<boolean>
+}
+
+export const unguarded: SpaceGuard = {
+  freeBytes: Number.POSITIVE_INFINITY,
+  isLow: () => false,
+  admit: () => true,
+  releaseReserve: () => Promise.resolve(false),
+}
+
+export interface DiskGuardOptions {
+  readonly fileSystem: FileSystem
+  readonly directory: string
+  readonly clock: Clock
+  /** Called with the kinds of data that have stopped growing, whenever they change. */
+  readonly onChange: (stopped: 'nothing' | 'records' | 'records and keys') => void
+}
+
+/**
+ * Stops data from growing before the disk is full, and keeps two reserve files in case another
+ * program fills it: one for deletes while the member runs, and one for its next start.
+ */
+export class DiskGuard implements SpaceGuard {
+  readonly #options: DiskGuardOptions
+  readonly #forWrites: DiskReserve
+  readonly #forStart: DiskReserve
+  #space: DiskSpace = unlimitedSpace
+  #measuredMs = 0
+  #measuring: Promise<void> | undefined
+  #admittedBytes = 0
+  /** The value of {@link admittedBytes} when the last measurement began. */
+  #measuredBytes = 0
+  /** The intended size of each reserve file. */
+  #reserveBytes = 0
+  /** The engine's size at the last poll, which lags behind the recently admitted keys. */
+  #engineBytes = 0
+  #recentKeyBytes = 0
+  #storedBytes: (() => number) | undefined
+  #stopped: Parameters<DiskGuardOptions['onChange']>[0] = 'nothing'
+  #polling: BackgroundTask | undefined
+  #isClosed = false
+
+  private constructor(options: DiskGuardOptions) {
+    const { fileSystem, directory } = options
+    this.#options = options
+    this.#forWrites = new DiskReserve(fileSystem, `${directory}/reserve-writes`)
+    this.#forStart = new DiskReserve(fileSystem, `${directory}/reserve-start`)
+  }
+
+  /** Releases the reserves if recovery may need their space. */
+  static async open(options: DiskGuardOptions): Promise<DiskGuard> {
+    const guard = new DiskGuard(options)
+    await guard.#measure()
+    if (guard.#space.freeBytes < guard.#marginBytes) {
+      await guard.#forStart.release()
+      await guard.#forWrites.release()
+      await guard.#measure()
+    }
+    return guard
+  }
+
+  get totalBytes(): number {
+    return this.#space.totalBytes
+  }
+
+  get freeBytes(): number {
+    const unmeasured = copies * (this.#admittedBytes - this.#measuredBytes)
+    const owed = this.#missingIn(this.#forStart) + this.#missingIn(this.#forWrites)
+    const compactionBytes = Math.min(
+      (this.#engineBytes + this.#recentKeyBytes) / 2,
+      maxCompactionBytes,
+    )
+    const beyondMargin = Math.max(0, compactionBytes - this.#marginBytes)
+    return this.#space.freeBytes - unmeasured - owed - beyondMargin
+  }
+
+  /** Starts maintaining the reserves. They grow with `storedBytes`, so a small store stays small. */
+  start(storedBytes: () => number): void {
+    this.#storedBytes = storedBytes
+    this.#pollIfLimited()
+  }
+
+  isLow(growth: Growth): boolean {
+    return this.freeBytes < margins[growth] * this.#marginBytes
+  }
+
+  admit(growth: Growth, bytes: number): boolean {
+    if (this.#options.clock.nowMs() - this.#measuredMs >= freshMs) void this.#measure()
+    const spareBytes = this.freeBytes - margins[growth] * this.#marginBytes
+    if (spareBytes < 0 || this.#space.freeBytes < copies * bytes + this.#marginBytes / 2) {
+      return false
+    }
+    this.#admittedBytes += bytes
+    if (growth === 'keys') this.#recentKeyBytes += bytes
+    // Measure early, so that the estimate alone rarely rejects a write.
+    if (copies * (this.#admittedBytes - this.#measuredBytes) > spareBytes / 2) void this.#measure()
+    return true
+  }
+
+  async releaseReserve(): Promise<boolean> {
+    const isReleased = await this.#forWrites.release()
+    await this.#measure()
+    return isReleased
+  }
+
+  /** Keeps the reserve files. Idempotent. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#polling?.close()
+    await this.#measuring
+  }
+
+  get #marginBytes(): number {
+    return Math.min(this.#space.totalBytes / 16, maxMarginBytes)
+  }
+
+  #missingIn(reserve: DiskReserve): number {
+    return Math.max(0, this.#reserveBytes - reserve.sizeBytes)
+  }
+
+  #measure(): Promise<void> {
+    const { fileSystem, directory, clock } = this.#options
+    const admittedBytes = this.#admittedBytes
+    this.#measuredMs = clock.nowMs()
+    this.#measuring ??= measureSpace(fileSystem, directory).then((space) => {
+      this.#measuring = undefined
+      this.#space = space
+      this.#measuredBytes = admittedBytes
+      this.#pollIfLimited()
+    })
+    return this.#measuring
+  }
+
+  #pollIfLimited(): void {
+    const storedBytes = this.#storedBytes
+    if (storedBytes === undefined || this.#isClosed || !Number.isFinite(this.totalBytes)) return
+    this.#polling ??= new BackgroundTask(async (closing) => {
+      while (!closing.aborted) {
+        this.#engineBytes = storedBytes()
+        this.#recentKeyBytes = Math.floor(this.#recentKeyBytes / 2)
+        await this.#keepReserves(closing)
+        this.#report()
+        await pause(this.#options.clock, pollMs, closing)
+        await this.#measure()
+      }
+    })
+  }
+
+  async #keepReserves(closing: CancelSignal): Promise<void> {
+    if (!Number.isFinite(this.totalBytes)) return
+    const usedBytes = Math.max(minReserveBytes, this.#engineBytes + this.#admittedBytes)
+    const wanted = Math.min(2 ** Math.ceil(Math.log2(usedBytes)), maxReserveBytes)
+    this.#reserveBytes = Math.floor(Math.min(wanted, this.#marginBytes))
+    if (this.#space.freeBytes < this.#marginBytes / 8) await this.releaseReserve()
+    for (const reserve of [this.#forStart, this.#forWrites]) {
+      const missingBytes = this.#missingIn(reserve)
+      if (missingBytes === 0) continue
+      await reserve.grow(this.#reserveBytes, this.#space.freeBytes - this.#marginBytes, closing)
+      await this.#measure()
+    }
+  }
+
+  #report(): void {
+    const forRecords = this.isLow('records') ? 'records' : 'nothing'
+    const stopped = this.isLow('keys') ? 'records and keys' : forRecords
+    if (stopped === this.#stopped) return
+    this.#stopped = stopped
+    this.#options.onChange(stopped)
+  }
+}

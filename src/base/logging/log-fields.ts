@@ -1,0 +1,45 @@
+import { abridge, maxMessageBytes, maxQuotedBytes } from '../encoding/quoting.js'
+import { MetastoreError } from '../errors/errors.js'
+import { isError } from '../realm.js'
+import type { LogFields } from './logger.js'
+
+/** Applied to every string after truncation. */
+export type TextFilter = (text: string) => string
+
+/** Fields that hold server-generated messages. Any other string may be client input. */
+const sentenceFields: ReadonlySet<string> = new Set(['error', 'reason', 'problem', 'because'])
+const maxItems = 32
+const maxDepth = 3
+const maxStackBytes = 4096
+
+const unchanged: TextFilter = (text) => text
+
+/** Converts errors to text and limits string length, array length and nesting depth. */
+export function boundFields(fields: LogFields, filter = unchanged, depth = 0): LogFields {
+  const entries = Object.entries(fields).map(([name, value]) => {
+    const maxBytes = sentenceFields.has(name) ? maxMessageBytes : maxQuotedBytes
+    return [name, boundValue(value, maxBytes, filter, depth)]
+  })
+  return Object.fromEntries(entries)
+}
+
+function boundValue(value: unknown, maxBytes: number, filter: TextFilter, depth: number): unknown {
+  if (typeof value === 'string') return filter(abridge(value, maxBytes))
+  if (typeof value !== 'object' || value === null || 'toJSON' in value) return value
+  if (isError(value)) return describeError(value, filter)
+  if (depth === maxDepth) return '...'
+  if (!Array.isArray(value)) return boundFields({ ...value }, filter, depth + 1)
+  const items = value
+    .slice(0, maxItems)
+    .map((item) => boundValue(item, maxBytes, filter, depth + 1))
+  return value.length > maxItems ? [...items, `${value.length - maxItems} more`] : items
+}
+
+/** Returns the message of an expected error and the stack of any other. */
+function describeError(error: Error, filter: TextFilter): string {
+  const message = filter(abridge(String(error.message)))
+  const isExpected = error instanceof MetastoreError && error.code !== 'invariant-violated'
+  if (isExpected || typeof error.stack !== 'string') return message
+  const stack = error.stack.replace(error.message, () => message)
+  return abridge(stack, maxStackBytes).split('\n').map(filter).join('\n')
+}

@@ -1,0 +1,210 @@
+import { readFileSync } from 'node:fs'
+import { quote } from '../../base/encoding/quoting.js'
+import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { ProcessRef } from '../../base/time/process-ref.js'
+import {
+  connectStore,
+  extraCredentials,
+  type RemoteStore,
+  type StoreOptions,
+} from '../../client/index.js'
+import { parseGoDuration } from '../../member/configuration/index.js'
+import type { Subcommand } from '../parsing/command-definition.js'
+import type { CommandProcess } from '../serve/serve.js'
+import { stopSignals } from '../stop-signals.js'
+
+/** Longer timeouts are cut to 24 days, which Node's timers can hold. */
+const maxTimeoutMs = 24 * 24 * 60 * 60 * 1000
+
+const pemFlags = ['cacert', 'cert', 'key']
+
+const positiveDuration = 'a positive duration, such as 5s or 500ms'
+const booleanText = /^(1|t|true|0|f|false)$/i
+
+/**
+ * What the variables of these flags must be. Any other value counts as unset, because a shell
+ * exports it to every command, and the first releases did not read these variables.
+ */
+const variableRules: Readonly<Record<string, (text: string) => boolean>> = {
+  'command-timeout': (text) => (parseGoDuration(text) ?? 0) > 0,
+  'dial-timeout': (text) => parseGoDuration(text) !== undefined,
+  'insecure-skip-tls-verify': (text) => booleanText.test(text),
+  'insecure-transport': (text) => booleanText.test(text),
+}
+
+/** The flags of a command that talks to servers. */
+export class ClientFlags {
+  readonly #values: ReadonlyMap<string, string>
+  readonly #env: CommandProcess['env']
+
+  constructor(values: ReadonlyMap<string, string>, env: CommandProcess['env']) {
+    this.#values = values
+    this.#env = env
+  }
+
+  /**
+   * Returns the flag's value, falling back to etcdctl's environment variable, such as
+   * `ETCDCTL_USER`. An empty variable is treated as unset.
+   */
+  get(name: string): string | undefined {
+    if (this.has(name)) return this.#values.get(name)
+    const text = this.#env[variableOf(name)]
+    return !text || variableRules[name]?.(text) === false ? undefined : text
+  }
+
+  /** Returns a warning if the flag's variable is ignored. A zero timeout plainly means none. */
+  variableWarning(name: string): string | undefined {
+    const text = this.#env[variableOf(name)]
+    if (!text || this.get(name) !== undefined) return undefined
+    if (name === 'command-timeout' && parseGoDuration(text) === 0) return undefined
+    const expected = name.endsWith('timeout') ? positiveDuration : 'true or false'
+    return `ignoring ${variableOf(name)}: must be ${expected}, not ${quote(text)}`
+  }
+
+  /**
+   * Returns a duration in milliseconds, or undefined if it is unset. As in etcdctl, a dial timeout
+   * that is not positive sets no limit of its own.
+   * @throws MetastoreError `configuration-invalid`
+   */
+  duration(name: string): number | undefined {
+    const text = this.get(name)
+    if (text === undefined) return undefined
+    const durationMs = parseGoDuration(text)
+    if (durationMs !== undefined) {
+      if (durationMs > 0) return Math.min(Math.ceil(durationMs), maxTimeoutMs)
+      if (name.endsWith('dial-timeout')) return undefined
+    }
+    throw this.#invalid(name, positiveDuration)
+  }
+
+  has(name: string): boolean {
+    return this.#values.has(name)
+  }
+
+  endpoints(name = 'endpoints'): string[] {
+    const endpoints = (this.get(name) ?? '127.0.0.1:2379').split(',').map(fromEtcdctlEndpoint)
+    const usesTls = this.#wantsTls(name === 'endpoints' ? '' : `${name}-`, endpoints)
+    return usesTls ? endpoints.map((each) => each.replace(/^unix:/, 'unixs:')) : endpoints
+  }
+
+  /** @throws MetastoreError `configuration-invalid` if a file cannot be read */
+  connectOptions(prefix = ''): StoreOptions {
+    const [ca, cert, key] = pemFlags.map((name) => this.#pem(`${prefix}${name}`))
+    const timeoutMs = this.duration(`${prefix}command-timeout`)
+    const dialTimeoutMs =
+      this.get(`${prefix}dial-timeout`) === undefined
+        ? undefined
+        : (this.duration(`${prefix}dial-timeout`) ?? maxTimeoutMs)
+    const insecureSkipVerify = this.boolean(`${prefix}insecure-skip-tls-verify`) === true
+    return {
+      ...(timeoutMs !== undefined && { timeoutMs }),
+      ...(dialTimeoutMs !== undefined && { dialTimeoutMs }),
+      ...this.#credentials(prefix),
+      ...(this.#wantsTls(prefix, this.endpoints(prefix.slice(0, -1) || 'endpoints')) && {
+        tls: { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }), insecureSkipVerify },
+      }),
+    }
+  }
+
+  /** Whether the user is only a name, and no password is given. */
+  lacksPassword(prefix: string): boolean {
+    const user = this.get(`${prefix}user`)
+    return !!user && !user.includes(':') && this.get(`${prefix}password`) === undefined
+  }
+
+  #credentials(prefix: string): StoreOptions {
+    if (this.lacksPassword(prefix)) {
+      throw configurationError(
+        `--${prefix}user: missing password; pass --${prefix}user NAME:PASSWORD or --${prefix}password, ` +
+          `or set ${variableOf(`${prefix}password`)}`,
+      )
+    }
+    const text = this.get(`${prefix}user`) ?? ''
+    const password = this.get(`${prefix}password`) ?? ''
+    const [user, ...rest] = text.split(':')
+    if (!user) {
+      const token = this.get(`${prefix}auth-jwt-token`)?.trim()
+      if (!token) return {}
+      if (/^[!-~]+$/.test(token)) return { [extraCredentials]: { token } }
+      throw configurationError('--auth-jwt-token: must be printable ASCII without spaces')
+    }
+    if (rest.length === 0) return { user, password }
+    // Given a password, etcdctl takes the colon as part of the name. Released versions of this
+    // command split at it, so both readings must log in.
+    const fallback = { user: text, password }
+    return { user, password: rest.join(':'), ...(password && { [extraCredentials]: { fallback } }) }
+  }
+
+  /** As in etcdctl, an explicit http:// overrides the TLS flags. */
+  #wantsTls(prefix: string, endpoints: readonly string[]): boolean {
+    const isPlain = (endpoint: string) => endpoint.startsWith('http://')
+    const skipsVerify = this.boolean(`${prefix}insecure-skip-tls-verify`) === true
+    const isSecure = this.boolean(`${prefix}insecure-transport`) === false
+    // Among TLS endpoints, an http:// one is probably a mistake, which the client then reports.
+    if (pemFlags.some((name) => this.get(`${prefix}${name}`) !== undefined)) {
+      return !endpoints.filter(Boolean).every(isPlain)
+    }
+    return (skipsVerify || isSecure) && !endpoints.some(isPlain)
+  }
+
+  /** @throws MetastoreError `configuration-invalid` */
+  boolean(name: string): boolean | undefined {
+    const text = this.get(name)
+    if (text === undefined) return undefined
+    if (booleanText.test(text)) return /^[1t]/i.test(text)
+    throw this.#invalid(name, 'true or false')
+  }
+
+  #invalid(name: string, expected: string): MetastoreError {
+    const origin = this.has(name) ? `--${name}` : variableOf(name)
+    return configurationError(`${origin}: must be ${expected}, not ${quote(this.get(name) ?? '')}`)
+  }
+
+  #pem(name: string): Buffer | undefined {
+    const file = this.get(name)
+    try {
+      return file === undefined ? undefined : readFileSync(file)
+    } catch (error) {
+      throw configurationError(`--${name}: ${messageOf(error)}`)
+    }
+  }
+}
+
+/** etcdctl also takes CSV quotes, a scheme in any case, a URL path and a port without a host. */
+function fromEtcdctlEndpoint(field: string): string {
+  return field
+    .trim()
+    .replace(/^"|"$/g, '')
+    .replace(/^(https?)(:\/\/[^/?#]*).*/i, (_, scheme: string, host) => scheme.toLowerCase() + host)
+    .replace(/^(https?:\/\/)?(?=:\d+$)/, '$1localhost')
+}
+
+function variableOf(name: string): string {
+  return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
+}
+
+/** Connects as the command's flags say, and keeps the process alive until `work` is done. */
+export function withStore<T>(
+  command: Subcommand,
+  process: CommandProcess,
+  work: (store: RemoteStore, flags: ClientFlags) => Promise<T>,
+  defaultTimeoutMs?: number,
+): Promise<T> {
+  const flags = new ClientFlags(command.flags, process.env)
+  const store = connectStore(flags.endpoints(), {
+    ...(defaultTimeoutMs !== undefined && { timeoutMs: defaultTimeoutMs }),
+    ...flags.connectOptions(),
+  })
+  return new ProcessRef().during(work(store, flags)).finally(() => store.close())
+}
+
+/** Aborts when the process receives a shutdown signal. */
+export function stopSignal(process: CommandProcess): AbortSignal {
+  const stop = new AbortController()
+  for (const [name] of stopSignals()) {
+    process.on(name, () =>
+      stop.abort(new MetastoreError('request-canceled', `interrupted by ${name}`)),
+    )
+  }
+  return stop.signal
+}

@@ -1,0 +1,100 @@
+// Completes a command's connection flags from DNS or the terminal, and says which ones are missing.
+
+import { createInterface } from 'node:readline'
+import type { Option } from 'commander'
+import { endpointOf } from '../../base/address.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { systemClock } from '../../base/time/clock.js'
+import { lacksCredentials, startAdvice } from '../../client/index.js'
+import { NameResolver } from '../../net/dns/index.js'
+import { printProblem } from '../output/printing.js'
+import type { Subcommand } from '../parsing/command-definition.js'
+import type { CommandProcess } from '../serve/serve.js'
+import { ClientFlags } from './client-flags.js'
+
+type ServiceResolver = Pick<NameResolver, 'servicesOf'>
+
+/** Returns the command with discovered endpoints and typed passwords added to its flags. */
+export async function completeConnection(
+  command: Subcommand,
+  options: readonly Option[],
+  process: CommandProcess,
+  resolver: ServiceResolver = new NameResolver(systemClock),
+): Promise<Subcommand> {
+  const takes = (name: string) => options.some((option) => option.name() === name)
+  const values = new Map(command.flags)
+  const flags = new ClientFlags(values, process.env)
+  for (const name of new Set(options.map((option) => option.name()))) {
+    const warning = flags.variableWarning(name)
+    if (warning !== undefined) printProblem(process.stderr, warning)
+  }
+  const domain = flags.get('discovery-srv')
+  const isOverridden = !flags.has('discovery-srv') && flags.get('endpoints') !== undefined
+  if (takes('endpoints') && domain && !isOverridden) {
+    values.set('endpoints', (await discover(domain, flags, resolver)).join())
+  }
+  for (const prefix of ['', 'from-', 'to-']) {
+    if (takes(`${prefix}user`) && flags.lacksPassword(prefix) && process.stdin?.isTTY) {
+      const prompt = `Password for ${quote(flags.get(`${prefix}user`) ?? '')}: `
+      values.set(`${prefix}password`, await askPassword(prompt, process))
+    }
+  }
+  return { ...command, flags: values }
+}
+
+/** Adds a line on what to do if credentials are missing or no server is running. */
+export function withAdvice(error: unknown, { path }: Subcommand): unknown {
+  if (!(error instanceof MetastoreError)) return error
+  const advice = adviceOn(error.message, path[0] === 'mirror')
+  if (advice === undefined) return error
+  return new MetastoreError(error.code, `${error.message}\n${advice}`, { cause: error })
+}
+
+function adviceOn(message: string, isMirror: boolean): string | undefined {
+  if (lacksCredentials(message)) {
+    return isMirror
+      ? 'authentication is enabled: pass --from-user or --to-user NAME:PASSWORD'
+      : 'authentication is enabled: pass --user NAME:PASSWORD, or set ETCDCTL_USER'
+  }
+  const start = startAdvice(message)
+  if (start === undefined || isMirror) return start
+  return `${start}; to use another server, pass --endpoints or set ETCDCTL_ENDPOINTS`
+}
+
+async function discover(
+  domain: string,
+  flags: ClientFlags,
+  resolver: ServiceResolver,
+): Promise<string[]> {
+  if (flags.boolean('insecure-discovery') === false) {
+    throw configurationError('--insecure-discovery=false: not supported; use --endpoints')
+  }
+  const name = flags.get('discovery-srv-name')
+  const lookUp = async (scheme: string, service: string) => {
+    const records = await resolver.servicesOf(`_${service}${name ? `-${name}` : ''}._tcp.${domain}`)
+    return records.map((record) => `${scheme}://${endpointOf(record)}`)
+  }
+  const results = await Promise.allSettled([
+    lookUp('https', 'etcd-client-ssl'),
+    lookUp('http', 'etcd-client'),
+  ])
+  const endpoints = results.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))
+  if (endpoints.length > 0) return endpoints
+  const causes = results.flatMap((each) => ('reason' in each ? [messageOf(each.reason)] : []))
+  const problem = `--discovery-srv: found no SRV records for ${quote(domain)}`
+  throw new MetastoreError('unreachable', [problem, ...causes].join('; '))
+}
+
+/** Reads a line without echo: readline puts the terminal in raw mode and has no output. */
+function askPassword(prompt: string, { stdin, stderr }: CommandProcess): Promise<string> {
+  const lines = createInterface({ input: stdin, terminal: true, historySize: 0 })
+  stderr.write(prompt)
+  return new Promise<string>((resolve, reject) => {
+    lines.once('line', resolve)
+    lines.once('close', () => reject(new MetastoreError('request-canceled', 'no password entered')))
+  }).finally(() => {
+    lines.close()
+    stderr.write('\n')
+  })
+}

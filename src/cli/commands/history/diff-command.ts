@@ -1,0 +1,81 @@
+import { toByteString } from '../../../base/encoding/bytes.js'
+import { configurationError } from '../../../base/errors/errors.js'
+import { callHistory, historyMethods, type RemoteStore } from '../../../client/index.js'
+import type { Change } from '../../../transfer/index.js'
+import type { DiffRequest, DiffResponse, KeyValue } from '../../../wire/index.js'
+import { ChangeCount, printDiff } from '../../output/diff-printing.js'
+import { jsonOf, KeyOutput } from '../../output/key-output.js'
+import { drained, printLine, printProblem } from '../../output/printing.js'
+import type { Subcommand } from '../../parsing/command-definition.js'
+import { pointOf, requiredPointOf, revisionOf } from '../../parsing/request-flags.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { withStore } from '../client-flags.js'
+import { entryOf } from '../stored-entries.js'
+import { PrefixCheck, scopeOf } from './diff-scope.js'
+
+const pageSize = 1000
+
+/** Runs `metastore diff`. */
+export function runDiff(command: Subcommand, process: CommandProcess): Promise<void> {
+  const scope = scopeOf(command)
+  const [since, until] = [requiredPointOf(command, 'since'), pointOf(command, 'until')]
+  const isJson = command.flags.has('json')
+  const output = new KeyOutput(process.stdout)
+  return withStore(scope.connection, process, async (store) => {
+    const fromRevision = await revisionOf(store, since)
+    let toRevision = await revisionOf(store, until)
+    if (toRevision > 0 && toRevision < fromRevision) {
+      throw configurationError('--until: must not be before --since')
+    }
+    const count = new ChangeCount()
+    const check = new PrefixCheck(scope)
+    const request = { ...scope.range, fromRevision, toRevision }
+    for await (const page of readDiff(store, request)) {
+      toRevision = page.toRevision
+      for (const diff of page.diffs) check.add(diff)
+      if (isJson) {
+        for (const { before, after } of page.diffs) {
+          output.element({
+            before: before && jsonOf(before, true),
+            after: after && jsonOf(after, true),
+          })
+        }
+        output.flush()
+      } else {
+        const changes = page.diffs.map(({ before, after }) => changeOf(before, after))
+        count.add(changes)
+        await printDiff(changes, process)
+      }
+      await drained(process.stdout)
+    }
+    if (isJson) output.endArray()
+    else printLine(process.stdout, `${count} (revision ${fromRevision} to ${toRevision})`)
+    output.flush()
+    await drained(process.stdout)
+    const warning = await check.warning(store, toRevision)
+    if (warning !== undefined) printProblem(process.stderr, warning)
+  })
+}
+
+/** Yields at least one page. All compare the same two revisions. */
+export async function* readDiff(
+  store: RemoteStore,
+  request: Partial<DiffRequest>,
+): AsyncGenerator<DiffResponse> {
+  let next = { ...request, limit: pageSize }
+  for (;;) {
+    const page = await callHistory({ rpc: store }, historyMethods.diff, next, {})
+    yield page
+    if (page.nextAfter.length === 0) return
+    next = { ...next, after: page.nextAfter, toRevision: page.toRevision }
+  }
+}
+
+/** At least one of the two must exist. */
+export function changeOf(before: KeyValue | undefined, after: KeyValue | undefined): Change {
+  return {
+    key: toByteString((before ?? after)?.key ?? Buffer.alloc(0)),
+    before: before && entryOf(before),
+    after: after && toByteString(after.value),
+  }
+}

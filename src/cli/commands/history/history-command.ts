@@ -1,0 +1,131 @@
+import { toByteString } from '../../../base/encoding/bytes.js'
+import { escapeControls } from '../../../base/encoding/quoting.js'
+import { configurationError } from '../../../base/errors/errors.js'
+import { formatLocalTime } from '../../../base/time/point-in-time.js'
+import { callHistory, historyMethods, type RemoteStore } from '../../../client/index.js'
+import {
+  type Event,
+  EventType,
+  ListHistoryRequest,
+  type ListHistoryResponse,
+  RevisionInfo,
+  RevisionKind,
+} from '../../../wire/index.js'
+import { describeKey, describeValue } from '../../output/diff-printing.js'
+import { jsonOf, KeyOutput } from '../../output/key-output.js'
+import { drained, printProblem } from '../../output/printing.js'
+import type { Subcommand } from '../../parsing/command-definition.js'
+import { countOf, pointOf, selectionOf } from '../../parsing/request-flags.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { withStore } from '../client-flags.js'
+import { findGaps } from './history-gaps.js'
+
+const pageSize = 1000
+
+const kindNames: Readonly<Record<number, string>> = {
+  [RevisionKind.CLIENT]: 'client',
+  [RevisionKind.PROGRAM]: 'program',
+  [RevisionKind.LEASE_EXPIRY]: 'lease-expiry',
+  [RevisionKind.LEASE_REVOKE]: 'lease-revoke',
+  [RevisionKind.ROLLBACK]: 'rollback',
+  [RevisionKind.INTERNAL]: 'internal',
+}
+
+/** Runs `metastore history`. */
+export function runHistory(command: Subcommand, process: CommandProcess): Promise<void> {
+  const request = requestOf(command)
+  const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
+  const isJson = command.flags.has('json')
+  const output = new KeyOutput(process.stdout)
+  return withStore(command, process, async (store) => {
+    let [printed, lastRevision, currentRevision] = [0, 0, 0]
+    for await (const { header, events, infos } of pagesOf(store, request, limit)) {
+      currentRevision ||= header?.revision ?? 0
+      const infoOf = new Map(infos.map((info) => [info.revision, info]))
+      for (const event of events.slice(0, limit - printed)) {
+        const revision = event.kv.modRevision
+        const info = infoOf.get(revision) ?? RevisionInfo.create({ revision })
+        if (isJson) output.element(jsonOfChange(event, info))
+        else {
+          if (revision !== lastRevision) output.line(describeRevision(info))
+          output.line(`  ${describeEvent(event)}`)
+        }
+        lastRevision = revision
+        printed++
+      }
+      output.flush()
+      await drained(process.stdout)
+      if (printed >= limit) break
+    }
+    if (isJson) output.endArray()
+    else if (printed === 0) printProblem(process.stderr, 'no matching changes in the history')
+    output.flush()
+    await drained(process.stdout)
+    const gaps = await findGaps(store, request, {
+      revision: currentRevision,
+      isEmpty: printed === 0,
+      stoppedAt: printed >= limit ? lastRevision : undefined,
+    })
+    for (const gap of gaps) printProblem(process.stderr, `warning: ${gap}`)
+  })
+}
+
+function requestOf(command: Subcommand): ListHistoryRequest {
+  const author = command.flags.get('author')
+  // To the server, an empty author means all of them.
+  if (author === '') throw configurationError('--author: must not be empty')
+  const request = ListHistoryRequest.create({ ...selectionOf(command), author: author ?? '' })
+  for (const bound of ['since', 'until'] as const) {
+    const point = pointOf(command, bound)
+    if (point === undefined) continue
+    if ('revision' in point) request[`${bound}Revision`] = point.revision
+    else request[`${bound}TimeMs`] = point.timeMs
+  }
+  return request
+}
+
+async function* pagesOf(
+  store: RemoteStore,
+  request: ListHistoryRequest,
+  limit: number,
+): AsyncGenerator<ListHistoryResponse> {
+  let cursor = { before: 0, resumeAt: 0 }
+  do {
+    const next = { ...request, ...cursor, limit: Math.min(limit, pageSize) }
+    const page = await callHistory({ rpc: store }, historyMethods.list, next, {})
+    yield page
+    cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }
+  } while (cursor.before > 0)
+}
+
+/** Names and reasons are quoted, so that neither can pass for another field or line. */
+function describeRevision({ revision, timeMs, author, address, reason, kind }: RevisionInfo) {
+  const quoted = (text: string) => escapeControls(JSON.stringify(text))
+  const fields = [`revision ${revision}`, timeMs > 0 ? formatLocalTime(timeMs) : 'unknown time']
+  if (kind !== RevisionKind.CLIENT && kindNames[kind]) fields.push(kindNames[kind])
+  if (author !== '') fields.push(`by ${quoted(author)}`)
+  else if (kind === RevisionKind.CLIENT) fields.push('anonymous')
+  else if (kind === RevisionKind.UNKNOWN) fields.push('unknown author')
+  if (address !== '') fields.push(`from ${escapeControls(address)}`)
+  if (reason !== '') fields.push(`reason ${quoted(reason)}`)
+  return fields.join('  ')
+}
+
+function describeEvent({ type, kv }: Event): string {
+  const key = describeKey(toByteString(kv.key))
+  if (type !== EventType.PUT) return `del ${key}`
+  return `put ${key} = ${describeValue(toByteString(kv.value))}`
+}
+
+function jsonOfChange({ type, kv }: Event, info: RevisionInfo): Record<string, unknown> {
+  const isPut = type === EventType.PUT
+  return {
+    type: isPut ? 'put' : 'delete',
+    ...jsonOf(kv, isPut),
+    time: info.timeMs > 0 ? new Date(info.timeMs).toISOString() : undefined,
+    kind: kindNames[info.kind] ?? 'unknown',
+    author: info.author || undefined,
+    address: info.address || undefined,
+    reason: info.reason || undefined,
+  }
+}

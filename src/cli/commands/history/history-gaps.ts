@@ -1,0 +1,94 @@
+// Explains why the result of `metastore history` may lack what the user asked for.
+
+import { keyAfter } from '../../../base/encoding/bytes.js'
+import { quote } from '../../../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { callHistory, historyMethods, type RemoteStore } from '../../../client/index.js'
+import type { ListHistoryRequest } from '../../../wire/index.js'
+import { rangeOf } from '../../parsing/request-flags.js'
+
+export interface Listing {
+  /** The store's revision when the listing started. */
+  readonly revision: number
+  readonly isEmpty: boolean
+  /** The oldest printed revision, if `--limit` ended the listing. */
+  readonly stoppedAt: number | undefined
+}
+
+/** Returns a warning for each gap. A check that fails is one too, since the listing has succeeded. */
+export async function findGaps(
+  store: RemoteStore,
+  request: ListHistoryRequest,
+  listing: Listing,
+): Promise<string[]> {
+  const describe = (error: unknown) => {
+    if (!(error instanceof MetastoreError)) throw error
+    return `the result may be incomplete: ${error.message}`
+  }
+  const gaps = await Promise.all([
+    futureRevision('since', request.sinceRevision, listing),
+    futureRevision('until', request.untilRevision, listing),
+    reversedBounds(request),
+    unknownPeriod(store, request, listing).catch(describe),
+    listing.isEmpty ? missingPrefixFlag(store, request).catch(describe) : undefined,
+  ])
+  return gaps.filter((gap) => gap !== undefined)
+}
+
+function futureRevision(flag: string, asked: number, { revision }: Listing): string | undefined {
+  if (asked <= revision) return undefined
+  return (
+    `--${flag} ${asked} is a future revision: the current one is ${revision}, ` +
+    `and a Unix time is written as @${asked}`
+  )
+}
+
+function reversedBounds(request: ListHistoryRequest): string | undefined {
+  const { sinceRevision, untilRevision, sinceTimeMs, untilTimeMs } = request
+  const isReversed =
+    (untilRevision > 0 && untilRevision < sinceRevision) ||
+    (untilTimeMs > 0 && untilTimeMs < sinceTimeMs)
+  return isReversed ? '--until is before --since' : undefined
+}
+
+/** Checks that the history still reaches back to the start of the listed period. */
+async function unknownPeriod(
+  store: RemoteStore,
+  { key, sinceRevision, sinceTimeMs }: ListHistoryRequest,
+  { revision, stoppedAt }: Listing,
+): Promise<string | undefined> {
+  const compacted = 'of the compacted changes, only the last put of each surviving key is listed'
+  try {
+    // Revision 1 is the empty store.
+    const oldest = stoppedAt ?? Math.max(sinceRevision, 1) + 1
+    if (stoppedAt === undefined && sinceTimeMs > 0) {
+      await callHistory({ rpc: store }, historyMethods.resolve, { timeMs: sinceTimeMs }, {})
+    } else if (oldest <= revision) await store.range({ key, revision: oldest, countOnly: true })
+    return undefined
+  } catch (error) {
+    if (hasCode(error, 'future-revision', 'time-not-recorded')) return `--since: ${error.message}`
+    if (!hasCode(error, 'compacted')) throw error
+    if (stoppedAt === undefined && sinceTimeMs > 0) return `${error.message}; ${compacted}`
+    return `part of this history has been compacted; ${compacted}`
+  }
+}
+
+/** Looks for longer keys that exist, or were deleted recently. */
+async function missingPrefixFlag(
+  store: RemoteStore,
+  { key, rangeEnd }: ListHistoryRequest,
+): Promise<string | undefined> {
+  if (rangeEnd.length > 0) return undefined
+  const name = key.toString()
+  const advice = `${quote(name)} was read as one key; add --prefix for the keys that start with it`
+  if (name.endsWith('/')) return advice
+  const longer = { ...rangeOf(name), key: keyAfter(key), limit: 1, keysOnly: true }
+  try {
+    if ((await store.range(longer)).kvs.length > 0) return advice
+    const { events } = await callHistory({ rpc: store }, historyMethods.list, longer, {})
+    return events.length > 0 ? advice : undefined
+  } catch (error) {
+    if (hasCode(error, 'permission-denied')) return undefined
+    throw error
+  }
+}

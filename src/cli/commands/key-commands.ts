@@ -1,0 +1,179 @@
+import { quote } from '../../base/encoding/quoting.js'
+import { configurationError } from '../../base/errors/errors.js'
+import type { PointInTime } from '../../base/time/point-in-time.js'
+import { type RemoteStore, readPages, Watch } from '../../client/index.js'
+import { EventType, type KeyValue, type RangeRequest } from '../../wire/index.js'
+import { jsonOf, KeyOutput } from '../output/key-output.js'
+import { drained, printLine, printProblem } from '../output/printing.js'
+import type { Subcommand } from '../parsing/command-definition.js'
+import {
+  countOf,
+  pointOf,
+  rangeOf,
+  reasonOf,
+  revisionOf,
+  selectionOf,
+} from '../parsing/request-flags.js'
+import type { CommandProcess } from '../serve/serve.js'
+import { stopSignal, withStore } from './client-flags.js'
+
+/** Lets a script tell a missing key from a failure. */
+const notFoundExitCode = 3
+/** Stops an endless input. Servers have their own, usually much lower, limit. */
+const maxInputBytes = 64 * 1024 * 1024
+
+/** Runs `metastore get`. */
+export async function runGet(command: Subcommand, process: CommandProcess): Promise<number> {
+  const { flags } = command
+  const keysOnly = flags.has('keys-only')
+  const valuesOnly = flags.has('print-value-only')
+  if (valuesOnly && (keysOnly || flags.has('json'))) {
+    throw configurationError('--print-value-only: cannot be combined with --keys-only or --json')
+  }
+  if (flags.has('prefix')) {
+    await printPrefix(command, process, keysOnly)
+    return 0
+  }
+  const request = { ...selectionOf(command), keysOnly }
+  const point = readPointOf(command)
+  const { kvs } = await withStore(command, process, async (store) =>
+    store.range({ ...request, revision: await revisionOf(store, point) }),
+  )
+  const [found] = kvs
+  if (found === undefined) {
+    printProblem(process.stderr, `key ${quote(request.key.toString())} not found`)
+    return notFoundExitCode
+  }
+  const output = new KeyOutput(process.stdout)
+  if (flags.has('json')) output.line(JSON.stringify(jsonOf(found, !keysOnly)))
+  else if (keysOnly) output.line(found.key)
+  else if (valuesOnly) output.line(found.value)
+  else output.soleValue(found.value)
+  output.flush()
+  await drained(process.stdout)
+  return 0
+}
+
+/** Runs `metastore ls`. */
+export function runList(command: Subcommand, process: CommandProcess): Promise<void> {
+  return printPrefix(command, process, true)
+}
+
+/** Runs `metastore put`. */
+export async function runPut(command: Subcommand, process: CommandProcess): Promise<void> {
+  const [key = '', text] = command.operands
+  const reason = reasonOf(command)
+  const { header } = await withStore(command, process, async (store) => {
+    const value = text === undefined ? await readValue(process) : Buffer.from(text)
+    return store.put({ key: Buffer.from(key), value }, { reason })
+  })
+  const json = JSON.stringify({ revision: header?.revision })
+  printLine(process.stdout, command.flags.has('json') ? json : 'OK')
+  await drained(process.stdout)
+}
+
+/** Runs `metastore del`. */
+export async function runDelete(command: Subcommand, process: CommandProcess): Promise<void> {
+  const { flags, operands } = command
+  const selection = selectionOf(command)
+  const reason = reasonOf(command)
+  // An empty prefix is usually an unset shell variable.
+  if (operands[0] === '' && !flags.has('all')) {
+    throw configurationError('del: an empty prefix deletes every key; add --all to confirm')
+  }
+  const { deleted, header } = await withStore(command, process, (store) =>
+    store.deleteRange(selection, { reason }),
+  )
+  const json = JSON.stringify({ deleted, revision: header?.revision })
+  printLine(process.stdout, flags.has('json') ? json : String(deleted))
+  await drained(process.stdout)
+}
+
+/** Runs `metastore watch` until interrupted. */
+export function runWatch(command: Subcommand, process: CommandProcess): Promise<void> {
+  const request = { ...selectionOf(command), startRevision: countOf(command, 'rev') }
+  const isJson = command.flags.has('json')
+  const output = new KeyOutput(process.stdout)
+  return withStore(command, process, async (store) => {
+    const signal = stopSignal(process)
+    const watch = new Watch(store, request, { signal })
+    for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
+      for (const event of events) {
+        const { kv } = event
+        const isPut = event.type === EventType.PUT
+        const type = isPut ? 'put' : 'delete'
+        if (isJson) output.line(JSON.stringify({ type, ...jsonOf(kv, isPut) }))
+        else for (const line of [type.toUpperCase(), kv.key, kv.value]) output.line(line)
+      }
+      output.flush()
+      await drained(process.stdout, signal)
+    }
+  })
+}
+
+/** Prints page by page, so memory does not grow with the prefix. */
+function printPrefix(command: Subcommand, process: CommandProcess, keysOnly: boolean) {
+  const { flags } = command
+  const output = new KeyOutput(process.stdout)
+  const print = (keyValue: KeyValue): void => {
+    if (flags.has('json')) {
+      output.element(jsonOf(keyValue, !keysOnly))
+      return
+    }
+    if (!flags.has('print-value-only')) output.line(keyValue.key)
+    if (!keysOnly) output.line(keyValue.value)
+  }
+  return withStore(command, process, async (store) => {
+    for await (const page of pagesOf(store, command, keysOnly)) {
+      for (const keyValue of page) print(keyValue)
+      output.flush()
+      await drained(process.stdout)
+    }
+    if (flags.has('json')) output.endArray()
+    output.flush()
+    await drained(process.stdout)
+  })
+}
+
+async function* pagesOf(
+  store: RemoteStore,
+  command: Subcommand,
+  keysOnly: boolean,
+): AsyncGenerator<readonly KeyValue[]> {
+  let remaining = countOf(command, 'limit') || Number.POSITIVE_INFINITY
+  const read = (request: Partial<RangeRequest>) =>
+    store.range({ ...request, keysOnly, limit: Math.min(request.limit ?? 0, remaining) })
+  const options = { revision: await revisionOf(store, readPointOf(command)) }
+  for await (const { kvs } of readPages(read, rangeOf(command.operands[0] ?? ''), options)) {
+    yield kvs
+    remaining -= kvs.length
+    if (remaining <= 0) return
+  }
+}
+
+/** Returns what `--at` or `--rev` selects. */
+function readPointOf(command: Subcommand): PointInTime {
+  if (command.flags.has('at') && command.flags.has('rev')) {
+    throw configurationError('--at: cannot be combined with --rev')
+  }
+  return pointOf(command, 'at') ?? { revision: countOf(command, 'rev') }
+}
+
+async function readValue({ stdin, stderr }: CommandProcess): Promise<Buffer> {
+  if (stdin.isTTY) printProblem(stderr, 'reading the value from standard input; Ctrl-D ends it')
+  const chunks: Buffer[] = []
+  let sizeBytes = 0
+  for await (const chunk of stdin) {
+    const bytes = Buffer.from(chunk)
+    chunks.push(bytes)
+    sizeBytes += bytes.length
+    if (sizeBytes > maxInputBytes) {
+      throw configurationError(`put: standard input is larger than ${maxInputBytes / 2 ** 20} MiB`)
+    }
+  }
+  // Usually an earlier command in the pipeline failed, and the stored value should survive that.
+  if (sizeBytes === 0) {
+    throw configurationError('put: standard input is empty (to store an empty value, pass "")')
+  }
+  return Buffer.concat(chunks)
+}

@@ -1,0 +1,101 @@
+import { TopicsService } from '../../api/grpc/index.js'
+import { systemFileSystem } from '../../base/disk/file-system.js'
+import { ProcessRef } from '../../base/time/process-ref.js'
+import { connectStore, readSnapshot } from '../../client/index.js'
+import {
+  type ExportRecords,
+  recordsPathOf,
+  type SavedBackup,
+  saveBackup,
+} from '../../topics/backup/index.js'
+import { counted, printLine, printProblem } from '../output/printing.js'
+import { ProgressLine } from '../output/progress-line.js'
+import type { Subcommand } from '../parsing/command-definition.js'
+import type { CommandProcess } from '../serve/serve.js'
+import { ClientFlags, stopSignal } from './client-flags.js'
+
+/** For one page of records. Outlasts the server's wait for a partition leader. */
+const timeoutMs = 30_000
+
+/**
+ * Runs `metastore snapshot save`.
+ * @throws MetastoreError with a user-facing message
+ */
+export async function saveSnapshot(command: Subcommand, process: CommandProcess): Promise<void> {
+  const [path = ''] = command.operands
+  const flags = new ClientFlags(command.flags, process.env)
+  const progress = new ProgressLine(process.stderr)
+  const [endpoints, options] = [flags.endpoints(), flags.connectOptions()]
+  const signal = stopSignal(process)
+  const store = flags.has('include-records')
+    ? connectStore(endpoints, { timeoutMs, ...options })
+    : undefined
+  let records = 0
+  const exportRecords: ExportRecords | undefined =
+    store &&
+    (async (request) => {
+      const callOptions = { signal, repeatable: true }
+      const page = await store.call(TopicsService.exportRecords, request, callOptions)
+      records += page.nextOffset - page.offset
+      progress.show(`saving: ${counted(records, 'record')}`)
+      return page
+    })
+  // Client sockets do not keep the process alive.
+  const saving = new ProcessRef().during(
+    saveBackup({
+      files: systemFileSystem,
+      path,
+      responses: readSnapshot(endpoints, options, signal),
+      onProgress: (writtenBytes, totalBytes) => progress.showBytes(writtenBytes, totalBytes),
+      exportRecords,
+    }),
+  )
+  const saved = await saving.finally(() => {
+    progress.clear()
+    store?.close()
+  })
+  printResult(saved, path, process, flags.has('json'))
+  printWarnings(saved, path, process)
+}
+
+function printResult(
+  saved: SavedBackup,
+  path: string,
+  { stdout }: CommandProcess,
+  isJson: boolean,
+): void {
+  const { revision, changes, leases, topics, records } = saved
+  if (isJson) {
+    const recordsFields = { records: records?.records, recordsPath: records?.path }
+    printLine(stdout, JSON.stringify({ path, revision, changes, leases, topics, ...recordsFields }))
+    return
+  }
+  printLine(
+    stdout,
+    `saved revision ${revision} with ${counted(changes, 'change')} and ${counted(leases, 'lease')} to ${path}`,
+  )
+  if (records !== undefined) {
+    printLine(
+      stdout,
+      `saved ${counted(records.records, 'record')} in ${counted(topics, 'topic')} to ${records.path}`,
+    )
+  }
+}
+
+function printWarnings(saved: SavedBackup, path: string, { stderr }: CommandProcess): void {
+  if (saved.records === undefined && saved.topics > 0) {
+    printProblem(
+      stderr,
+      `the records of ${counted(saved.topics, 'topic')} are left out; add --include-records to save them`,
+    )
+  }
+  for (const name of saved.deletedTopics) {
+    printProblem(
+      stderr,
+      `topic ${name} was deleted during the save, so records are missing from it`,
+    )
+  }
+  if (saved.removedRecords) {
+    printProblem(stderr, `removed ${recordsPathOf(path)}, which belonged to the replaced snapshot`)
+  }
+}

@@ -1,0 +1,52 @@
+// Reads keys in the form that exports and import plans use.
+
+import {
+  type ByteString,
+  fromByteString,
+  prefixRange,
+  toByteString,
+} from '../../base/encoding/bytes.js'
+import { type RemoteStore, readPages } from '../../client/index.js'
+import type { StoredEntry, TransactionLimits } from '../../transfer/index.js'
+import { type KeyValue, RangeRequest, RequestOp } from '../../wire/index.js'
+
+export type TransferStore = Pick<RemoteStore, 'range' | 'txn'>
+
+export interface StoredPage {
+  readonly entries: readonly StoredEntry[]
+  readonly revision: number
+}
+
+/** Yields at least one page, all at one revision: by default the latest. */
+export async function* readPrefix(
+  store: TransferStore,
+  prefix: ByteString,
+  at = 0,
+): AsyncGenerator<StoredPage, void> {
+  const pages = readPages((request) => store.range(request), prefixRange(prefix), { revision: at })
+  for await (const { kvs, revision } of pages) yield { entries: kvs.map(entryOf), revision }
+}
+
+/** Yields those of the keys that exist, without reading what lies between them. */
+export async function* readKeys(
+  store: TransferStore,
+  keys: readonly ByteString[],
+  { maxOperations, maxBytes }: TransactionLimits,
+): AsyncGenerator<StoredPage, void> {
+  for (let next = 0; next < keys.length; ) {
+    const success: RequestOp[] = []
+    for (let bytes = 0; next < keys.length && success.length < maxOperations; next++) {
+      const key = fromByteString(keys[next] ?? '')
+      bytes += key.length
+      if (success.length > 0 && bytes > maxBytes / 2) break
+      success.push(RequestOp.create({ requestRange: RangeRequest.create({ key }) }))
+    }
+    const { responses, header } = await store.txn({ success }, { repeatable: true })
+    const kvs = responses.flatMap(({ responseRange }) => responseRange?.kvs ?? [])
+    yield { entries: kvs.map(entryOf), revision: header?.revision ?? 0 }
+  }
+}
+
+export function entryOf({ key, value, modRevision, lease }: KeyValue): StoredEntry {
+  return { key: toByteString(key), value: toByteString(value), modRevision, isLeased: lease !== 0n }
+}

@@ -1,0 +1,380 @@
+import { randomBytes } from 'node:crypto'
+import { createInterface } from 'node:readline'
+import { TopicsService } from '../../api/grpc/index.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { acceptLossCommand } from '../../base/errors/accept-loss-command.js'
+import { configurationError } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import { nextTurn } from '../../base/time/timers.js'
+import type { RemoteStore } from '../../client/index.js'
+import {
+  Broker,
+  type ImpairedReplica,
+  type Partition,
+  Reassignment,
+  type Topic,
+  TopicConfig,
+} from '../../wire/index.js'
+import { KeyOutput } from '../output/key-output.js'
+import { counted, drained, printLine, printProblem } from '../output/printing.js'
+import { ProgressLine } from '../output/progress-line.js'
+import { jsonOfImpaired, jsonOfReplica, jsonOfSummary, jsonOfTopic } from '../output/topic-json.js'
+import type { Subcommand } from '../parsing/command-definition.js'
+import type { TopicVerb } from '../parsing/topic-verbs.js'
+import type { CommandProcess } from '../serve/serve.js'
+import { type ClientFlags, stopSignal, withStore } from './client-flags.js'
+import { isLost, TopicReader } from './topic-reader.js'
+
+/** Sized for topic creation, the slowest request. */
+const timeoutMs = 45_000
+/** Limits for a batch of lines from standard input. */
+const maxBatchRecords = 1000
+const maxBatchBytes = 1024 * 1024
+
+/**
+ * Runs `metastore topic`.
+ * @throws MetastoreError with a user-facing message
+ */
+export async function runTopic(subcommand: Subcommand, process: CommandProcess): Promise<void> {
+  const verb = subcommand.path[1] as TopicVerb
+  const [name = '', ...operands] = subcommand.operands
+  await withStore(
+    subcommand,
+    process,
+    (store, flags) => new TopicCommand(store, flags, process, name).run(verb, operands),
+    timeoutMs,
+  )
+  // A read has already drained its output, and must not block again after a signal.
+  if (verb !== 'read') await drained(process.stdout)
+}
+
+class TopicCommand {
+  readonly #store: RemoteStore
+  readonly #flags: ClientFlags
+  readonly #process: CommandProcess
+  readonly #name: string
+  /** Makes retried appends idempotent. */
+  readonly #producerId = randomBytes(8).readBigUInt64LE()
+  #appends = 0
+
+  constructor(store: RemoteStore, flags: ClientFlags, process: CommandProcess, name: string) {
+    this.#store = store
+    this.#flags = flags
+    this.#process = process
+    this.#name = name
+  }
+
+  run(verb: TopicVerb, operands: readonly string[]): Promise<void> {
+    switch (verb) {
+      case 'create':
+        return this.#create()
+      case 'list':
+        return this.#list()
+      case 'describe':
+        return this.#describe()
+      case 'delete':
+        return this.#delete()
+      case 'append':
+        return operands.length > 0 ? this.#append(operands) : this.#appendLines()
+      case 'read':
+        return this.#read()
+      case 'alter':
+        return this.#alter(operands)
+      case 'reassign':
+        return this.#reassign(operands)
+      case 'reassignments':
+        return this.#listReassignments()
+      case 'elect':
+        return this.#elect()
+      case 'quorum':
+        return this.#printQuorum()
+      case 'accept-loss':
+        return this.#acceptLoss()
+    }
+  }
+
+  async #create(): Promise<void> {
+    const request = {
+      name: this.#name,
+      partitions: this.#number('partitions', 1),
+      replicationFactor: this.#number('replicas', 1),
+      dryRun: this.#flags.has('dry-run'),
+    }
+    const { topic, warnings } = await this.#showing('waiting for partition leaders', () =>
+      this.#retried(TopicsService.createTopic, request),
+    )
+    if (topic !== undefined) this.#printTopic(topic)
+    for (const warning of warnings) printProblem(this.#process.stderr, warning)
+  }
+
+  async #list(): Promise<void> {
+    const summaries: object[] = []
+    for (let after = ''; ; ) {
+      const request = { after, linearizable: true }
+      const { topics, more } = await this.#retried(TopicsService.listTopics, request)
+      for (const topic of topics) this.#print(summaryOf(topic))
+      if (this.#flags.has('json')) summaries.push(...topics.map(jsonOfSummary))
+      after = topics.at(-1)?.name ?? ''
+      if (!more) return this.#printJson(summaries)
+    }
+  }
+
+  async #describe(): Promise<void> {
+    const request = { name: this.#name, linearizable: true }
+    const { topic } = await this.#retried(TopicsService.describeTopic, request)
+    if (topic !== undefined) this.#printTopic(topic)
+  }
+
+  async #delete(): Promise<void> {
+    const { partitionsDeleted, raftGroupsStopped, failures } = await this.#showing(
+      'waiting for the partitions to stop',
+      () => this.#store.call(TopicsService.deleteTopic, { name: this.#name }),
+    )
+    this.#printJson({ name: this.#name, partitionsDeleted, raftGroupsStopped, failures })
+    const deleted = `deleted topic ${this.#name} with ${counted(partitionsDeleted, 'partition')}`
+    const stopped = `; stopped ${counted(raftGroupsStopped, 'Raft group')}`
+    this.#print(failures.length === 0 ? `${deleted}${stopped}` : deleted)
+    for (const failure of failures) {
+      this.#print(`  ${failure}; it will clean up later, when it is back`)
+    }
+  }
+
+  async #alter(settings: readonly string[]): Promise<void> {
+    const name = this.#name
+    const partitions = this.#number('partitions', 0)
+    if (partitions === 0 && settings.length === 0) {
+      throw configurationError(
+        'topic alter: requires --partitions or a setting such as retention.ms=1000',
+      )
+    }
+    const config = settings.map((setting) => {
+      const end = setting.indexOf('=')
+      if (end < 0)
+        throw configurationError(`topic alter: expected NAME=VALUE, not ${excerpt(setting)}`)
+      return TopicConfig.create({ name: setting.slice(0, end), value: setting.slice(end + 1) })
+    })
+    if (config.length > 0) {
+      await this.#retried(TopicsService.alterTopicConfig, { name, config })
+    }
+    if (partitions > 0) {
+      const { warnings } = await this.#showing('waiting for partition leaders', () =>
+        this.#retried(TopicsService.createPartitions, { name, partitions }),
+      )
+      for (const warning of warnings) printProblem(this.#process.stderr, warning)
+    }
+    await this.#describe()
+  }
+
+  async #reassign(brokers: readonly string[]): Promise<void> {
+    if (this.#flags.has('cancel') !== (brokers.length === 0)) {
+      throw configurationError('topic reassign: requires either a list of brokers or --cancel')
+    }
+    const partition = this.#number('partition', 0)
+    const replicas = brokers.map((name) => Broker.create({ name }))
+    const reassignments = [Reassignment.create({ partition, replicas })]
+    const request = { name: this.#name, reassignments }
+    await this.#retried(TopicsService.reassignPartitions, request)
+    await this.#listReassignments()
+  }
+
+  async #listReassignments(): Promise<void> {
+    const { topics } = await this.#retried(TopicsService.listReassignments, { name: this.#name })
+    this.#printJson(topics.map(jsonOfTopic))
+    for (const topic of topics) this.#printTopicText(topic)
+    if (topics.length === 0) this.#print('no reassignments in progress')
+  }
+
+  async #elect(): Promise<void> {
+    const { topic } = await this.#showing('waiting for partition leaders', () =>
+      this.#retried(TopicsService.electPreferredLeaders, { name: this.#name }),
+    )
+    if (topic !== undefined) this.#printTopic(topic)
+  }
+
+  async #printQuorum(): Promise<void> {
+    const named = { name: this.#name }
+    const { brokers } = await this.#retried(TopicsService.listBrokers, {})
+    const nameOf = (id: bigint) =>
+      brokers.find(({ brokerId }) => brokerId === id)?.name || toHexId(id)
+    const { replicas, failures } = await this.#retried(TopicsService.describeQuorum, named)
+    this.#printJson(replicas.map((replica) => jsonOfReplica(replica, nameOf)))
+    for (const replica of replicas) {
+      const { partition, brokerId, state, firstOffset, endOffset, followers, impaired } = replica
+      const lags = followers.map((each) => `${nameOf(each.brokerId)} lags by ${each.lag}`)
+      const records = `offsets ${firstOffset} up to ${endOffset}`
+      const known = [`${state} ${nameOf(brokerId)}`, records, ...lags]
+      if (impaired !== undefined) known.push(describeImpairment(impaired))
+      this.#print(`partition ${partition}: ${known.join(', ')}`)
+    }
+    for (const failure of failures) printProblem(this.#process.stderr, failure)
+  }
+
+  async #append(texts: readonly string[]): Promise<void> {
+    const partition = this.#number('partition', 0)
+    const records = texts.map((text) => Buffer.from(text))
+    const origin = { producerId: this.#producerId, sequence: this.#appends++ }
+    const request = { topic: this.#name, partition, records, ...origin }
+    const { baseOffset } = await this.#retried(TopicsService.append, request)
+    this.#printJson({ partition, offset: baseOffset, count: records.length })
+    const offsets = records.length === 1 ? '' : ` to ${baseOffset + records.length - 1}`
+    this.#print(`partition ${partition}, offset ${baseOffset}${offsets}`)
+  }
+
+  async #appendLines(): Promise<void> {
+    const lines = createInterface({ input: this.#process.stdin })
+    try {
+      for await (const batch of batchesOf(lines[Symbol.asyncIterator]())) await this.#append(batch)
+    } finally {
+      lines.close()
+    }
+  }
+
+  #read(): Promise<void> {
+    const given = (flag: string) =>
+      this.#flags.get(flag) === undefined ? undefined : this.#number(flag, 0)
+    const reader = new TopicReader({
+      store: this.#store,
+      process: this.#process,
+      topic: this.#name,
+      partition: given('partition'),
+      from: given('from'),
+      isJson: this.#flags.has('json'),
+    })
+    return this.#flags.has('follow') ? reader.follow(stopSignal(this.#process)) : reader.read()
+  }
+
+  async #acceptLoss(): Promise<void> {
+    if (this.#flags.get('partition') === undefined) {
+      throw configurationError('topic accept-loss: requires --partition')
+    }
+    const request = { name: this.#name, partition: this.#number('partition', 0) }
+    const nameOf = await this.#brokerNames()
+    const { lost, firstOffset, endOffset } = await this.#showing('restarting the partition', () =>
+      this.#store.call(TopicsService.acceptDataLoss, request),
+    )
+    const replicas = lost.map((replica) => jsonOfImpaired(replica, nameOf))
+    this.#printJson({ ...request, lost: replicas, firstOffset, endOffset })
+    this.#print(`accepted data loss in partition ${request.partition} of topic ${this.#name}`)
+    for (const { brokerId, file, reason } of lost) {
+      this.#print(`  lost on ${nameOf(brokerId)}: ${file}: ${reason}`)
+    }
+    const range = `offsets ${firstOffset} to ${endOffset - 1}`
+    this.#print(
+      endOffset > firstOffset
+        ? `  any surviving records are within ${range}; reads skip those that are gone`
+        : '  no records survive',
+    )
+    this.#print(`  the next record gets offset ${endOffset}, which a lost record may have had`)
+  }
+
+  /** Names the topic's brokers. Unlike ListBrokers, this needs only permission on the topic. */
+  async #brokerNames(): Promise<(id: bigint) => string> {
+    const describing = this.#retried(TopicsService.describeTopic, { name: this.#name })
+    // A user with only write permission sees IDs.
+    const partitions = (await describing.catch(() => undefined))?.topic?.partitions ?? []
+    const brokers = partitions.flatMap(({ replicas, movingTo }) => [...replicas, ...movingTo])
+    return (id) => brokers.find(({ brokerId }) => brokerId === id)?.name || toHexId(id)
+  }
+
+  /** Makes an idempotent request, which is retried if its response is lost. */
+  readonly #retried: RemoteStore['call'] = (method, request) =>
+    this.#store.call(method, request, { repeatable: true })
+
+  #printTopic(topic: Topic): void {
+    this.#printJson(jsonOfTopic(topic))
+    this.#printTopicText(topic)
+  }
+
+  #printTopicText(topic: Topic): void {
+    this.#print(summaryOf(topic))
+    for (const { name, value } of topic.config) this.#print(`  ${name}=${value}`)
+    for (const partition of topic.partitions) this.#printPartition(topic.name, partition)
+  }
+
+  #printPartition(topic: string, described: Partition): void {
+    const { partition, leaderId, replicas, movingTo, impaired } = described
+    const nameOf = ({ brokerId, name }: Broker) => name || toHexId(brokerId)
+    const leader = replicas.find(({ brokerId }) => brokerId === leaderId)
+    const places = replicas.map((each) => `${nameOf(each)}${each.isOnline ? '' : ' (offline)'}`)
+    const led = leader === undefined ? 'no leader' : `leader ${nameOf(leader)}`
+    const moving = movingTo.length > 0 ? `, moving to ${movingTo.map(nameOf).join(', ')}` : ''
+    const placement = `${led}, replicas on ${places.join(', ')}${moving}`
+    this.#print(`  partition ${partition}: ${placement}${healthOf(described)}`)
+    for (const each of impaired) {
+      const broker = [...replicas, ...movingTo].find(({ brokerId }) => brokerId === each.brokerId)
+      const name = broker === undefined ? toHexId(each.brokerId) : nameOf(broker)
+      this.#print(`    replica on ${name}: ${describeImpairment(each)}`)
+    }
+    if (isLost(described)) {
+      this.#print(
+        `    to continue with the surviving records: ${acceptLossCommand(topic, partition)}`,
+      )
+    }
+  }
+
+  /** @throws MetastoreError `configuration-invalid` */
+  #number(flag: string, otherwise: number): number {
+    const text = this.#flags.get(flag)
+    const value = Number(text ?? otherwise)
+    if (Number.isSafeInteger(value) && text !== '') return value
+    throw configurationError(`--${flag}: must be an integer, not ${excerpt(text ?? '')}`)
+  }
+
+  /** Prints a line of the text form, unless `--json` is set. */
+  #print(line: string): void {
+    if (!this.#flags.has('json')) printLine(this.#process.stdout, line)
+  }
+
+  /** Prints the JSON form, if `--json` is set. */
+  #printJson(result: object): void {
+    if (!this.#flags.has('json')) return
+    const output = new KeyOutput(this.#process.stdout)
+    if (Array.isArray(result)) {
+      for (const element of result) output.element(element)
+      output.endArray()
+    } else output.line(JSON.stringify(result))
+    output.flush()
+  }
+
+  #showing<T>(text: string, work: () => Promise<T>): Promise<T> {
+    const progress = new ProgressLine(this.#process.stderr)
+    progress.show(text)
+    return work().finally(() => progress.clear())
+  }
+}
+
+/**
+ * Batches the lines that are already available without waiting for more, since the next may take
+ * hours.
+ */
+async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]> {
+  let next = lines.next()
+  while ((await next).done !== true) {
+    const turn = nextTurn()
+    const batch: string[] = []
+    let sizeBytes = 0
+    while (batch.length < maxBatchRecords) {
+      const line = await Promise.race([next, turn])
+      if (line === undefined || line.done === true) break
+      sizeBytes += Buffer.byteLength(line.value)
+      if (batch.length > 0 && sizeBytes > maxBatchBytes) break
+      batch.push(line.value)
+      next = lines.next()
+    }
+    yield batch
+  }
+}
+
+function summaryOf({ name, topicId, partitionCount, replicationFactor }: Topic): string {
+  const id = topicId === 0 ? 'not created' : `id ${topicId}`
+  return `${name}: ${counted(partitionCount, 'partition')}, replication factor ${replicationFactor}, ${id}`
+}
+
+function healthOf({ isOffline, isUnderReplicated }: Partition): string {
+  if (isOffline) return '; partition is offline'
+  return isUnderReplicated ? '; under-replicated' : ''
+}
+
+function describeImpairment({ condition, file, reason }: ImpairedReplica): string {
+  return file === '' ? condition : `${condition} (${file}: ${reason})`
+}

@@ -1,0 +1,41 @@
+import type { Writable } from 'node:stream'
+import { abridge, escapeControls } from '../../base/encoding/quoting.js'
+
+interface Output {
+  write(data: string | Buffer): unknown
+  readonly isTTY?: boolean
+}
+
+/** Prints one line of a command's result: escaped on a terminal, byte for byte into a pipe or file. */
+export function printLine(output: Output, line: string | Buffer): void {
+  output.write(output.isTTY ? escapeControls(line.toString()) : line)
+  output.write('\n')
+}
+
+/** Prints an error or a warning. It is always escaped, because a redirected stderr often reaches a terminal too. */
+export function printProblem(output: { write(text: string): unknown }, message: string): void {
+  for (const line of message.split('\n')) {
+    output.write(`metastore: ${escapeControls(abridge(line))}\n`)
+  }
+}
+
+/**
+ * Resolves once all output has been written to the pipe, or when the signal aborts. Node buffers
+ * writes to a full pipe and discards them at exit.
+ */
+export function drained(output: Writable, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (!output.writableLength || signal?.aborted) return resolve()
+    const finish = () => {
+      signal?.removeEventListener('abort', finish)
+      resolve()
+    }
+    signal?.addEventListener('abort', finish)
+    output.write('', finish)
+  })
+}
+
+/** Formats a count with its noun, such as `1 lease` or `2 leases`. */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}

@@ -1,0 +1,146 @@
+import { isUtf8 } from 'node:buffer'
+import { toByteString } from '../../base/encoding/bytes.js'
+import { escapeControls } from '../../base/encoding/quoting.js'
+import { toHexId } from '../../base/ids.js'
+import {
+  Activity,
+  type ClientActivity,
+  type GetClientActivityResponse,
+  type GetPrefixSizesResponse,
+  PrefixSize,
+} from '../../wire/index.js'
+import { describeKey } from './diff-printing.js'
+
+/** What `metastore top` shows. */
+export interface Top {
+  readonly prefix: Buffer
+  readonly sizes: GetPrefixSizesResponse
+  readonly activity: GetClientActivityResponse
+}
+
+const columnWidth = 11
+
+/** Returns the two tables. Names come last, so that no name can shift or imitate a number. */
+export function linesOfTop(top: Top): string[] {
+  return [...sizeLines(top), '', ...activityLines(top)]
+}
+
+/** Fits the tables and any warnings into `height` lines. */
+export function screenOfTop(top: Top, height: number, problem: string | undefined): string[] {
+  const notes = [...(problem === undefined ? [] : [problem]), ...missingWarnings(top)]
+  const [sizes, clients] = [sizeLines(top), activityLines(top)]
+  const room = height - notes.length - 1
+  const sizeRoom = Math.max(Math.floor(room * 0.4), room - clients.length, 0)
+  return [...notes, ...sizes.slice(0, sizeRoom), '', ...clients].slice(0, height)
+}
+
+export function missingWarnings({ activity }: Top): string[] {
+  return activity.missing.map(({ memberId, name, reason }) => {
+    const why = reason === 'unsupported' ? 'runs a release before 0.4.0' : 'did not respond'
+    const member = escapeControls(name) || toHexId(memberId)
+    return `warning: member ${member} ${why}, so its clients are missing`
+  })
+}
+
+function sizeLines({ prefix, sizes: { total, children, childCount } }: Top): string[] {
+  const lineOf = (size: PrefixSize, name: string) =>
+    row([size.keys, sizeOf(size.bytes), size.historyVersions, sizeOf(size.historyBytes)], name)
+  const more = childCount - children.length
+  return [
+    row(['KEYS', 'SIZE', 'VERSIONS', 'HISTORY'], 'PREFIX'),
+    lineOf(total ?? PrefixSize.create(), totalOf(prefix)),
+    ...children.map((child) => lineOf(child, nameOf(child.prefix))),
+    ...(more > 0 ? [row(['', '', '', ''], `(${more} more)`)] : []),
+  ]
+}
+
+function activityLines({ prefix, activity: { total, clients, windowSeconds } }: Top): string[] {
+  const lineOf = (activity: Activity | undefined, name: string) => {
+    const { requests, timeMicros, receivedBytes, sentBytes, watches } =
+      activity ?? Activity.create()
+    return row([requests, timeOf(timeMicros), sizeOf(receivedBytes + sentBytes), watches], name)
+  }
+  return [
+    row(['REQUESTS', 'TIME', 'TRAFFIC', 'WATCHES'], `CLIENT (last ${windowSeconds} s)`),
+    lineOf(total, totalOf(prefix)),
+    ...clients.flatMap((client) => [
+      lineOf(client.total, clientNameOf(client)),
+      ...(client.prefixes.some(({ prefix }) => prefix.length > 0) ? client.prefixes : []).map(
+        (each) => lineOf(each.activity, `  ${nameOf(each.prefix) || '(no single prefix)'}`),
+      ),
+    ]),
+  ]
+}
+
+function row(cells: readonly (string | number)[], name: string): string {
+  return `${cells.map((cell) => ` ${cell}`.padStart(columnWidth)).join('')}  ${name}`
+}
+
+function totalOf(prefix: Buffer): string {
+  return prefix.length === 0 ? '(total)' : `(total under ${nameOf(prefix)})`
+}
+
+function nameOf(prefix: Buffer): string {
+  return describeKey(toByteString(prefix))
+}
+
+function clientNameOf({ kind, name, address }: ClientActivity): string {
+  const isNamed = kind === 'user' || kind === 'certificate'
+  return escapeControls(`${kind} ${name}${isNamed && address !== '' ? ` from ${address}` : ''}`)
+}
+
+function sizeOf(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), 4)
+  const unit = ['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${unit}`
+}
+
+function timeOf(micros: number): string {
+  return micros < 1e6 ? `${(micros / 1e3).toFixed(1)} ms` : `${(micros / 1e6).toFixed(1)} s`
+}
+
+/** Returns what `--json` prints. */
+export function jsonOfTop({ prefix, sizes, activity }: Top): Record<string, unknown> {
+  const sizeFields = ({ keys, bytes, historyVersions, historyBytes } = PrefixSize.create()) => ({
+    keys,
+    bytes,
+    historyVersions,
+    historyBytes,
+  })
+  const activityFields = ({ timeMicros, ...counts } = Activity.create()) => ({
+    ...counts,
+    timeMs: timeMicros / 1000,
+  })
+  return {
+    ...prefixField(prefix),
+    windowSeconds: activity.windowSeconds,
+    total: { ...sizeFields(sizes.total), ...activityFields(activity.total) },
+    prefixCount: sizes.childCount,
+    prefixes: sizes.children.map((child) => ({
+      ...prefixField(child.prefix),
+      isKey: child.isKey,
+      ...sizeFields(child),
+    })),
+    clients: activity.clients.map(({ kind, name, address, total, prefixes }) => ({
+      kind,
+      name,
+      address,
+      ...activityFields(total),
+      prefixes: prefixes.map((each) => ({
+        ...prefixField(each.prefix),
+        ...activityFields(each.activity),
+      })),
+    })),
+    missingMembers: activity.missing.map(({ memberId, name, reason }) => ({
+      id: toHexId(memberId),
+      name,
+      reason,
+    })),
+  }
+}
+
+function prefixField(prefix: Buffer): Record<string, string> {
+  return isUtf8(prefix)
+    ? { prefix: prefix.toString() }
+    : { prefixBase64: prefix.toString('base64') }
+}

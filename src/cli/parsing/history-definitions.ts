@@ -1,0 +1,77 @@
+import {
+  type CommandDefinition,
+  clientFlags,
+  flag,
+  ignoredPrefixFlag,
+  jsonFlag,
+  prefixFlag,
+  reasonFlag,
+} from './command-definition.js'
+
+const times =
+  'A time is a duration ago (15m, 1h30m, 2d), a local time (2026-03-01 14:30), RFC 3339 or a revision.'
+const prefix = ['[prefix]', 'Key prefix; "" selects all keys. Required without --key'] as const
+
+/** Joins repeated values with NUL, which no argument can contain. */
+const keyFlag = flag(
+  '--key <key>',
+  'Select this one key instead of a prefix. Next to a prefix, or as a second --key that names a ' +
+    'file, it is the private key (PEM) of the client certificate',
+).argParser((value, earlier?: string) => (earlier === undefined ? value : `${earlier}\0${value}`))
+const otherClientFlags = clientFlags.filter(({ long }) => long !== keyFlag.long)
+
+/** The commands that show and undo changes. */
+export const historyCommands: readonly CommandDefinition[] = [
+  {
+    name: 'history',
+    summary: 'Print who changed a key or a prefix, when and why',
+    details: `Prints the newest change first, back to the last compaction. ${times}`,
+    operands: [['<key>', 'Key']],
+    flags: [
+      prefixFlag,
+      flag('--since <time>', 'Print only changes after this time'),
+      flag('--until <time>', 'Print only changes at or before this time'),
+      flag('--author <name>', 'Print only changes by this user or certificate name'),
+      flag('--limit <number>', 'Maximum number of changes (default: all)'),
+      jsonFlag,
+      ...clientFlags,
+    ],
+    load: async () => (await import('../commands/history/history-command.js')).runHistory,
+  },
+  {
+    name: 'diff',
+    summary: 'Print how a prefix or a key differs from an earlier time',
+    details: times,
+    operands: [prefix],
+    flags: [
+      keyFlag,
+      flag('--since <time>', 'The earlier time (required)'),
+      flag('--until <time>', 'The later time (default: now)'),
+      flag('--json', 'Print an array with the entry before and after for each key'),
+      ignoredPrefixFlag,
+      ...otherClientFlags,
+    ],
+    load: async () => (await import('../commands/history/diff-command.js')).runDiff,
+  },
+  {
+    name: 'rollback',
+    summary: 'Roll back a prefix or a key to an earlier time',
+    details:
+      'Prints the changes and asks before making them, in one new revision. Skips keys that are ' +
+      `attached to leases, and fails if keys change after the preview. ${times}`,
+    operands: [prefix],
+    flags: [
+      keyFlag,
+      flag('--to <time>', 'The time to roll back to (required)'),
+      flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),
+      flag('--dry-run', 'Print the changes without making them'),
+      flag('--force', 'Roll back even if keys have changed since the preview'),
+      flag('--all', 'Allow an empty prefix together with --yes'),
+      flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
+      reasonFlag,
+      ignoredPrefixFlag,
+      ...otherClientFlags,
+    ],
+    load: async () => (await import('../commands/history/rollback-command.js')).runRollback,
+  },
+]

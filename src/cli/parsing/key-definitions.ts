@@ -1,0 +1,81 @@
+import {
+  atFlag,
+  type CommandDefinition,
+  clientFlags,
+  flag,
+  ignoredPrefixFlag,
+  jsonFlag,
+  prefixFlag,
+  reasonFlag,
+} from './command-definition.js'
+
+const handlers = () => import('../commands/key-commands.js')
+const pageFlags = [
+  flag('--rev <number>', 'Read at this revision (default: the latest)'),
+  atFlag,
+  flag('--limit <number>', 'Maximum number of keys (default: all)'),
+]
+
+/** The commands for everyday work with keys. */
+export const keyCommands: readonly CommandDefinition[] = [
+  {
+    name: 'get',
+    summary: 'Print the value of a key, or the keys and values under a prefix',
+    details:
+      'A pipe or file receives a single value byte for byte, without an added newline. ' +
+      'Exits with code 3 if the key does not exist.',
+    operands: [['<key>', 'Key']],
+    flags: [
+      prefixFlag,
+      jsonFlag,
+      ...pageFlags,
+      flag('--keys-only', 'Print only keys, one per line'),
+      flag('--print-value-only', 'Print only values, each followed by a newline'),
+      ...clientFlags,
+    ],
+    load: async () => (await handlers()).runGet,
+  },
+  {
+    name: 'put',
+    summary: 'Set a key to the given value, or to standard input',
+    operands: [
+      ['<key>', 'Key', 'not-empty'],
+      ['[value]', 'Value; put -- before one that starts with a dash'],
+    ],
+    flags: [flag('--json', 'Print the new revision as JSON'), reasonFlag, ...clientFlags],
+    load: async () => (await handlers()).runPut,
+  },
+  {
+    name: 'del',
+    summary: 'Delete a key or a prefix, and print the number of deleted keys',
+    operands: [['<key>', 'Key']],
+    flags: [
+      prefixFlag,
+      flag('--all', 'Allow an empty prefix, which deletes every key'),
+      flag('--json', 'Print the number of deleted keys and the revision as JSON'),
+      reasonFlag,
+      ...clientFlags,
+    ],
+    load: async () => (await handlers()).runDelete,
+  },
+  {
+    name: 'ls',
+    summary: 'List the keys under a prefix',
+    operands: [['[prefix]', 'Key prefix (default: all keys)']],
+    flags: [ignoredPrefixFlag, jsonFlag, ...pageFlags, ...clientFlags],
+    load: async () => (await handlers()).runList,
+  },
+  {
+    name: 'watch',
+    summary: 'Print the changes to a key or a prefix until interrupted',
+    details: 'Resumes after a disconnect without gaps. With --json, prints one object per line.',
+    operands: [['<key>', 'Key']],
+    flags: [
+      prefixFlag,
+      jsonFlag,
+      flag('--rev <number>', 'First revision to print (default: the next)'),
+      ...clientFlags,
+    ],
+    load: async () => (await handlers()).runWatch,
+  },
+]

@@ -1,0 +1,40 @@
+import { Option } from 'commander'
+import {
+  deprecatedSettings,
+  otherFlagNames,
+  type Setting,
+  type SettingName,
+  settingNames,
+  settings,
+  wordsOf,
+} from '../../member/configuration/index.js'
+import { withChoices } from './command-definition.js'
+
+/** The flags that configure a member, including the etcd flags that are ignored or rejected. */
+export const serverFlags: readonly Option[] = [
+  ...settingNames.map(settingFlag),
+  ...Object.keys(deprecatedSettings).map((name) =>
+    new Option(`--${name} <bytes>`, 'Has no effect; use --row-cache-bytes').helpGroup(
+      'Deprecated:',
+    ),
+  ),
+  ...otherFlagNames.withValue.map((name) => new Option(`--${name} <value>`).hideHelp()),
+  ...otherFlagNames.switches.map((name) => new Option(`--${name} [boolean]`).hideHelp()),
+  new Option(
+    '--config-file <path>',
+    'YAML configuration file; if set, other flags and environment variables are ignored',
+  ).helpGroup('General:'),
+]
+
+function settingFlag(name: SettingName): Option {
+  const setting: Setting<unknown> = settings[name]
+  const byDefault = setting.defaultNote ?? setting.defaultText
+  const option = new Option(
+    `--${name} ${setting.placeholder}`,
+    `${setting.description} (default: ${byDefault})`,
+  ).helpGroup(setting.group)
+  withChoices(option, wordsOf(setting.schema))
+  // The only flag whose repetitions add up in etcd.
+  if (name !== 'feature-gates') return option
+  return option.argParser((text, earlier?: string) => (earlier ? `${earlier},${text}` : text))
+}

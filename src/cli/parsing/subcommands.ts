@@ -1,0 +1,199 @@
+import { Option } from 'commander'
+import {
+  type CommandDefinition,
+  clientFlags,
+  connectionFlags,
+  flag,
+  resultJsonFlag,
+  withChoices,
+} from './command-definition.js'
+import { historyCommands } from './history-definitions.js'
+import { keyCommands } from './key-definitions.js'
+import { serverFlags } from './server-flags.js'
+import { topicCommands, topicName } from './topic-verbs.js'
+import { transferCommands } from './transfer-definitions.js'
+
+const file = ['<file>', 'File name'] as const
+const fileKinds =
+  'The file is a metastore or etcd snapshot, or the member/snap/db file of a stopped etcd.'
+const bumpRevision = '--bump-revision <number>'
+
+const snapshot: CommandDefinition = {
+  name: 'snapshot',
+  summary: 'Save, verify and restore backups',
+  commands: [
+    {
+      name: 'save',
+      load: async () => (await import('../commands/snapshot-save.js')).saveSnapshot,
+      summary: 'Save a snapshot of a running server',
+      details: 'Uses the first endpoint to respond. Authentication requires the root role.',
+      operands: [file],
+      flags: [
+        flag('--include-records', 'Also save topic records, in <file>.records'),
+        resultJsonFlag,
+        ...clientFlags,
+      ],
+    },
+    {
+      name: 'status',
+      load: async () => (await import('../commands/snapshot-command.js')).printStatus,
+      summary: 'Verify a snapshot and print a summary',
+      details: fileKinds,
+      operands: [file],
+      flags: [resultJsonFlag, flag(bumpRevision, 'Has no effect').hideHelp()],
+    },
+    {
+      name: 'restore',
+      load: async () => (await import('../commands/snapshot-command.js')).restoreSnapshot,
+      summary: "Create a new member's data directory from a snapshot",
+      details:
+        `${fileKinds} To restore a cluster, restore every member from the same file. ` +
+        'Topic records are restored from <file>.records, if it exists.\n\n' +
+        'Accepts the server flags for member identity and data location: --name, --data-dir, ' +
+        '--wal-dir, --engine, --initial-cluster, --initial-advertise-peer-urls and ' +
+        '--initial-cluster-token.',
+      operands: [file],
+      flags: [
+        flag(
+          bumpRevision,
+          'Amount to add to the restored revision, so that revisions cached by clients are older ' +
+            'than any in the new cluster. History is compacted; 0 preserves revisions and history ' +
+            '(default: 1000000000)',
+        ),
+        resultJsonFlag,
+        ...serverFlags.map(({ flags }) => new Option(flags).hideHelp()),
+      ],
+    },
+  ],
+}
+
+const topic: CommandDefinition = {
+  name: 'topic',
+  load: async () => (await import('../commands/topic-command.js')).runTopic,
+  sharesArguments: true,
+  summary: 'Manage topics, and append and read records',
+  commands: topicCommands.map((command: CommandDefinition) => ({
+    operands: [topicName],
+    ...command,
+    flags: [...(command.flags ?? []), resultJsonFlag, ...clientFlags],
+  })),
+}
+
+const mirror: CommandDefinition = {
+  name: 'mirror',
+  load: async () => (await import('../commands/mirror-command.js')).runMirror,
+  summary: 'Copy a running etcd or metastore cluster to another one',
+  details:
+    'Copies all keys, then replicates changes until interrupted. The destination assigns its own ' +
+    'revisions. Leases are not copied: a leased key is deleted when the source deletes it.',
+  flags: [
+    flag('--from <urls>', 'Source endpoints, all in one cluster (required)'),
+    flag('--to <urls>', 'Destination endpoints (default: 127.0.0.1:2379)'),
+    flag('--prefix <text>', 'Copy only keys with this prefix (default: all keys)'),
+    flag(
+      '--overwrite',
+      'Overwrite existing keys and delete those missing from the source; also required to resume ' +
+        'an earlier mirror',
+    ),
+    flag('--max-txn-ops <number>', 'Maximum operations per destination transaction (default: 128)'),
+    flag('--json', 'Print progress as JSON, one object per line'),
+    ...connectionFlags('Source connection:', 'from-'),
+    ...connectionFlags('Destination connection:', 'to-'),
+  ],
+}
+
+const status: CommandDefinition = {
+  name: 'status',
+  load: async () => (await import('../commands/status-command.js')).runStatus,
+  summary: 'Show the Raft status of every member',
+  details:
+    'Exits with code 1 if a member is unreachable or has no leader, if members disagree on the ' +
+    'leader, or if an alarm is active.',
+  flags: [flag('--json', 'Print the status as JSON'), ...clientFlags],
+}
+
+const top: CommandDefinition = {
+  name: 'top',
+  load: async () => (await import('../commands/top-command.js')).runTop,
+  summary: 'Show the largest prefixes and the busiest clients',
+  details:
+    'Covers the whole cluster, and its clients over the last minute. Refreshes in a terminal until ' +
+    'interrupted, and otherwise prints once. Authentication requires the root role.',
+  operands: [['[prefix]', 'Show only keys and activity under this prefix, such as /registry/']],
+  flags: [
+    withChoices(
+      flag(
+        '--sort <column>',
+        'Sort prefixes by keys, bytes or history, and clients by requests, time, bytes or watches ' +
+          '(default: bytes with history, and time)',
+      ),
+      ['keys', 'bytes', 'history', 'requests', 'time', 'watches'],
+    ),
+    flag('--limit <number>', 'Maximum number of prefixes and of clients (default: 20)'),
+    flag('--json', 'Print once, as JSON'),
+    ...clientFlags,
+  ],
+}
+
+/** `command.ts` loads its handler, which parses the member's command line and so imports this file. */
+const healthcheck: CommandDefinition = {
+  name: 'healthcheck',
+  summary: 'Check that the member in this container is ready',
+  details:
+    "Finds the member's process (Linux only), and requests /readyz at the URLs that its flags, " +
+    'variables or configuration file name. Exits with code 1 unless it is ready.',
+  flags: [
+    flag('--pid <number>', "The member's process ID, if several members are running"),
+    flag(
+      '--cert <path>',
+      "Client certificate (PEM); also ETCDCTL_CERT (default: the member's own)",
+    ),
+    flag('--key <path>', 'Private key (PEM) of the client certificate; also ETCDCTL_KEY'),
+    resultJsonFlag,
+  ],
+}
+
+/** These three need no handler: the parser prints their output. */
+const completion: CommandDefinition = {
+  name: 'completion',
+  summary: 'Print a shell completion script for bash or zsh',
+  details:
+    'To enable it, add "source <(metastore completion bash)" to ~/.bashrc, or ' +
+    '"source <(metastore completion zsh)" to ~/.zshrc after compinit.',
+  operands: [['<shell>', 'Shell name (bash or zsh)']],
+}
+const help: CommandDefinition = {
+  name: 'help',
+  summary: 'List the commands, or print the help for one',
+  operands: [['[command...]', 'Command, such as get or topic create, or serve for the server']],
+}
+const version: CommandDefinition = {
+  name: 'version',
+  summary: 'Print the version',
+  flags: [resultJsonFlag],
+}
+
+/** Every top-level command, in the order of the help. */
+export const subcommands: readonly CommandDefinition[] = [
+  ...keyCommands,
+  ...historyCommands,
+  ...transferCommands,
+  status,
+  top,
+  healthcheck,
+  snapshot,
+  topic,
+  mirror,
+  completion,
+  help,
+  version,
+]
+
+/** Returns the definitions along a command's path, starting with the top-level one. */
+export function definitionsOf(
+  [name, ...rest]: readonly string[],
+  among = subcommands,
+): CommandDefinition[] {
+  const found = among.find((each) => each.name === name)
+  return found === undefined ? [] : [found, ...definitionsOf(rest, found.commands ?? [])]
+}

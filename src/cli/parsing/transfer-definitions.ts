@@ -1,0 +1,58 @@
+import {
+  atFlag,
+  type CommandDefinition,
+  clientFlags,
+  flag,
+  reasonFlag,
+  resultJsonFlag,
+  withChoices,
+} from './command-definition.js'
+
+export const transferCommands: readonly CommandDefinition[] = [
+  {
+    name: 'export',
+    summary: 'Write the keys under a prefix to standard output as JSON or YAML',
+    details: 'Reads one revision. Binary keys and values are written as base64.',
+    operands: [['<prefix>', 'Key prefix; "" selects all keys']],
+    flags: [
+      atFlag,
+      withChoices(flag('--format <name>', 'Output format: json or yaml (default: json)'), [
+        'json',
+        'yaml',
+      ]),
+      flag('--yaml', 'Same as --format yaml'),
+      flag('--json', 'Same as --format json').hideHelp(),
+      ...clientFlags,
+    ],
+    load: async () => (await import('../commands/transfer/export-command.js')).runExport,
+  },
+  {
+    name: 'import',
+    summary: 'Load an export, or a JSON, YAML, TOML, .properties or .env file',
+    details:
+      'Also reads the output of etcdctl get -w json and consul kv export. ' +
+      'Nested names are joined with "/". The whole ' +
+      'file is checked first, and unchanged keys are not rewritten. Uses one transaction if the ' +
+      'changes fit, and warns beforehand if they do not.',
+    operands: [['<file>', 'File name, or - for standard input', 'not-empty']],
+    flags: [
+      flag('--prefix <text>', "Prefix for the file's keys; replaces the prefix of an export"),
+      flag('--dry-run', 'Print the changes without making them'),
+      flag('--prune', 'Delete the keys under the prefix that the file lacks'),
+      resultJsonFlag,
+      reasonFlag,
+      withChoices(
+        flag(
+          '--format <name>',
+          'Input format: json, yaml, toml, properties or env (default: detected)',
+        ),
+        ['json', 'yaml', 'toml', 'properties', 'env'],
+      ),
+      flag('--document <number>', 'Document of a multi-document YAML file, counted from 1'),
+      flag('--max-txn-ops <number>', "The server's limit on operations (default: 128)"),
+      flag('--max-request-bytes <number>', "The server's limit on request size (default: 1572864)"),
+      ...clientFlags,
+    ],
+    load: async () => (await import('../commands/transfer/import-command.js')).runImport,
+  },
+]

@@ -1,0 +1,211 @@
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import type { Logger } from '../../base/logging/logger.js'
+import { isError } from '../../base/realm.js'
+import { ProcessRef } from '../../base/time/process-ref.js'
+import { clearTimeout, monotonicMs, setTimeout } from '../../base/time/timers.js'
+import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
+import type { Configuration, ServerSetup } from '../../member/configuration/index.js'
+import { Member } from '../../member/member.js'
+import { replacingItself } from '../../member/self-replacement.js'
+import { chooseDefaultDirectory } from '../../member/system/default-directory.js'
+import { system } from '../../member/system/index.js'
+import { printProblem } from '../output/printing.js'
+import { stopSignals } from '../stop-signals.js'
+import { collectWhenIdle, v8Collector } from './idle-collection.js'
+import { type LogDestination, openLogger, type ProcessLogger } from './logging.js'
+
+/** The parts of the running process that the command needs. */
+export type CommandProcess = Pick<
+  NodeJS.Process,
+  'argv' | 'env' | 'stdin' | 'stdout' | 'stderr' | 'on' | 'exit'
+>
+
+/** Shutdown timeout, excluding leadership transfer. Acknowledged writes are already in the log. */
+const closeTimeoutMs = 1300
+
+/**
+ * How long to wait for a slow log reader at exit. Longer after a failure, so that the reason is not
+ * lost.
+ */
+const flushTimeoutMs = { afterSignal: 1000, afterFailure: 3000 } as const
+
+/**
+ * A repeated signal within this window is a duplicate: on Ctrl-C, the terminal signals both npm and
+ * the server, and npm forwards it as well. A later signal exits immediately.
+ */
+const sameSignalMs = 500
+
+/** `ok` means that a signal stopped the server. */
+type Outcome = 'ok' | 'failed' | 'misconfigured'
+
+/** Serves until a signal or a fatal error. */
+export async function serve(
+  { configuration, warnings, hasDefaultDataDirectory }: ServerSetup,
+  process: CommandProcess,
+): Promise<Outcome> {
+  const { logLevel: level, logFormat: format, logOutputs: outputs } = configuration
+  let log: ProcessLogger
+  try {
+    const { logRotation: rotation, auditLog } = configuration
+    log = await openLogger({
+      level,
+      format,
+      outputs,
+      rotation,
+      hasAuditLog: auditLog !== undefined,
+    })
+  } catch (error) {
+    printProblem(process.stderr, describeFailure(error))
+    return 'failed'
+  }
+  const logger = log.with({ caller: 'cli/serve/serve.ts' })
+  for (const warning of warnings) logger.warn(warning)
+  const stopRequest = new StopRequest(process, logger)
+  // A direct write to the real stderr could block, or be lost at exit.
+  const stderr = process.stderr === globalThis.process.stderr ? log.stderr : process.stderr
+  const serveAndFlush = async () => {
+    let outcome: Outcome = 'failed'
+    const collection = collectWhenIdle(system.clock, v8Collector)
+    try {
+      const dataDirectory = hasDefaultDataDirectory
+        ? await chooseDefaultDirectory(configuration, logger)
+        : configuration.dataDirectory
+      const chosen = { ...configuration, dataDirectory }
+      outcome = await serveUntil(stopRequest, chosen, logger, { env: process.env, stderr })
+      return outcome
+    } finally {
+      collection.cancel()
+      await log.flush(outcome === 'ok' ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
+    }
+  }
+  // A member's sockets and timers do not keep the process alive.
+  return new ProcessRef().during(serveAndFlush())
+}
+
+async function serveUntil(
+  stopRequest: StopRequest,
+  configuration: Configuration,
+  logger: Logger,
+  process: { readonly env: NodeJS.ProcessEnv; readonly stderr: LogDestination },
+  discardsData = false,
+): Promise<Outcome> {
+  let member: Member
+  try {
+    const onFatal = (error: Error) => stopRequest.fail(error)
+    const { signal } = stopRequest
+    member = await Member.start(
+      configuration,
+      { ...system, logger, signal, onFatal },
+      { discardsData },
+    )
+  } catch (error) {
+    if (stopRequest.signal.aborted) return 'ok'
+    printProblem(process.stderr, describeFailure(error))
+    return isBootstrapProblem(error, configuration) ? 'misconfigured' : 'failed'
+  }
+  logger.info('ready to serve client requests', {
+    listenClientUrls: member.clientUrls,
+    advertiseClientUrls: member.advertisedClientUrls,
+    ...(member.metricsUrls.length > 0 && { listenMetricsUrls: member.metricsUrls }),
+    etcdVersion: etcdApiVersion,
+    metastoreVersion,
+  })
+  if (process.env.NOTIFY_SOCKET) {
+    const { notifySystemd } = await import('./systemd.js')
+    void notifySystemd(process.env, logger)
+  }
+  const failure = await stopRequest.received
+  if (failure !== undefined) logger.fatal('stopping after a fatal error', { error: failure })
+  await closeInTime(member, configuration, logger)
+  const replacing = replacingItself(configuration, failure)
+  if (replacing !== undefined && !stopRequest.signal.aborted) {
+    stopRequest.recover()
+    return serveUntil(stopRequest, replacing, logger, process, true)
+  }
+  return failure === undefined ? 'ok' : 'failed'
+}
+
+/** The bootstrap flags can be judged only after reading the data directory. */
+function isBootstrapProblem(
+  error: unknown,
+  { initialClusterProblem, discovery }: Configuration,
+): boolean {
+  const start = discovery?.kind === 'service' ? discovery.origin : initialClusterProblem?.message
+  return start !== undefined && messageOf(error).startsWith(start)
+}
+
+/** A request to stop the member, caused by a signal or a fatal error. */
+class StopRequest {
+  /** Aborts at the first signal. */
+  readonly signal: AbortSignal
+  /** Resolves with the fatal error, or with undefined after a signal. */
+  received: Promise<Error | undefined>
+  #resolve: (error: Error | undefined) => void = () => {}
+
+  constructor(process: CommandProcess, logger: Logger) {
+    const controller = new AbortController()
+    let first = { name: '', atMs: 0 }
+    this.signal = controller.signal
+    this.received = this.#next()
+    for (const [name, number] of stopSignals()) {
+      process.on(name, () => {
+        if (controller.signal.aborted) {
+          const isSame = name === first.name && monotonicMs() - first.atMs < sameSignalMs
+          if (!isSame) process.exit(128 + number)
+          return
+        }
+        first = { name, atMs: monotonicMs() }
+        logger.info('closing', { signal: name })
+        controller.abort()
+        this.#resolve(undefined)
+      })
+    }
+  }
+
+  fail(error: Error): void {
+    this.#resolve(error)
+  }
+
+  /** Clears the last error before the member restarts. */
+  recover(): void {
+    this.received = this.#next()
+    if (this.signal.aborted) this.#resolve(undefined)
+  }
+
+  #next(): Promise<Error | undefined> {
+    return new Promise((resolve) => {
+      this.#resolve = resolve
+    })
+  }
+}
+
+async function closeInTime(
+  member: Member,
+  { electionTimeoutMs }: Configuration,
+  logger: Logger,
+): Promise<void> {
+  const handOverMs = member.hasPeers ? electionTimeoutMs : 0
+  let timer: NodeJS.Timeout | undefined
+  const late = new Promise<'late'>((resolve) => {
+    timer = setTimeout(resolve, closeTimeoutMs + handOverMs, 'late')
+  })
+  try {
+    const outcome = await Promise.race([member.close(), late])
+    if (outcome === 'late')
+      logger.warn('shutdown timed out; all acknowledged writes are in the WAL')
+    else logger.info('closed')
+  } catch (error) {
+    logger.error('failed to shut down cleanly', { error })
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+/** Returns one line for errors that users can act on, and the stack trace for all others. */
+function describeFailure(error: unknown): string {
+  if (hasCode(error, 'address-unusable')) {
+    return `${error.message} (choose another address with --listen-client-urls or --listen-peer-urls)`
+  }
+  if (error instanceof MetastoreError && error.code !== 'invariant-violated') return error.message
+  return isError(error) ? (error.stack ?? error.message) : messageOf(error)
+}

@@ -1,0 +1,76 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import { isTemporary } from '../../base/errors/error-kinds.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
+import { Retries } from '../concurrency/index.js'
+import { callListener } from '../listeners.js'
+import type { Leadership } from './lock.js'
+
+export interface CampaignOptions {
+  /** How long the other candidates wait if this process crashes as the leader. Defaults to 15. */
+  readonly ttlSeconds?: number | undefined
+  /** Aborting stops the campaign, and aborts the signal of the running work. */
+  readonly signal?: CancelSignal | undefined
+  /** Receives each error that the campaign recovers from, including the loss of leadership. */
+  readonly onError?: ((error: MetastoreError) => unknown) | undefined
+}
+
+/** What a leader does. It must stop when `signal` aborts. */
+export type CampaignWork<Result, Value = string> = (
+  signal: AbortSignal,
+  leadership: Leadership<Value>,
+) => Result | PromiseLike<Result>
+
+interface Campaign<Result, Value> extends CampaignOptions {
+  readonly clock: Clock
+  readonly elect: () => Promise<Leadership<Value>>
+  readonly work: CampaignWork<Result, Value>
+}
+
+/** Wins the election and runs the work, until the work finishes within one term. */
+export async function campaign<Result, Value>(options: Campaign<Result, Value>): Promise<Result> {
+  const { clock, elect, signal, onError } = options
+  const retries = new Retries({ clock }, signal)
+  for (;;) {
+    let leadership: Leadership<Value> | undefined
+    try {
+      leadership = await elect()
+      return await runTerm(leadership, options)
+    } catch (error) {
+      // From `elect`, `server-stopped` means that the embedded server is closed.
+      const isClosed = leadership === undefined && hasCode(error, 'server-stopped')
+      const mayPass = isTemporary(error) || hasCode(error, 'session-expired', 'not-elected')
+      if (signal?.aborted || isClosed || !mayPass) throw error
+      if (onError !== undefined && error instanceof MetastoreError) callListener(onError, error)
+    } finally {
+      // If this fails, the lease expires. The outcome of the work matters more.
+      await leadership?.resign().catch(() => {})
+    }
+    await retries.wait()
+  }
+}
+
+/** @throws MetastoreError `session-expired` if leadership was lost, however the work ended */
+async function runTerm<Result, Value>(
+  leadership: Leadership<Value>,
+  { work, signal }: Campaign<Result, Value>,
+): Promise<Result> {
+  const { lost } = leadership
+  const term = new AbortController()
+  const stop = (): void => term.abort(lost.aborted ? lost.reason : signal?.reason)
+  lost.addEventListener('abort', stop)
+  signal?.addEventListener('abort', stop)
+  if (lost.aborted || signal?.aborted) stop()
+  try {
+    term.signal.throwIfAborted()
+    const result = await work(term.signal, leadership)
+    lost.throwIfAborted()
+    return result
+  } catch (error) {
+    throw lost.aborted ? lost.reason : error
+  } finally {
+    signal?.removeEventListener('abort', stop)
+    // Stops whatever the work left running, before another candidate can take over.
+    term.abort()
+  }
+}

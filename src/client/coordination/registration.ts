@@ -1,0 +1,193 @@
+import { CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { systemRandom } from '../../base/random.js'
+import { backoffMs } from '../../base/time/backoff.js'
+import { pause } from '../../base/time/clock.js'
+import { EventType, FilterType } from '../../wire/index.js'
+import { SingleStreamWatch } from '../concurrency/index.js'
+import type { ClientContext } from '../context.js'
+import { KeyError } from '../key-error.js'
+import { type LeaseOptions, readTtlSeconds } from '../lease.js'
+import { encodeChecked, type ValueCodec } from '../values.js'
+import { type Claim, RegisteredKey, type RegisteredKeyOptions } from './registered-key.js'
+
+interface RegistrationOptions extends RegisteredKeyOptions {
+  /** The key as the caller wrote it, without the namespace. */
+  readonly name: string
+  readonly values: ValueCodec<unknown>
+}
+
+const backoff = { firstMs: 50, maxMs: 2000 }
+/** A proxy can hide a restore, after which a watch misses changes, so the key is also polled. */
+const recheckMs = 30_000
+
+/**
+ * A key that exists for as long as this process is alive and connected. It is written again after
+ * its lease was lost or it was deleted. If another client overwrites it, the registration waits
+ * until that client's key is gone.
+ */
+export class Registration<Value> implements AsyncDisposable {
+  readonly #options: RegistrationOptions
+  readonly #key: RegisteredKey
+  readonly #closed = new CancelSource()
+  #value: Buffer
+  #error: KeyError | undefined
+  /** Settles when the last queued claim has. */
+  #queue: Promise<unknown> = Promise.resolve()
+  #closing: Promise<void> | undefined
+
+  private constructor(options: RegistrationOptions, value: Buffer) {
+    this.#options = options
+    this.#key = new RegisteredKey(options)
+    this.#value = value
+  }
+
+  /** Overwrites an existing key, which a crashed predecessor may have left behind. */
+  static async open<Value>(
+    { connection, keys, values }: ClientContext<unknown>,
+    key: string,
+    value: Value,
+    options: LeaseOptions = {},
+  ): Promise<Registration<Value>> {
+    const { calls, clock } = connection
+    const ttlSeconds = readTtlSeconds(options)
+    const bytes = await encodeChecked(values, value)
+    const settings = { calls, clock, key: keys.encode(key), name: key, ttlSeconds, values }
+    const registration = new Registration<Value>(settings, bytes)
+    try {
+      const claim = await withLinkedSource(options.signal, (source) =>
+        registration.#key.claim(bytes, true, source),
+      )
+      void registration.#maintain(claim)
+      return registration
+    } catch (error) {
+      await registration.close().catch(() => {})
+      throw error
+    }
+  }
+
+  /** Whether the key holds this registration's value, as far as this client knows. */
+  get registered(): boolean {
+    return this.#error === undefined && !this.#closed.aborted
+  }
+
+  /** Why {@link registered} is false, such as `unreachable` or `permission-denied`. */
+  get error(): KeyError | undefined {
+    return this.#closed.aborted ? (this.#closed.reason as KeyError) : this.#error
+  }
+
+  /**
+   * Changes the value, also for later re-registrations. If this rejects, the registration keeps its
+   * previous value.
+   * @throws MetastoreError `revision-mismatch` while another client owns the key
+   */
+  async update(value: Value): Promise<void> {
+    const bytes = await encodeChecked(this.#options.values, value)
+    await this.#enqueue(async () => {
+      const { session } = await this.#key.claim(bytes, false, this.#closed)
+      if (session === undefined) throw this.#displacedError()
+      this.#value = bytes
+      this.#error = undefined
+    })
+  }
+
+  /**
+   * Deletes the key immediately, or after `ttlSeconds` if no server is reachable. A key that another
+   * client has overwritten is kept. Idempotent.
+   */
+  close(): Promise<void> {
+    this.#closed.abort(
+      this.#named(new MetastoreError('client-closed', 'the registration is closed')),
+    )
+    this.#closing ??= this.#queue.then(() => this.#key.release())
+    return this.#closing
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(() => {
+      if (this.#closed.aborted) throw this.#closed.reason
+      return work()
+    })
+    this.#queue = result.catch(() => {})
+    return result
+  }
+
+  async #maintain(first: Claim): Promise<void> {
+    const { clock } = this.#options
+    let claim: Claim | undefined = first
+    let failures = 0
+    while (!this.#closed.aborted) {
+      try {
+        claim ??= await this.#enqueue(() => this.#key.claim(this.#value, false, this.#closed))
+        this.#error = claim.session === undefined ? this.#displacedError() : undefined
+        const sinceMs = clock.nowMs()
+        await this.#untilChanged(claim)
+        if (clock.nowMs() - sinceMs >= backoff.maxMs) failures = 0
+      } catch (error) {
+        this.#error = this.#named(error)
+        // Only an embedded server reports `server-stopped` here. The network client fails over.
+        if (hasCode(error, 'client-closed', 'server-stopped')) this.#closed.abort(this.#error)
+      }
+      claim = undefined
+      // Backs off from errors, and from a client that keeps deleting the key.
+      if (failures > 0)
+        await pause(clock, backoffMs(backoff, failures - 1, systemRandom), this.#closed)
+      failures++
+    }
+    await this.close().catch(() => {})
+  }
+
+  /** Resolves when `claim` may be out of date. */
+  #untilChanged({ revision, session }: Claim): Promise<void> {
+    const { calls, clock, key, name } = this.#options
+    return withLinkedSource(this.#closed, async (signal) => {
+      const filters = session === undefined ? [FilterType.NOPUT] : []
+      const watch = new SingleStreamWatch(
+        calls,
+        { key, startRevision: revision + 1, filters },
+        { signal },
+      )
+      const timer = clock.schedule(recheckMs, () => watch.close())
+      const onLost = (): void => {
+        this.#error = this.#named(session?.lost.reason)
+        watch.close()
+      }
+      session?.lost.addEventListener('abort', onLost)
+      if (session?.lost.aborted) onLost()
+      try {
+        for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
+          const last = events.at(-1)
+          if (last?.type === EventType.PUT && last.kv.lease === session?.lease) continue
+          this.#error = this.#named(
+            new MetastoreError(
+              'session-expired',
+              `${quote(name)} was deleted or overwritten, or its lease expired`,
+            ),
+          )
+          return
+        }
+      } catch (error) {
+        // The key is probably still in place, and the next claim finds out.
+        if (!hasCode(error, 'connection-lost', 'compacted')) throw error
+      } finally {
+        session?.lost.removeEventListener('abort', onLost)
+        timer.cancel()
+        watch.close()
+      }
+    })
+  }
+
+  #displacedError(): KeyError {
+    const message = `${quote(this.#options.name)} was overwritten by another client`
+    return this.#named(new MetastoreError('revision-mismatch', message))
+  }
+
+  #named(error: unknown): KeyError {
+    return error instanceof KeyError ? error : new KeyError(this.#options.name, error)
+  }
+}

@@ -1,0 +1,94 @@
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Event, WatchResponse } from '../../wire/index.js'
+import type { StoreCalls, WatchControl, WatchListener } from '../concurrency/index.js'
+import { errorOfCancel, maxWaitingBytes, sizeOf } from '../concurrency/index.js'
+import type { KeyRange } from '../keys.js'
+
+/** The events of whole revisions. Every change up to `revision` has now been delivered. */
+export interface FeedBatch {
+  readonly events: readonly Event[]
+  readonly revision: number
+}
+
+/**
+ * A watch that fails instead of resuming after a disconnect, because the next server may have
+ * another history under the same revisions and cluster ID. It has a single reader.
+ */
+export class LiveFeed implements WatchListener {
+  readonly #control: WatchControl
+  readonly #range: KeyRange
+  readonly #onFailure: (error: MetastoreError) => void
+  readonly #waiting: FeedBatch[] = []
+  #fragments: (readonly Event[])[] = []
+  #waitingBytes = 0
+  #isHeldBack = false
+  #isCreated = false
+  #wake: () => void = () => {}
+
+  /** @throws MetastoreError if the store or client is closed */
+  constructor(calls: StoreCalls, range: KeyRange, onFailure: (error: MetastoreError) => void) {
+    this.#range = range
+    this.#onFailure = onFailure
+    this.#control = calls.watch(this)
+    this.#control.create({ ...range, fragment: true })
+  }
+
+  /**
+   * The first batch is empty and confirms that the watch exists. Never settles after a failure, so
+   * the reader must stop waiting on `onFailure`.
+   */
+  async next(): Promise<FeedBatch> {
+    for (;;) {
+      const batch = this.#waiting.shift()
+      if (batch !== undefined) return this.#taken(batch)
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
+    }
+  }
+
+  /** Asks for an empty batch with the member's revision. A busy member may ignore it. */
+  requestProgress(): void {
+    this.#control.requestProgress()
+  }
+
+  close(): void {
+    this.#control.close()
+  }
+
+  send(response: WatchResponse): boolean {
+    if (response.canceled) this.#onFailure(errorOfCancel(response, this.#range.key))
+    else if (response.created && this.#isCreated) this.interrupted()
+    else if (response.fragment) this.#fragments.push(response.events)
+    else this.#add(response)
+    this.#isHeldBack = this.#waitingBytes > maxWaitingBytes
+    return !this.#isHeldBack
+  }
+
+  interrupted(): void {
+    if (this.#isCreated) this.#onFailure(new MetastoreError('connection-lost'))
+  }
+
+  ended(error: MetastoreError): void {
+    this.#onFailure(error)
+  }
+
+  #add(response: WatchResponse): void {
+    const events = [...this.#fragments, response.events].flat()
+    const revision = events.at(-1)?.kv.modRevision ?? response.header?.revision ?? 0
+    this.#isCreated = true
+    this.#fragments = []
+    this.#waiting.push({ events, revision })
+    this.#waitingBytes += sizeOf(events)
+    this.#wake()
+  }
+
+  #taken(batch: FeedBatch): FeedBatch {
+    this.#waitingBytes -= sizeOf(batch.events)
+    if (this.#isHeldBack && this.#waitingBytes <= maxWaitingBytes / 2) {
+      this.#isHeldBack = false
+      this.#control.drained()
+    }
+    return batch
+  }
+}

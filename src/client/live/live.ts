@@ -1,0 +1,229 @@
+import {
+  type CancelSignal,
+  CancelSource,
+  readCanceledError,
+  withLinkedSource,
+} from '../../base/cancel-signal.js'
+import { isTemporary } from '../../base/errors/error-kinds.js'
+import { hasCode } from '../../base/errors/errors.js'
+import { systemRandom } from '../../base/random.js'
+import { backoffMs } from '../../base/time/backoff.js'
+import { pause } from '../../base/time/clock.js'
+import type { ClientContext, Entry } from '../context.js'
+import { KeyError } from '../key-error.js'
+import type { KeyRange } from '../keys.js'
+import { checkOptions, type UnreadableValueError } from '../values.js'
+import { LiveCopy, type Update } from './live-copy.js'
+import { LiveEmitter, type LiveError, notify, report } from './live-emitter.js'
+import { LiveSession } from './live-session.js'
+
+const backoff = { firstMs: 50, maxMs: 2000 }
+/** Attempts at a first load that is interrupted by a disconnect, overload or a compaction. */
+const maxFirstLoads = 5
+
+export interface LiveOptions {
+  /** Aborting cancels the first load, or closes the map. */
+  readonly signal?: CancelSignal | undefined
+  /** An `error` listener that also hears of malformed values in the first load. */
+  readonly onError?: ((error: LiveError) => unknown) | undefined
+}
+
+/**
+ * A read-only local copy of the keys with a prefix, which follows the cluster until it is closed.
+ * It stays readable during an outage. Like a pending watch loop, an open map with a `change` or
+ * `sync` listener keeps the process alive.
+ */
+export class LiveMap<Value>
+  extends LiveEmitter<Value>
+  implements Iterable<[string, Value]>, AsyncDisposable
+{
+  readonly #context: ClientContext<Value>
+  readonly #prefix: string
+  readonly #range: Required<KeyRange>
+  readonly #copy: LiveCopy<Value>
+  readonly #closed = new CancelSource()
+  #inSync = false
+  #holdsProcess = false
+
+  private constructor(context: ClientContext<Value>, prefix: string) {
+    super()
+    this.#prefix = prefix
+    this.#context = context
+    this.#range = context.keys.range(prefix)
+    this.#copy = new LiveCopy(context)
+  }
+
+  /** Resolves after the first load. Use `client.live`. */
+  static async open<Value>(
+    context: ClientContext<Value>,
+    prefix: string,
+    options: LiveOptions = {},
+  ): Promise<LiveMap<Value>> {
+    checkOptions(options, 'signal', 'onError')
+    const { signal, onError } = options
+    const map = new LiveMap(context, prefix)
+    if (onError !== undefined) map.on('error', onError)
+    const abort = (): void => map.#stop(readCanceledError(signal?.reason))
+    map.#closed.addEventListener('abort', () => signal?.removeEventListener('abort', abort))
+    signal?.addEventListener('abort', abort)
+    const loaded = new Promise<void>((resolve, reject) => {
+      map.#closed.addEventListener('abort', () => reject(map.#closed.reason))
+      if (signal?.aborted) abort()
+      map.#follow(resolve).catch((error) => map.#stop(new KeyError(prefix, error, 'prefix')))
+    })
+    await context.connection.processRef.during(loaded)
+    return map
+  }
+
+  /** False from when a disconnect, partition or lag is noticed until the map has caught up. */
+  get inSync(): boolean {
+    return this.#inSync
+  }
+
+  /** The revision of the last change or load. It decreases if the cluster is restored. */
+  get revision(): number {
+    return this.#copy.revision
+  }
+
+  /** The keys whose stored value is malformed. The map keeps their last good value, if any. */
+  get errors(): ReadonlyMap<string, UnreadableValueError> {
+    return this.#copy.errors
+  }
+
+  get size(): number {
+    return this.#copy.entries.size
+  }
+
+  /** `key` includes the prefix. */
+  get(key: string): Value | undefined {
+    return this.getEntry(key)?.value
+  }
+
+  getEntry(key: string): Entry<Value> | undefined {
+    return this.#copy.entries.get(key)
+  }
+
+  has(key: string): boolean {
+    return this.#copy.entries.has(key)
+  }
+
+  keys(): IterableIterator<string> {
+    return this.#copy.entries.keys()
+  }
+
+  *values(): IterableIterator<Value> {
+    for (const { value } of this.#copy.entries.values()) yield value
+  }
+
+  *entries(): IterableIterator<[string, Value]> {
+    for (const { key, value } of this.#copy.entries.values()) yield [key, value]
+  }
+
+  [Symbol.iterator](): IterableIterator<[string, Value]> {
+    return this.entries()
+  }
+
+  forEach(callback: (value: Value, key: string, map: this) => void): void {
+    for (const [key, value] of this) callback(value, key, this)
+  }
+
+  /** Stops following the cluster. The last values stay readable. Idempotent. */
+  async close(): Promise<void> {
+    this.#stop(undefined)
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /**
+   * Runs one session after another until the map is closed.
+   * @throws MetastoreError if the first load fails, or the client or embedded server is closed
+   */
+  async #follow(onLoaded: () => void): Promise<void> {
+    const { clock } = this.#context.connection
+    let reported: string | undefined
+    for (let failures = 0; !this.#closed.aborted; failures++) {
+      const startMs = clock.nowMs()
+      const error = await this.#runSession(() => {
+        reported = undefined
+        onLoaded()
+      })
+      if (this.#closed.aborted) return
+      if (this.#isFinal(error, failures + 1)) throw error
+      this.#setInSync(false)
+      if (!isOutage(error) && String(error) !== reported) {
+        report(this, new KeyError(this.#prefix, error, 'prefix'))
+      }
+      reported = String(error)
+      if (this.revision > 0 && clock.nowMs() - startMs > backoff.maxMs) failures = 0
+      await pause(clock, backoffMs(backoff, failures, systemRandom), this.#closed)
+    }
+  }
+
+  #isFinal(error: unknown, attempts: number): boolean {
+    if (hasCode(error, 'client-closed')) return true
+    if (this.revision > 0) return false
+    return (
+      attempts >= maxFirstLoads ||
+      !hasCode(error, 'compacted', 'connection-lost', 'too-many-requests')
+    )
+  }
+
+  #runSession(onInSync: () => void): Promise<unknown> {
+    const { calls, clock } = this.#context.connection
+    const copy = this.#copy
+    return withLinkedSource(this.#closed, (source) => {
+      const commit = (updates: readonly Update<Value>[], revision: number): void => {
+        if (!source.aborted) this.#commit(updates, revision)
+      }
+      return new LiveSession({
+        calls,
+        clock,
+        source,
+        range: this.#range,
+        replace: async (keyValues, revision) => commit(await copy.diff(keyValues), revision),
+        apply: async (events, revision) => commit(await copy.decode(events), revision),
+        setInSync: (inSync) => {
+          this.#setInSync(inSync)
+          if (inSync) onInSync()
+        },
+      }).run()
+    })
+  }
+
+  #commit(updates: readonly Update<Value>[], revision: number): void {
+    const changes = this.#copy.commit(updates, revision)
+    if (changes.length > 0) notify(this, 'change', changes)
+    for (const update of updates) if (update.type === 'unreadable') report(this, update.error)
+  }
+
+  #stop(reason: unknown): void {
+    this.#closed.abort(reason)
+    this.listenersChanged()
+    this.#setInSync(false)
+  }
+
+  protected override listenersChanged(): void {
+    const count = this.listenerCount('change') + this.listenerCount('sync')
+    const isAwaited = !this.#closed.aborted && count > 0
+    if (isAwaited === this.#holdsProcess) return
+    this.#holdsProcess = isAwaited
+    const { processRef } = this.#context.connection
+    if (isAwaited) processRef.ref()
+    else processRef.unref()
+  }
+
+  #setInSync(inSync: boolean): void {
+    if (this.#inSync === inSync) return
+    this.#inSync = inSync
+    notify(this, 'sync', inSync)
+  }
+}
+
+/** Whether a reload is expected to cure `error`, so that `inSync` says all there is to say. */
+function isOutage(error: unknown): boolean {
+  // A server cancels a watch when the permission for it is missing, which users need to hear of.
+  if (hasCode(error, 'watch-canceled')) return false
+  return isTemporary(error) || hasCode(error, 'compacted', 'future-revision')
+}

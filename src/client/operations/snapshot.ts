@@ -1,0 +1,47 @@
+import { hasCode } from '../../base/errors/errors.js'
+import { pause, systemClock } from '../../base/time/clock.js'
+import { SnapshotRequest, SnapshotResponse } from '../../wire/index.js'
+import { type ConnectOptions, remoteStoreOptions } from '../connect.js'
+import { Channel, callOn, type Link } from '../transport/channel.js'
+import { responsesOf } from '../transport/open-call.js'
+
+const path = '/etcdserverpb.Maintenance/Snapshot'
+
+/**
+ * Streams a snapshot from the first reachable server, with backpressure: the file in chunks, then
+ * its SHA-256.
+ * @throws MetastoreError `configuration-invalid`, `unreachable`, `connection-lost`, the server's
+ * error, or the signal's reason
+ */
+export async function* readSnapshot(
+  endpoints: readonly string[],
+  options: ConnectOptions,
+  signal: AbortSignal,
+): AsyncGenerator<SnapshotResponse, void> {
+  const channel = new Channel(remoteStoreOptions(endpoints, options))
+  try {
+    const request = SnapshotRequest.encode(SnapshotRequest.create())
+    // A leaderless member can still be backed up.
+    const start = callOn(await reach(channel, signal), path, request, { needsLeader: false })
+    for await (const bytes of responsesOf(start, signal)) yield SnapshotResponse.decode(bytes)
+  } catch (error) {
+    throw channel.explain(error)
+  } finally {
+    channel.close()
+  }
+}
+
+async function reach(channel: Channel, signal: AbortSignal): Promise<Link> {
+  const startMs = systemClock.nowMs()
+  for (let failures = 1; ; failures++) {
+    signal.throwIfAborted()
+    try {
+      return await channel.connect(signal)
+    } catch (error) {
+      // A login can lose its connection, or leave a frozen member.
+      const isLost = hasCode(error, 'unreachable', 'connection-lost')
+      if (!isLost || channel.isHopeless(error, startMs)) throw error
+    }
+    await pause(systemClock, channel.retryDelayMs(failures), signal)
+  }
+}

@@ -1,0 +1,166 @@
+import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
+import {
+  type Member,
+  MemberListRequest,
+  MemberListResponse,
+  StatusRequest,
+  StatusResponse,
+} from '../../wire/index.js'
+import type { Method, Rpc } from '../transport/rpc.js'
+import { checkOptions } from '../values.js'
+import { type ClusterStatus, clusterStatusOf, type MemberReport } from './cluster-status.js'
+
+export interface StatusOptions {
+  /** How long to wait for a member before reporting it as unreachable. Defaults to 3,000. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: CancelSignal | undefined
+}
+
+const defaultTimeoutMs = 3000
+
+const statusMethod = {
+  path: '/etcdserverpb.Maintenance/Status',
+  request: StatusRequest,
+  response: StatusResponse,
+}
+const memberListMethod = {
+  path: '/etcdserverpb.Cluster/MemberList',
+  request: MemberListRequest,
+  response: MemberListResponse,
+}
+
+/**
+ * Asks all members for their status in parallel. It needs no leader.
+ * @throws MetastoreError only if none of the client's endpoints returns the member list
+ */
+export async function readStatus(
+  { rpc, clock }: { readonly rpc: Rpc; readonly clock: Clock },
+  options: StatusOptions = {},
+): Promise<ClusterStatus> {
+  checkOptions(options, 'timeoutMs', 'signal')
+  const { timeoutMs = defaultTimeoutMs, signal } = options
+  if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs must be greater than 0, got ${timeoutMs}`)
+  const survey = new Survey(rpc, clock, timeoutMs)
+  const stop = (): void => survey.stop()
+  signal?.addEventListener('abort', stop)
+  try {
+    if (signal?.aborted) stop()
+    const status = await survey.run()
+    if (!signal?.aborted) return status
+  } catch (error) {
+    if (!signal?.aborted) throw error
+  } finally {
+    signal?.removeEventListener('abort', stop)
+    stop()
+  }
+  throw readCanceledError(signal?.reason)
+}
+
+/** One round of status requests. */
+class Survey {
+  readonly #rpc: Rpc
+  readonly #clock: Clock
+  readonly #timeoutMs: number
+  readonly #stopped = new CancelSource()
+  readonly #connections = new Map<string, ReturnType<Rpc['at']>>()
+  readonly #statuses = new Map<string, Promise<StatusResponse>>()
+
+  constructor(rpc: Rpc, clock: Clock, timeoutMs: number) {
+    this.#rpc = rpc
+    this.#clock = clock
+    this.#timeoutMs = timeoutMs
+  }
+
+  async run(): Promise<ClusterStatus> {
+    const { endpoints } = this.#rpc
+    const { header, members, source } = await firstOf(
+      endpoints.map(async (source) => ({
+        ...(await this.#listMembers(source)),
+        source,
+      })),
+    )
+    const clusterId = header?.clusterId ?? 0n
+    // A member's advertised URLs may not be reachable from here, as with a mapped port.
+    const candidatesOf = ({ id, clientUrls }: Member) =>
+      id === header?.memberId ? [source] : [...clientUrls, ...endpoints]
+    const reports = members.map((member) => this.#find(member, clusterId, candidatesOf(member)))
+    return clusterStatusOf(clusterId, await Promise.all(reports))
+  }
+
+  stop(): void {
+    this.#stopped.abort(undefined)
+    for (const connection of this.#connections.values()) connection.close()
+  }
+
+  async #listMembers(endpoint: string): Promise<MemberListResponse> {
+    try {
+      return await this.#call(endpoint, memberListMethod)
+    } catch (error) {
+      if (!hasCode(error, 'learner-refuses')) throw error
+      const message = `${endpoint} is a learner, which does not list the members: add the endpoint of a voting member`
+      throw new MetastoreError(error.code, message, { cause: error })
+    }
+  }
+
+  /** Returns the first response that comes from this member. */
+  async #find(member: Member, clusterId: bigint, candidates: string[]): Promise<MemberReport> {
+    const ask = async (endpoint: string): Promise<MemberReport> => {
+      const status = await this.#statusAt(endpoint)
+      const { header } = status
+      if (header?.memberId === member.id && header.clusterId === clusterId)
+        return { member, status }
+      throw new MetastoreError('unreachable', `another server responds at ${endpoint}`)
+    }
+    try {
+      return await firstOf(candidates.map(ask))
+    } catch (error) {
+      const hasStarted = member.clientUrls.length > 0
+      return { member, error: hasStarted ? messageOf(error) : 'it has not started yet' }
+    }
+  }
+
+  #statusAt(endpoint: string): Promise<StatusResponse> {
+    const status = this.#statuses.get(endpoint) ?? this.#call(endpoint, statusMethod)
+    this.#statuses.set(endpoint, status)
+    return status
+  }
+
+  async #call<Request, Response>(
+    endpoint: string,
+    method: Method<Request, Response>,
+  ): Promise<Response> {
+    if (this.#stopped.aborted) throw new MetastoreError('request-canceled')
+    // An advertised URL must not make a TLS client send its password in plaintext.
+    if (!isHttps(endpoint) && this.#rpc.endpoints.every(isHttps)) {
+      throw new MetastoreError('unreachable', `${endpoint} does not use TLS, but this client does`)
+    }
+    const connection = this.#connections.get(endpoint) ?? this.#rpc.at(endpoint)
+    this.#connections.set(endpoint, connection)
+    const signal = new CancelSource()
+    const timer = this.#clock.schedule(this.#timeoutMs, () =>
+      signal.abort(new MetastoreError('deadline-exceeded')),
+    )
+    try {
+      return await connection.call(method, {}, { signal, repeatable: true, needsLeader: false })
+    } catch (error) {
+      if (!signal.aborted || hasCode(error, 'unreachable', 'tls-failed')) throw error
+      const message = `no response from ${endpoint} within ${this.#timeoutMs} ms`
+      throw new MetastoreError('unreachable', message)
+    } finally {
+      timer.cancel()
+    }
+  }
+}
+
+function isHttps(endpoint: string): boolean {
+  return endpoint.startsWith('https://')
+}
+
+/** Resolves with the first success, or rejects with the error of the first attempt. */
+function firstOf<T>(attempts: readonly Promise<T>[]): Promise<T> {
+  return Promise.any(attempts).catch(({ errors }: AggregateError) => {
+    throw errors[0] ?? new MetastoreError('unreachable')
+  })
+}

@@ -1,0 +1,268 @@
+import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
+import { isStaleAuth } from '../../base/errors/error-kinds.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { systemRandom } from '../../base/random.js'
+import { reasonHeader } from '../../base/reason.js'
+import { backoffMs } from '../../base/time/backoff.js'
+import { mentionsTlsFailure } from '../../net/tls/index.js'
+import { AuthenticateRequest, AuthenticateResponse } from '../../wire/index.js'
+import { Dialer, type DialerOptions } from './dialer.js'
+import { lacksCredentials, startAdvice, withDenialContext } from './error-context.js'
+import { loadGrpc } from './load-grpc.js'
+import { responseOf, type StartCall } from './open-call.js'
+import type { RpcOptions } from './rpc.js'
+import type { ServerConnection } from './server-connection.js'
+
+/** How long a connection attempt runs alone before the next server is tried as well. */
+const dialWait = { minMs: 250, maxMs: 1500 }
+const firstProbeTimeoutMs = 1000
+/** How long the probe timeout stays doubled after a move, in multiples of itself. */
+const probeTimeoutMemory = 5
+/** Makes a leaderless member reject requests immediately, so the client can fail over. */
+const callMetadata = { hasleader: 'true' }
+const authenticatePath = '/etcdserverpb.Auth/Authenticate'
+
+const backoff = { firstMs: 20, maxMs: 1000 }
+
+export interface Login {
+  readonly user: string
+  readonly password: string
+  /** Used instead if the server rejects these credentials. */
+  readonly fallback?: Login
+}
+
+/** A connection and the metadata sent with each request: `hasleader` and the auth token. */
+export interface Link {
+  readonly connection: ServerConnection
+  readonly metadata: Readonly<Record<string, string>>
+}
+
+export interface ChannelOptions extends DialerOptions {
+  /** If undefined, requests are anonymous or authenticated by the client certificate. */
+  readonly login: Login | undefined
+  /** A token obtained elsewhere. Used only without {@link login}. */
+  readonly token?: string | undefined
+  /** The common name of the client certificate, for error messages. */
+  readonly certificateUser?: string | undefined
+  /** Whether errors tell a caller of `connect` what to do. The command line has its own advice. */
+  readonly givesAdvice?: boolean
+  /** Obtains a token from another member. A learner accepts tokens, but does not issue them. */
+  readonly authenticateElsewhere?: (request: AuthenticateRequest) => Promise<AuthenticateResponse>
+  /** How long requests and watches retry if no server has ever been reached. */
+  readonly firstContactTimeoutMs: number
+  /** Whether that timeout is only a default, which starts once the names are resolved. */
+  readonly waitsForLookup?: boolean
+}
+
+/** Chooses one of several servers, connects to it on first use, and logs in. */
+export class Channel {
+  readonly #options: ChannelOptions
+  /** Connections on which authentication has started. */
+  readonly #links = new WeakMap<ServerConnection, Promise<Link>>()
+  readonly #dialer: Dialer
+  #current: ServerConnection | undefined
+  #dialing: Promise<void> | undefined
+  /** The last move away from a stalled server, and the probe timeout that it led to. */
+  #lastMove = { atMs: 0, probeTimeoutMs: firstProbeTimeoutMs }
+  #isClosed = false
+  #wasReached = false
+  #login: Login | undefined
+
+  constructor(options: ChannelOptions) {
+    this.#options = options
+    this.#login = options.login
+    this.#dialer = new Dialer(options, {
+      probeTimeoutMs: () => this.#probeTimeoutMs(),
+      onConnected: (connection) => this.#adopt(connection),
+      onStalled: (connection) => this.#onStalled(connection),
+      onClosing: (connection) => this.retire(connection),
+    })
+  }
+
+  /** Whether any server has ever accepted a connection. */
+  get wasReached(): boolean {
+    return this.#wasReached
+  }
+
+  /** Returns the error of `request` for its caller, with what the client knows about it. */
+  explain(error: unknown, request?: object): unknown {
+    if (!hasCode(error, 'permission-denied', 'user-name-empty', 'unreachable')) return error
+    const message = this.explainText(error.message, request)
+    const isTls = error.code === 'unreachable' && mentionsTlsFailure(message)
+    if (message === error.message && !isTls) return error
+    return new MetastoreError(isTls ? 'tls-failed' : error.code, message, { cause: error })
+  }
+
+  /** Like {@link explain}, for a message or a watch's cancel reason. */
+  explainText(message: string, request?: object): string {
+    const { token, certificateUser, givesAdvice } = this.#options
+    if (givesAdvice && lacksCredentials(message)) {
+      return `${message}: authentication is enabled, so pass { user, password } to connect()`
+    }
+    const advice = givesAdvice && !this.#wasReached ? startAdvice(message) : undefined
+    if (advice !== undefined) return `${message}; ${advice}`
+    const user = this.#login?.user ?? (token === undefined ? certificateUser : undefined)
+    return withDenialContext(message, user, request)
+  }
+
+  /** No delay until every server has been tried, then exponential backoff. */
+  retryDelayMs(failures: number): number {
+    const rounds = failures - this.#dialer.serverCount
+    return rounds < 0 ? 0 : backoffMs(backoff, rounds, systemRandom)
+  }
+
+  /** Whether to give up on an operation started at `startMs` because no server was ever reached. */
+  isHopeless(error: unknown, startMs: number): boolean {
+    const { clock, firstContactTimeoutMs, waitsForLookup } = this.#options
+    const sinceMs = waitsForLookup ? Math.max(startMs, this.#dialer.resolvedAtMs) : startMs
+    const isLate = clock.nowMs() - sinceMs >= firstContactTimeoutMs
+    return isLate && this.#dialer.hasTriedAll && !this.#wasReached && hasCode(error, 'unreachable')
+  }
+
+  /** Whether a learner rejected a request, which had no effect, and another server can be tried. */
+  needsVoter(error: unknown): boolean {
+    return hasCode(error, 'learner-refuses') && this.#dialer.serverCount > 1
+  }
+
+  /** Whether a request was rejected for its token. Reconnecting obtains a new one. */
+  needsLogin(error: unknown): boolean {
+    return this.#options.login !== undefined && isStaleAuth(error, 'password')
+  }
+
+  /**
+   * Returns the current connection, or makes one attempt to connect and authenticate to the next
+   * server.
+   * @throws MetastoreError `unreachable`, `client-closed`, `login-failed`, or the signal's reason
+   */
+  async connect(signal: CancelSignal): Promise<Link> {
+    const connection = await this.#connect(signal)
+    const { token } = this.#options
+    if (this.#login === undefined) {
+      return { connection, metadata: token ? { ...callMetadata, token } : callMetadata }
+    }
+    let link = this.#links.get(connection)
+    if (link === undefined) {
+      link = this.#logIn(connection, this.#login)
+      this.#links.set(connection, link)
+      link.catch(() => this.retire(connection))
+    }
+    return abortable(link, signal)
+  }
+
+  async #logIn(connection: ServerConnection, login: Login): Promise<Link> {
+    try {
+      const link = await logIn(connection, login, this.#options.authenticateElsewhere)
+      this.#login = login
+      return link
+    } catch (error) {
+      if (login.fallback === undefined || !hasCode(error, 'login-failed')) throw error
+      return this.#logIn(connection, login.fallback)
+    }
+  }
+
+  async #connect(signal: CancelSignal): Promise<ServerConnection> {
+    if (this.#current === undefined && !this.#isClosed) await abortable(this.#dial(), signal)
+    if (this.#current !== undefined) return this.#current
+    throw new MetastoreError(this.#isClosed ? 'client-closed' : 'unreachable')
+  }
+
+  /** Stops using a connection, so the next request goes to the next server. */
+  retire(connection: ServerConnection): void {
+    connection.close()
+    if (this.#current === connection) this.#current = undefined
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#isClosed = true
+    this.#dialer.close()
+    this.#current = undefined
+  }
+
+  #dial(): Promise<void> {
+    const timeoutMs = this.#wasReached ? dialWait.maxMs : this.#options.firstContactTimeoutMs
+    const waitMs = Math.min(Math.max(timeoutMs, dialWait.minMs), dialWait.maxMs)
+    this.#dialing ??= loadGrpc()
+      .then((grpc) => (this.#isClosed ? undefined : this.#dialer.dial(grpc, waitMs)))
+      .finally(() => {
+        this.#dialing = undefined
+      })
+    return this.#dialing
+  }
+
+  /** The current connection stays in use until another is established, in case all are as slow. */
+  #onStalled(connection: ServerConnection): void {
+    if (connection === this.#current) this.#dial().catch(() => {})
+    else connection.abandonReads()
+  }
+
+  #adopt(connection: ServerConnection): void {
+    const previous = this.#current
+    if (previous !== undefined && !previous.isStalled) {
+      connection.close()
+      return
+    }
+    this.#wasReached = true
+    this.#current = connection
+    if (previous === undefined) return
+    const probeTimeoutMs = 2 * this.#probeTimeoutMs()
+    this.#lastMove = { atMs: this.#options.clock.nowMs(), probeTimeoutMs }
+    previous.close()
+    previous.abandonReads()
+  }
+
+  /** Grows with each move in a row, so that a read that stalls every server still finishes. */
+  #probeTimeoutMs(): number {
+    const { atMs, probeTimeoutMs } = this.#lastMove
+    const isRecent = this.#options.clock.nowMs() - atMs < probeTimeoutMemory * probeTimeoutMs
+    return isRecent ? probeTimeoutMs : firstProbeTimeoutMs
+  }
+}
+
+async function logIn(
+  connection: ServerConnection,
+  { user, password }: Login,
+  authenticateElsewhere: ChannelOptions['authenticateElsewhere'],
+): Promise<Link> {
+  const request = { name: user, password }
+  try {
+    const link = { connection, metadata: callMetadata }
+    const start = callOn(link, authenticatePath, AuthenticateRequest.encode(request))
+    // Never canceled, because all users of the connection share this login.
+    const { token } = await responseOf(start, undefined).then(
+      (response) => AuthenticateResponse.decode(response),
+      (error: unknown) => {
+        if (authenticateElsewhere === undefined || !hasCode(error, 'learner-refuses')) throw error
+        return authenticateElsewhere(request)
+      },
+    )
+    return { connection, metadata: { ...callMetadata, token } }
+  } catch (error) {
+    // Like etcd's clients, work both before and after authentication is enabled.
+    if (hasCode(error, 'auth-not-enabled')) return { connection, metadata: callMetadata }
+    throw error
+  }
+}
+
+/** Returns a link whose requests carry the reason, if there is one. */
+export function withReason(link: Link, reason: string | undefined): Link {
+  if (!reason) return link
+  return { ...link, metadata: { ...link.metadata, [reasonHeader]: encodeURIComponent(reason) } }
+}
+
+/** Returns a function that sends `request` on the link. */
+export function callOn(
+  { connection, metadata }: Link,
+  path: string,
+  request: Buffer,
+  { needsLeader = true, isRead }: RpcOptions = {},
+): StartCall {
+  const headers = needsLeader ? metadata : { ...metadata, hasleader: 'false' }
+  return (receiver) =>
+    connection.call({ path, metadata: headers, message: request, isRead }, receiver)
+}
+
+/** Whether the request certainly had no effect, so that even a write can be sent again. */
+export function hadNoEffect(error: unknown): boolean {
+  return hasCode(error, 'unreachable', 'tls-failed', 'no-leader')
+}

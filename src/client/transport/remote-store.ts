@@ -1,0 +1,370 @@
+import {
+  abortable,
+  type CancelSignal,
+  CancelSource,
+  readCanceledError,
+  writeCanceledError,
+} from '../../base/cancel-signal.js'
+import { type Credentials, isStaleAuth, isUnavailable } from '../../base/errors/error-kinds.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause } from '../../base/time/clock.js'
+import {
+  AuthenticateRequest,
+  AuthenticateResponse,
+  DeleteRangeRequest,
+  DeleteRangeResponse,
+  LeaseGrantRequest,
+  LeaseGrantResponse,
+  type LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  LeaseRevokeRequest,
+  LeaseRevokeResponse,
+  type MessageCodec,
+  onlyReads,
+  PutRequest,
+  PutResponse,
+  RangeRequest,
+  RangeResponse,
+  TxnRequest,
+  TxnResponse,
+} from '../../wire/index.js'
+import type { CallOptions, StoreCalls, WatchControl, WatchListener } from '../concurrency/index.js'
+import {
+  Channel,
+  type ChannelOptions,
+  callOn,
+  hadNoEffect,
+  type Link,
+  withReason,
+} from './channel.js'
+import { KeepAliveStream } from './keep-alive-stream.js'
+import { responseOf, responsesOf, type StartCall } from './open-call.js'
+import type { Method, Rpc, RpcOptions } from './rpc.js'
+import { WatchStream } from './watch-stream.js'
+
+export interface RemoteStoreOptions extends ChannelOptions {
+  /** Timeout for each request, including retries. */
+  readonly timeoutMs: number
+  /** The addresses as the caller wrote them. */
+  readonly endpoints: readonly string[]
+  /** Returns the options for another endpoint, with the same credentials. */
+  readonly optionsFor: (endpoint: string) => RemoteStoreOptions
+}
+
+/** The two steps of each attempt at a request. */
+interface Attempt {
+  connect(signal: CancelSignal): Promise<Link>
+  startOn(link: Link): StartCall
+}
+
+/**
+ * Store operations over the network. Reads, and writes known to have had no effect, are retried on
+ * the next server until they succeed or time out.
+ */
+export class RemoteStore implements StoreCalls, Rpc {
+  readonly endpoints: readonly string[]
+  readonly #optionsFor: RemoteStoreOptions['optionsFor']
+  readonly #clock: Clock
+  readonly #timeoutMs: number
+  readonly #channel: Channel
+  readonly #credentials: Credentials
+  readonly #closing = new CancelSource()
+  readonly #pending = new Set<CancelSource>()
+  readonly #watches: WatchStream
+  readonly #keepAlives: KeepAliveStream
+
+  constructor(options: RemoteStoreOptions) {
+    this.endpoints = options.endpoints
+    this.#optionsFor = options.optionsFor
+    this.#clock = options.clock
+    this.#timeoutMs = options.timeoutMs
+    this.#credentials = credentialsOf(options)
+    this.#channel = new Channel(options)
+    this.#keepAlives = new KeepAliveStream(options.clock)
+    this.#watches = new WatchStream({
+      channel: this.#channel,
+      clock: options.clock,
+      credentials: this.#credentials,
+      failOver: (link, error) => this.#failOver(link, error),
+    })
+  }
+
+  /** Whether any server has ever accepted a connection. */
+  get wasReached(): boolean {
+    return this.#channel.wasReached
+  }
+
+  range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
+    return this.#read(methods.range, request, options)
+  }
+
+  put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse> {
+    return this.call(methods.put, request, options)
+  }
+
+  deleteRange(
+    request: Partial<DeleteRangeRequest>,
+    options?: CallOptions,
+  ): Promise<DeleteRangeResponse> {
+    return this.call(methods.deleteRange, request, options)
+  }
+
+  txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
+    const asRead = onlyReads(request) && { repeatable: true, isRead: true }
+    return this.call(methods.txn, request, { ...options, ...asRead })
+  }
+
+  /** Retried if the response is lost; an orphaned lease simply expires. */
+  leaseGrant(
+    request: Partial<LeaseGrantRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseGrantResponse> {
+    const prepare = (link: Link): void => this.#keepAlives.prepare(link, request.ttl ?? 0)
+    const retried = { ...options, repeatable: true }
+    return this.#call(methods.leaseGrant, request, retried, writeCanceledError, prepare)
+  }
+
+  /** Retried if the response is lost, so it may fail with `lease-not-found`. */
+  leaseRevoke(
+    request: Partial<LeaseRevokeRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseRevokeResponse> {
+    return this.call(methods.leaseRevoke, request, { ...options, repeatable: true })
+  }
+
+  /** Renews once. Unlike other requests, it does not wait for watches to be created. */
+  async leaseKeepAlive(
+    request: Partial<LeaseKeepAliveRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseKeepAliveResponse> {
+    const attempt: Attempt = {
+      connect: (signal) => this.#channel.connect(signal),
+      startOn: (link) => this.#keepAlives.renewalOn(link, request.id ?? 0n),
+    }
+    const retried = { ...options, repeatable: true }
+    const bytes = await this.#send(attempt, request, retried, readCanceledError)
+    return LeaseKeepAliveResponse.decode(bytes)
+  }
+
+  watch(listener: WatchListener): WatchControl {
+    if (this.#closing.aborted) throw new MetastoreError('client-closed')
+    return this.#watches.watch(listener)
+  }
+
+  /** Fails pending requests with `client-closed` and stops all watches. Idempotent. */
+  close(): void {
+    const error = new MetastoreError('client-closed')
+    this.#closing.abort(error)
+    for (const source of [...this.#pending]) source.abort(error)
+    this.#watches.end(error)
+    this.#keepAlives.close()
+    this.#channel.close()
+  }
+
+  #read<Request, Response>(
+    method: Method<Request, Response>,
+    request: Partial<Request>,
+    options: CallOptions = {},
+  ): Promise<Response> {
+    return this.#call(method, request, { ...options, repeatable: true }, readCanceledError)
+  }
+
+  /** Makes any unary request, which is treated as a write. */
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Partial<Request>,
+    options: RpcOptions = {},
+  ): Promise<Response> {
+    return this.#call(method, request, options, writeCanceledError)
+  }
+
+  async *stream<Request, Response>(
+    method: Method<Request, Response>,
+    init: Partial<Request>,
+    options: RpcOptions = {},
+  ): AsyncGenerator<Response, void> {
+    const request = method.request.encode(method.request.create(init))
+    const source = new CancelSource()
+    const unlink = this.#link(source, options.signal, readCanceledError)
+    const startMs = this.#clock.nowMs()
+    let hasResponded = false
+    try {
+      for (let failures = 1; ; failures++) {
+        let link: Link | undefined
+        try {
+          link = await this.#channel.connect(source)
+          const start = callOn(link, method.path, request, options)
+          for await (const bytes of responsesOf(start, source)) {
+            hasResponded = true
+            yield method.response.decode(bytes)
+          }
+          return
+        } catch (error) {
+          if (source.aborted) throw source.reason
+          if (link !== undefined) this.#failOver(link, error)
+          const isLate = this.#clock.nowMs() - startMs >= this.#timeoutMs
+          if (hasResponded || isLate || !this.#canBeSentAgain(error, link === undefined))
+            throw error
+          if (this.#channel.isHopeless(error, startMs)) throw error
+        }
+        await pause(this.#clock, this.#channel.retryDelayMs(failures), source)
+      }
+    } catch (error) {
+      throw this.#channel.explain(error, init)
+    } finally {
+      unlink()
+    }
+  }
+
+  at(endpoint: string): RemoteStore {
+    if (this.#closing.aborted) throw new MetastoreError('client-closed')
+    return new RemoteStore({
+      ...this.#optionsFor(endpoint),
+      authenticateElsewhere: (request) => this.#read(methods.authenticate, request),
+    })
+  }
+
+  /** Aborts `source` when `signal` aborts or the store closes, until the result is called. */
+  #link(
+    source: CancelSource,
+    signal: CancelSignal | undefined,
+    errorOfAbort: (reason: unknown) => MetastoreError,
+  ): () => void {
+    const abort = (): void => source.abort(errorOfAbort(signal?.reason))
+    if (signal?.aborted) abort()
+    if (this.#closing.aborted) source.abort(this.#closing.reason)
+    signal?.addEventListener('abort', abort)
+    this.#pending.add(source)
+    return () => {
+      signal?.removeEventListener('abort', abort)
+      this.#pending.delete(source)
+    }
+  }
+
+  async #call<Request, Response>(
+    method: Method<Request, Response>,
+    init: Partial<Request>,
+    options: RpcOptions,
+    errorOfAbort: (reason: unknown) => MetastoreError,
+    beforeSend?: (link: Link) => void,
+  ): Promise<Response> {
+    const request = method.request.encode(method.request.create(init))
+    const attempt: Attempt = {
+      connect: (signal) => this.#connect(signal),
+      startOn: (link) => {
+        this.#keepAlives.follow(link)
+        beforeSend?.(link)
+        return callOn(withReason(link, options.reason), method.path, request, options)
+      },
+    }
+    return method.response.decode(await this.#send(attempt, init, options, errorOfAbort))
+  }
+
+  /** Returns the response, unless the timeout or the caller's signal comes first. */
+  async #send(
+    attempt: Attempt,
+    init: object,
+    options: RpcOptions,
+    errorOfAbort: (reason: unknown) => MetastoreError,
+  ): Promise<Buffer> {
+    const source = new CancelSource()
+    const unlink = this.#link(source, options.signal, errorOfAbort)
+    const timer = this.#clock.schedule(this.#timeoutMs + (options.waitMs ?? 0), () =>
+      source.abort(errorOfAbort(new MetastoreError('deadline-exceeded'))),
+    )
+    try {
+      return await this.#retry(attempt, source, options)
+    } catch (error) {
+      throw this.#channel.explain(error, init)
+    } finally {
+      timer.cancel()
+      unlink()
+    }
+  }
+
+  /** Retries until the request succeeds or fails with a non-retryable error. */
+  async #retry(
+    attempt: Attempt,
+    signal: CancelSignal,
+    { repeatable = false, onRetry }: RpcOptions,
+  ): Promise<Buffer> {
+    const startMs = this.#clock.nowMs()
+    let unreachable: MetastoreError | undefined
+    for (let failures = 1; ; failures++) {
+      if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
+      let link: Link | undefined
+      try {
+        link = await attempt.connect(signal)
+        // From here on the request may take effect, so a timeout must not claim that it was never sent.
+        unreachable = undefined
+        return await responseOf(attempt.startOn(link), signal)
+      } catch (error) {
+        if (link !== undefined) this.#failOver(link, error)
+        if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
+        // Without a link, it was the login that failed, and the request was never sent.
+        if (!this.#canBeSentAgain(error, repeatable || link === undefined)) throw error
+        if (this.#channel.isHopeless(error, startMs)) throw error
+        unreachable = hasCode(error, 'unreachable', 'learner-refuses') ? error : undefined
+      }
+      onRetry?.()
+      await pause(this.#clock, this.#channel.retryDelayMs(failures), signal)
+    }
+  }
+
+  async #connect(signal: CancelSignal): Promise<Link> {
+    // Wait for pending watches to be created, so they see this write.
+    const created = this.#watches.pendingCreation
+    if (created !== undefined) await abortable(created, signal)
+    return this.#channel.connect(signal)
+  }
+
+  #canBeSentAgain(error: unknown, isSafeToRepeat: boolean): boolean {
+    if (isSafeToRepeat && isUnavailable(error)) return true
+    return (
+      hadNoEffect(error) || isStaleAuth(error, this.#credentials) || this.#channel.needsVoter(error)
+    )
+  }
+
+  /** Leaves a server that has no leader, is a learner or is not responding. */
+  #failOver(link: Link, error: unknown): void {
+    const channel = this.#channel
+    // Creating many watches delays other requests, and each new connection would start over.
+    const isBusy = this.#watches.isCreatingOn(link) && !link.connection.isStalled
+    const isLate = hasCode(error, 'deadline-exceeded', 'request-timed-out') && !isBusy
+    const isRejected =
+      hasCode(error, 'no-leader') || channel.needsLogin(error) || channel.needsVoter(error)
+    if (!isLate && !isRejected) return
+    channel.retire(link.connection)
+    this.#watches.leave(link)
+  }
+}
+
+/** Reports a timeout as `unreachable` or `learner-refuses` if no server took the request. */
+function errorOfTimeout(reason: unknown, unreachable: MetastoreError | undefined): unknown {
+  const isLate = hasCode(reason, 'deadline-exceeded', 'request-timed-out')
+  return isLate && unreachable !== undefined ? unreachable : reason
+}
+
+function credentialsOf({ login, token, certificateUser }: ChannelOptions): Credentials {
+  if (login !== undefined) return 'password'
+  if (token) return 'token'
+  return certificateUser === undefined ? 'none' : 'certificate'
+}
+
+function etcdMethod<Request, Response>(
+  name: string,
+  request: MessageCodec<Request>,
+  response: MessageCodec<Response>,
+): Method<Request, Response> {
+  return { path: `/etcdserverpb.${name}`, request, response }
+}
+
+const methods = {
+  authenticate: etcdMethod('Auth/Authenticate', AuthenticateRequest, AuthenticateResponse),
+  range: etcdMethod('KV/Range', RangeRequest, RangeResponse),
+  put: etcdMethod('KV/Put', PutRequest, PutResponse),
+  deleteRange: etcdMethod('KV/DeleteRange', DeleteRangeRequest, DeleteRangeResponse),
+  txn: etcdMethod('KV/Txn', TxnRequest, TxnResponse),
+  leaseGrant: etcdMethod('Lease/LeaseGrant', LeaseGrantRequest, LeaseGrantResponse),
+  leaseRevoke: etcdMethod('Lease/LeaseRevoke', LeaseRevokeRequest, LeaseRevokeResponse),
+}

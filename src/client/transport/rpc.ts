@@ -1,0 +1,76 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { ProcessRef } from '../../base/time/process-ref.js'
+import type { MessageCodec } from '../../wire/index.js'
+
+export interface Method<Request, Response> {
+  /** For example, `/etcdserverpb.Maintenance/Status`. */
+  readonly path: string
+  readonly request: MessageCodec<Request>
+  readonly response: MessageCodec<Response>
+}
+
+export interface RpcOptions {
+  readonly signal?: CancelSignal | undefined
+  /** Recorded with the revision that the request creates. */
+  readonly reason?: string | undefined
+  /** The request is idempotent, so it can be retried if the response is lost. */
+  readonly repeatable?: boolean
+  /** A repeatable request that changes nothing, so it can also leave a frozen member early. */
+  readonly isRead?: boolean
+  /** If false, a member without a leader responds too. Default: true. */
+  readonly needsLeader?: boolean
+  /** How long the server is expected to hold the request. Extends the client's timeout. */
+  readonly waitMs?: number
+  /** Called after each failed attempt that the connection will repeat. */
+  readonly onRetry?: () => void
+}
+
+/** Calls any gRPC method, over the network or in process. */
+export interface Rpc {
+  /** The servers that requests go to. */
+  readonly endpoints: readonly string[]
+  /** Makes a unary request. Unless it is `repeatable`, it is retried only if it had no effect. */
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Partial<Request>,
+    options?: RpcOptions,
+  ): Promise<Response>
+  /**
+   * Makes a server-streaming request, with backpressure and without a timeout. A broken stream
+   * throws and is not resumed; the next request goes to the next server.
+   */
+  stream<Request, Response>(
+    method: Method<Request, Response>,
+    request: Partial<Request>,
+    options?: RpcOptions,
+  ): AsyncGenerator<Response, void>
+  /**
+   * Connects to one endpoint with the same credentials. The caller must close the result.
+   * @throws MetastoreError `configuration-invalid`
+   */
+  at(endpoint: string): Rpc & { close(): void }
+}
+
+/** Makes pending requests of `rpc`, and waits for a stream's next response, keep the process alive. */
+export function rpcWithProcessRef(processRef: ProcessRef, rpc: Rpc): Rpc {
+  return {
+    endpoints: rpc.endpoints,
+    call: (method, request, options) => processRef.during(rpc.call(method, request, options)),
+    async *stream(method, request, options) {
+      const responses = rpc.stream(method, request, options)
+      try {
+        for (;;) {
+          const next = await processRef.during(responses.next())
+          if (next.done) return
+          yield next.value
+        }
+      } finally {
+        await responses.return()
+      }
+    },
+    at(endpoint) {
+      const other = rpc.at(endpoint)
+      return { ...rpcWithProcessRef(processRef, other), close: () => other.close() }
+    },
+  }
+}

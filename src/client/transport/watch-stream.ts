@@ -1,0 +1,171 @@
+import { CancelSource } from '../../base/cancel-signal.js'
+import { type Credentials, isTemporary } from '../../base/errors/error-kinds.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause } from '../../base/time/clock.js'
+import type { WatchResponse } from '../../wire/index.js'
+import type { WatchControl, WatchListener } from '../concurrency/index.js'
+import type { Channel, Link } from './channel.js'
+import { errorOfRejection } from './open-call.js'
+import { RemoteWatch, type WatchHost } from './remote-watch.js'
+import { WatchCall } from './watch-call.js'
+
+export interface WatchStreamOptions {
+  readonly channel: Channel
+  readonly clock: Clock
+  readonly credentials: Credentials
+  /** Retires the link's connection if the error calls for another server or a new login. */
+  readonly failOver: (link: Link, error: unknown) => void
+}
+
+/**
+ * Runs all watches of a client on one stream, which is open while there are any. After a temporary
+ * error, they resume together on the next server.
+ */
+export class WatchStream implements WatchHost {
+  readonly #options: WatchStreamOptions
+  /** With the time at which each was first started. */
+  readonly #watches = new Map<RemoteWatch, number>()
+  #running: CancelSource | undefined
+  #current: { readonly call: WatchCall; readonly end: (error: unknown) => void } | undefined
+  #failures = 0
+  #uncreatedCount = 0
+  #allCreated = Promise.resolve()
+
+  constructor(options: WatchStreamOptions) {
+    this.#options = options
+  }
+
+  /** Resolves once the watches so far are created or closed. Undefined if they already are. */
+  get pendingCreation(): Promise<void> | undefined {
+    return this.#uncreatedCount === 0 ? undefined : this.#allCreated
+  }
+
+  watch(listener: WatchListener): WatchControl {
+    let resolve = (): void => {}
+    const created = new Promise<void>((settle) => {
+      resolve = settle
+    })
+    this.#uncreatedCount++
+    this.#allCreated = this.#allCreated.then(() => created)
+    return new RemoteWatch(this, listener, () => {
+      this.#uncreatedCount--
+      resolve()
+    })
+  }
+
+  start(watch: RemoteWatch): void {
+    if (!this.#watches.has(watch)) this.#watches.set(watch, this.#options.clock.nowMs())
+    this.#current?.call.start(watch)
+    if (this.#running !== undefined) return
+    this.#running = new CancelSource()
+    this.#failures = 0
+    void this.#run(this.#running)
+  }
+
+  suspend(watch: RemoteWatch): void {
+    this.#current?.call.suspend(watch)
+  }
+
+  requestProgress(watch: RemoteWatch): void {
+    this.#current?.call.requestProgress(watch)
+  }
+
+  remove(watch: RemoteWatch): void {
+    if (!this.#watches.delete(watch)) return
+    if (this.#watches.size > 0) {
+      this.#current?.call.remove(watch)
+      return
+    }
+    this.#running?.abort(undefined)
+    this.#running = undefined
+    this.#current?.end(undefined)
+  }
+
+  isCreatingOn({ connection }: Link): boolean {
+    return this.#current?.call.link.connection === connection && this.#current.call.isCreating
+  }
+
+  /** Moves the watches off a retired connection, where a new watch would hold up all requests. */
+  leave({ connection }: Link): void {
+    if (this.#current?.call.link.connection !== connection) return
+    this.#current.end(new MetastoreError('connection-lost'))
+  }
+
+  /** Ends every watch with the error. */
+  end(error: MetastoreError): void {
+    this.#current?.call.close()
+    for (const watch of [...this.#watches.keys()]) watch.end(error)
+  }
+
+  async #run(running: CancelSource): Promise<void> {
+    const { channel, clock, failOver } = this.#options
+    while (!running.aborted) {
+      let link: Link | undefined
+      try {
+        link = await channel.connect(running)
+        if (!running.aborted) await this.#watchOn(link)
+      } catch (error) {
+        if (running.aborted) return
+        if (link !== undefined) failOver(link, error)
+        this.#onFailure(error)
+      }
+      await pause(clock, channel.retryDelayMs(++this.#failures), running)
+    }
+  }
+
+  /** Rejects with the error that ended the stream, unless that was the fault of one watch. */
+  #watchOn(link: Link): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const end = (error: unknown): void => {
+        call.close()
+        this.#current = undefined
+        const culprit = this.#isTemporary(error) ? undefined : call.oversizedWatch
+        if (error === undefined || culprit === undefined) {
+          reject(error)
+          return
+        }
+        this.#fail(culprit, error)
+        for (const watch of [...this.#watches.keys()]) watch.interrupted()
+        resolve()
+      }
+      const call = new WatchCall(link, {
+        onEstablished: () => {
+          this.#failures = 0
+        },
+        onCanceled: (watch, response) => this.#onCanceled(watch, response),
+        onEnd: end,
+      })
+      this.#current = { call, end }
+      for (const watch of this.#watches.keys()) if (!watch.isSuspended) call.start(watch)
+    })
+  }
+
+  #onCanceled(watch: RemoteWatch, response: WatchResponse): void {
+    const error = errorOfRejection(response.cancelReason)
+    // A stream keeps the token that opened it, so a new login also needs a new stream.
+    if (error.code !== 'watch-canceled' && this.#isTemporary(error)) {
+      this.#current?.end(error)
+    } else {
+      const cancelReason = this.#options.channel.explainText(response.cancelReason, watch.request)
+      watch.receive({ ...response, cancelReason }, 0)
+    }
+  }
+
+  #onFailure(error: unknown): void {
+    const isFinal = !this.#isTemporary(error)
+    for (const [watch, startMs] of [...this.#watches]) {
+      if (isFinal || this.#options.channel.isHopeless(error, startMs)) this.#fail(watch, error)
+      else watch.interrupted()
+    }
+  }
+
+  #fail(watch: RemoteWatch, error: unknown): void {
+    const failure = this.#options.channel.explain(error, watch.request)
+    watch.end(failure instanceof MetastoreError ? failure : new MetastoreError('server-failed'))
+  }
+
+  #isTemporary(error: unknown): boolean {
+    const { channel, credentials } = this.#options
+    return isTemporary(error, credentials) || channel.needsVoter(error)
+  }
+}

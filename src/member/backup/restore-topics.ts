@@ -1,0 +1,80 @@
+import { join } from 'node:path'
+import { systemFileSystem as files } from '../../base/disk/file-system.js'
+import { systemCodeOf } from '../../base/disk/io-errors.js'
+import { configurationError, messageOf } from '../../base/errors/errors.js'
+import { SystemRandom } from '../../base/random.js'
+import { systemClock } from '../../base/time/clock.js'
+import type { EtcdSnapshot } from '../../store/backup/index.js'
+import {
+  checkRecords,
+  type RecordsSource,
+  type RecordsSummary,
+  type RestorePlan,
+  readRecords,
+  recordsPathOf,
+  type SavedPartition,
+  type SavedTopics,
+} from '../../topics/backup/index.js'
+import { type RestoredReplica, restoreReplicas } from '../../topics/partitions/index.js'
+import type { DataDirectory } from '../data-directory/data-directory.js'
+
+export interface PlannedRecords {
+  readonly source: RecordsSource
+  readonly plan: RestorePlan
+}
+
+export interface FoundRecords {
+  readonly source: RecordsSource
+  readonly summary: RecordsSummary
+}
+
+/**
+ * Verifies the records file beside the snapshot at `snapshotPath`, if there is one.
+ * @throws MetastoreError naming the file: `configuration-invalid` if it is unreadable,
+ * `data-corrupt` if it is corrupt or belongs to another snapshot
+ */
+export async function findRecords(
+  snapshotPath: string,
+  snapshot: EtcdSnapshot,
+  topics: SavedTopics,
+): Promise<FoundRecords | undefined> {
+  const path = recordsPathOf(snapshotPath)
+  const source = { files, path, snapshot, topics }
+  try {
+    return { source, summary: await checkRecords(source) }
+  } catch (error) {
+    const code = systemCodeOf(error)
+    if (code === 'ENOENT' || code === 'ENAMETOOLONG') return undefined
+    throw code === undefined ? error : configurationError(`${path}: ${messageOf(error)}`, error)
+  }
+}
+
+/** Creates the member's partition storage, with the replicas that the plan assigns to it. */
+export async function restorePartitions(
+  { storage, identity: { memberId } }: DataDirectory,
+  records: PlannedRecords | undefined,
+): Promise<void> {
+  const options = {
+    fileSystem: storage.fileSystem,
+    directory: join(storage.directory, 'partitions'),
+    memberId,
+    random: new SystemRandom(),
+    clock: systemClock,
+  }
+  if (records === undefined) return restoreReplicas(options, [])
+  await readRecords(records.source, (partitions) =>
+    restoreReplicas(options, replicasOf(memberId, records.plan, partitions)),
+  )
+}
+
+async function* replicasOf(
+  memberId: bigint,
+  plan: RestorePlan,
+  partitions: AsyncIterable<SavedPartition>,
+): AsyncGenerator<RestoredReplica, void> {
+  for await (const { groupId: id, batches, ...transfer } of partitions) {
+    const replicas = plan.replicas.get(id)
+    if (replicas?.includes(memberId) !== true) continue
+    yield { id, replicas, batches, transfer: transfer.summary.length > 0 ? transfer : undefined }
+  }
+}

@@ -1,0 +1,215 @@
+import { systemFileSystem as files } from '../../base/disk/file-system.js'
+import { systemCodeOf } from '../../base/disk/io-errors.js'
+import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { randomPositiveId, SystemRandom } from '../../base/random.js'
+import { createLogOfRestored, restoredPosition } from '../../consensus/driver/index.js'
+import { EtcdSnapshot, raiseRevision } from '../../store/backup/index.js'
+import {
+  MemoryEngine,
+  type ReplaceableEngine,
+  ReplaceableLevelEngine,
+} from '../../store/engine/index.js'
+import { ReplicatedState } from '../../store/index.js'
+import {
+  type Change,
+  type Lease,
+  restoreContents,
+  type StateContents,
+} from '../../store/mvcc/index.js'
+import { type RecordsSummary, RestorePlan, SavedTopics } from '../../topics/backup/index.js'
+import type { RevisionInfo } from '../../wire/index.js'
+import { newIdentities } from '../admission/identities.js'
+import { writeIdentities } from '../admission/identities-file.js'
+import { configuredIdentity } from '../bootstrap/bootstrap.js'
+import type { MemberConfiguration } from '../configuration/index.js'
+import {
+  DataDirectory,
+  directoryError,
+  type MemberIdentity,
+} from '../data-directory/data-directory.js'
+import { RestoreTarget } from '../data-directory/restore-target.js'
+import { systemDisk } from '../system/disk.js'
+import { findRecords, type PlannedRecords, restorePartitions } from './restore-topics.js'
+
+/**
+ * Opens a snapshot and passes it to `work`.
+ * @throws MetastoreError naming the file: `configuration-invalid` if it is unreadable,
+ * `data-corrupt` if it is corrupt
+ */
+export async function withSnapshot<T>(
+  path: string,
+  work: (snapshot: EtcdSnapshot) => Promise<T>,
+): Promise<T> {
+  const file = await files.open(path, 'read').catch((error: unknown) => {
+    throw configurationError(messageOf(error), error)
+  })
+  try {
+    return await work(await EtcdSnapshot.open(file).catch(nameFile(path)))
+  } finally {
+    await file.close()
+  }
+}
+
+/** Adds the file name to the error for a corrupt or unreadable snapshot. */
+export function nameFile(path: string): (error: unknown) => never {
+  return (error) => {
+    const code = systemCodeOf(error) === undefined ? 'data-corrupt' : 'configuration-invalid'
+    throw new MetastoreError(code, `${path}: ${messageOf(error)}`, { cause: error })
+  }
+}
+
+export interface RestoreOptions {
+  /** Path to the snapshot file. */
+  readonly path: string
+  readonly configuration: MemberConfiguration
+  /** Default: derived from the configuration. */
+  readonly identity?: MemberIdentity
+  /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
+  readonly raisedBy: number
+  /** Called with the number of changes read so far. */
+  readonly onRestored: (changes: number) => void
+}
+
+export interface Restored {
+  readonly revision: number
+  readonly changes: number
+  readonly leases: number
+  readonly topics: number
+  /** Undefined if the snapshot has no records file. */
+  readonly records: RecordsSummary | undefined
+}
+
+/**
+ * Creates the data directory for a member of a new cluster from a snapshot. All members must be
+ * restored from the same snapshot. The directory is completed only if the whole snapshot is valid,
+ * and so is its records file, if there is one. An interrupted restore can be repeated.
+ * @throws MetastoreError `data-directory-unusable` if data already exists; `data-corrupt`, naming
+ * the file; `no-space`, `disk-failed`
+ */
+export function restoreDataDirectory(options: RestoreOptions): Promise<Restored> {
+  return withSnapshot(options.path, (snapshot) => restore(snapshot, options))
+}
+
+async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise<Restored> {
+  const { configuration, path, raisedBy } = options
+  const { dataDirectory, walDirectory } = configuration
+  if (dataDirectory === undefined) throw directoryError('--data-dir is required')
+  const configured =
+    options.identity === undefined
+      ? configuredIdentity(configuration)
+      : { identity: options.identity, source: undefined }
+  const directories = { disk: systemDisk, dataDirectory, walDirectory, configured }
+  await DataDirectory.finishSettingAside(directories)
+  const target = new RestoreTarget(directories)
+  await target.check()
+  const savedRevision = Math.max(snapshot.revision, snapshot.compactedRevision)
+  const topics = await SavedTopics.read(snapshot).catch(nameFile(path))
+  // A damaged snapshot must not be reported as a mismatched records file.
+  const found = await findRecords(path, snapshot, topics).catch(async (error: unknown) => {
+    await snapshot.checkChecksum().catch(nameFile(path))
+    throw error
+  })
+  const read = new ReadContents(snapshot, options)
+  let { identity } = configured
+  let contents: StateContents = read
+  let records: PlannedRecords | undefined
+  if (found !== undefined && topics.count > 0) {
+    const plan = new RestorePlan(topics, identity.founders, savedRevision + 1)
+    const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)
+    identity = { ...identity, clusterId }
+    contents = plan.applyTo(read)
+    records = { source: found.source, plan }
+  }
+  const revision = savedRevision + (records === undefined ? 0 : 1) + raisedBy
+  await target.create(identity, async (directory) => {
+    await fill(directory, raisedBy === 0 ? contents : raiseRevision(contents, revision))
+    const directoryId = randomPositiveId(new SystemRandom())
+    await writeIdentities(directory.storage, newIdentities(directoryId, Math.max(revision, 1)))
+    await snapshot.checkChecksum().catch(nameFile(path))
+    if (topics.count > 0) await restorePartitions(directory, records)
+  })
+  const { changeCount: changes, leaseCount: leases } = read
+  return { revision, changes, leases, topics: topics.count, records: found?.summary }
+}
+
+/** Counts the items read from a snapshot, and adds the file name to errors. */
+class ReadContents implements StateContents {
+  readonly #snapshot: EtcdSnapshot
+  readonly #options: RestoreOptions
+  changeCount = 0
+  leaseCount = 0
+
+  constructor(snapshot: EtcdSnapshot, options: RestoreOptions) {
+    this.#snapshot = snapshot
+    this.#options = options
+  }
+
+  get compactedRevision(): number {
+    return this.#snapshot.compactedRevision
+  }
+
+  get alarms() {
+    return this.#snapshot.alarms
+  }
+
+  get auth() {
+    return this.#snapshot.auth
+  }
+
+  get prefixOwner() {
+    return this.#snapshot.prefixOwner
+  }
+
+  changes(): AsyncIterable<readonly Change[]> {
+    return this.#read(this.#snapshot.changes(), (count) => {
+      this.changeCount += count
+      this.#options.onRestored(this.changeCount)
+    })
+  }
+
+  leases(): AsyncIterable<readonly Lease[]> {
+    return this.#read(this.#snapshot.leases(), (count) => {
+      this.leaseCount += count
+    })
+  }
+
+  revisionInfos(): AsyncIterable<readonly RevisionInfo[]> {
+    return this.#read(this.#snapshot.revisionInfos(), () => {})
+  }
+
+  async *#read<T>(
+    chunks: AsyncIterable<readonly T[]>,
+    onRead: (count: number) => void,
+  ): AsyncGenerator<readonly T[], void> {
+    try {
+      for await (const some of chunks) {
+        onRead(some.length)
+        yield some
+      }
+    } catch (error) {
+      nameFile(this.#options.path)(error)
+    }
+  }
+}
+
+async function fill(directory: DataDirectory, contents: StateContents): Promise<void> {
+  const { engine: kind, founders, clusterId, memberId } = directory.identity
+  const engine: ReplaceableEngine =
+    kind === 'memory'
+      ? new MemoryEngine()
+      : await ReplaceableLevelEngine.open({ folder: directory.levelFolder })
+  try {
+    const indexFolder = kind === 'level' ? directory.indexFolder : undefined
+    await restoreContents(engine, contents, restoredPosition, indexFolder)
+    await createLogOfRestored({
+      groupId: clusterId,
+      memberId,
+      initialVoters: founders.map(({ id }) => id),
+      random: new SystemRandom(),
+      storage: directory.storage,
+      inMemory: kind === 'memory' ? await ReplicatedState.open(engine) : undefined,
+    })
+  } finally {
+    await engine.close()
+  }
+}

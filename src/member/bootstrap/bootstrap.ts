@@ -1,0 +1,192 @@
+import { join } from 'node:path'
+import type { ErrorCode } from '../../base/errors/error-catalogue.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { clusterIdOf, initialMemberId, toHexId } from '../../base/ids.js'
+import type { Logger } from '../../base/logging/logger.js'
+import { incompatiblePeer } from '../../consensus/peers/index.js'
+import { identitiesFileName } from '../admission/identities-file.js'
+import type { MemberConfiguration } from '../configuration/index.js'
+import {
+  type ConfiguredIdentity,
+  DataDirectory,
+  type DataDirectoryOptions,
+  directoryError,
+  isSameMember,
+  type MemberIdentity,
+} from '../data-directory/data-directory.js'
+import type { MemberDisk } from '../environment.js'
+import type { BootstrapConflict } from './bootstrap-check.js'
+
+/**
+ * Determines a starting member's identity and whether it has run before, from its data directory
+ * or, if there is none, its configuration.
+ */
+export class Bootstrap {
+  /** Whether the member has data from a previous run. */
+  readonly hasData: boolean
+  readonly identity: MemberIdentity
+  /**
+   * Whether the member must ask its peers if it has run before. A member that lost its data has
+   * forgotten its vote and could vote twice in one term.
+   */
+  readonly mustAskPeers: boolean
+  readonly #configured: ConfiguredIdentity
+  readonly #options: DataDirectoryOptions | undefined
+
+  private constructor(
+    configured: ConfiguredIdentity,
+    options: DataDirectoryOptions | undefined,
+    known: MemberIdentity | undefined,
+    hasData: boolean,
+    isJoining = false,
+  ) {
+    this.hasData = hasData
+    this.identity = known ?? configured.identity
+    const { founders, memberId } = this.identity
+    // A joining member has peers even if it was the only initial member.
+    this.mustAskPeers = isJoining || (!hasData && founders.some(({ id }) => id !== memberId))
+    this.#configured = configured
+    this.#options = options
+  }
+
+  /**
+   * Does not modify the disk.
+   * @throws MetastoreError `configuration-invalid`, `data-directory-unusable`
+   */
+  static async inspect(
+    configuration: MemberConfiguration,
+    disk: MemberDisk,
+    version?: string,
+  ): Promise<Bootstrap> {
+    const { dataDirectory, walDirectory } = configuration
+    const configured = configuredIdentity(configuration)
+    const options =
+      dataDirectory === undefined
+        ? undefined
+        : { disk, dataDirectory, walDirectory, configured, version }
+    const known = options === undefined ? undefined : await DataDirectory.inspect(options)
+    const storage = disk.logStorage
+    const hasData =
+      storage === undefined
+        ? known !== undefined
+        : await storage.fileSystem.exists(join(storage.directory, 'log'))
+    return new Bootstrap(configured, options, known, hasData)
+  }
+
+  /** Returns the bootstrap state for a member that joins a cluster under the assigned identity. */
+  joining(identity: MemberIdentity): Bootstrap {
+    const configured = { identity, source: undefined }
+    const options = this.#options && { ...this.#options, configured }
+    return new Bootstrap(configured, options, undefined, false, true)
+  }
+
+  /** Undefined for a member without a data directory. */
+  get directoryOptions(): DataDirectoryOptions | undefined {
+    return this.#options
+  }
+
+  /**
+   * @throws MetastoreError `data-lost` if a peer reports that this member has run before,
+   * `data-directory-unusable` if that cannot be ruled out
+   */
+  requireFirstStart(conflict: BootstrapConflict | undefined): void {
+    if (conflict === undefined) return
+    const member = `member ${toHexId(this.identity.memberId)}`
+    const peer = `member ${toHexId(conflict.peerId)}`
+    if (conflict.response === 'incompatible') {
+      throw this.#error('data-directory-unusable', `${peer}: ${incompatiblePeer}`)
+    }
+    if (conflict.response === 'remembers') throw this.replacedError(conflict.peerId)
+    const problem = `timed out asking ${peer} whether ${member} has already been bootstrapped; try again`
+    throw this.#error('data-directory-unusable', problem)
+  }
+
+  /** The error for an empty member that the peer knew with its data. */
+  replacedError(peerId: bigint): MetastoreError {
+    const problem =
+      `member ${toHexId(this.identity.memberId)} has already been bootstrapped, according to member ${toHexId(peerId)}; ` +
+      'restarting it without its data could lose committed writes; ' +
+      'start it with --replace and its name to rejoin as a new member'
+    return this.#error('data-lost', problem)
+  }
+
+  /** The error for a member whose data does not belong with that of the peers. */
+  mismatchError(peerIds: readonly bigint[]): MetastoreError {
+    const problem =
+      `its data and that of member ${peerIds.map(toHexId).join(' and ')} come from different bootstraps of the cluster, ` +
+      `according to their ${identitiesFileName}: some members started on empty directories or from a backup. No data was changed. ` +
+      "To keep this member's data, stop the others, move their data directories away, start this member once with --force-new-cluster, and add them as new members. " +
+      "To keep theirs, move this member's data directory away, and start it with --replace and its name"
+    return this.#error('bootstrap-mismatch', problem)
+  }
+
+  /**
+   * Locks the data directory, creating it if needed. Returns undefined for a member without one.
+   * @throws MetastoreError `data-directory-unusable`
+   */
+  async openDirectory(logger: Logger): Promise<DataDirectory | undefined> {
+    const directory =
+      this.#options === undefined ? undefined : await DataDirectory.open(this.#options)
+    if (directory !== undefined && !isSameMember(directory.identity, this.identity)) {
+      await directory.close()
+      throw directoryError(
+        `${this.#options?.dataDirectory}: was just initialized by another member`,
+      )
+    }
+    this.#warnOfIgnoredFlags(logger)
+    if (directory?.hasFragileLock) {
+      logger.warn(
+        'the data directory is protected only by a POSIX record lock; do not copy or reopen it from this process',
+      )
+    }
+    return directory
+  }
+
+  #warnOfIgnoredFlags(logger: Logger): void {
+    const { source, identity: configured } = this.#configured
+    const { founders, memberId } = this.identity
+    // The ID of a member that joined later is not derived from its configuration.
+    if (source === undefined || founders.every(({ id }) => id !== memberId)) return
+    // A cluster that was restored with records does not have the ID that its initial members imply.
+    const clusterId = clusterIdOf(founders.map(({ id }) => id))
+    if (memberId !== configured.memberId) {
+      logger.warn(
+        `${source} member ${toHexId(configured.memberId)}, but have no effect: ` +
+          `the data directory belongs to member ${toHexId(memberId)}`,
+      )
+    } else if (clusterId !== configured.clusterId) {
+      logger.warn(
+        '--initial-cluster has no effect: the data directory already records the initial members',
+      )
+    }
+  }
+
+  #error(code: ErrorCode, problem: string): MetastoreError {
+    const directory = this.#options?.dataDirectory
+    const place = directory === undefined ? '' : `data directory ${directory}: `
+    return new MetastoreError(code, `${place}${problem}`)
+  }
+}
+
+/**
+ * Derives the member's identity from its configuration. The IDs match those that etcd derives from
+ * the same flags.
+ */
+export function configuredIdentity(configuration: MemberConfiguration): ConfiguredIdentity {
+  const { engine, name, initialCluster, initialClusterToken } = configuration
+  const idOf = (peerUrls: readonly string[]) => initialMemberId(peerUrls, initialClusterToken)
+  const founders = initialCluster.map((member) => ({ id: idOf(member.peerUrls), ...member }))
+  return {
+    identity: {
+      engine,
+      name,
+      memberId: idOf(configuration.initialAdvertisePeerUrls),
+      clusterId: clusterIdOf(founders.map(({ id }) => id)),
+      founders,
+    },
+    source:
+      configuration.identityGiven && configuration.initialClusterState === 'new'
+        ? '--initial-advertise-peer-urls and --initial-cluster-token specify'
+        : undefined,
+  }
+}

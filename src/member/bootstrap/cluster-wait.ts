@@ -1,0 +1,62 @@
+import { abortable } from '../../base/cancel-signal.js'
+import { hasCode } from '../../base/errors/errors.js'
+import { type Clock, pause } from '../../base/time/clock.js'
+import type { Store } from '../../store/index.js'
+
+export interface ClusterWaitOptions {
+  readonly clock: Clock
+  readonly timeoutMs: number
+  readonly retryIntervalMs: number
+  /** Each aborts startup; a pending wait then throws the abort reason. */
+  readonly signals: readonly AbortSignal[]
+}
+
+/** Waits for the cluster during startup. All waits share one `timeoutMs` deadline. */
+export class ClusterWait {
+  readonly #options: ClusterWaitOptions
+  readonly #ended: AbortSignal
+
+  constructor(options: ClusterWaitOptions) {
+    this.#options = options
+    // Node 20 can garbage-collect an AbortSignal.timeout inside AbortSignal.any, so that it never
+    // fires.
+    const timeout = new AbortController()
+    options.clock.schedule(options.timeoutMs, () => timeout.abort())
+    this.#ended = AbortSignal.any([...options.signals, timeout.signal])
+  }
+
+  /** Returns true once a leader is known and committed entries are applied, or false on timeout. */
+  async untilApplied(store: Store): Promise<boolean> {
+    while (!this.#ended.aborted) {
+      try {
+        await store.range({ key: Buffer.of(0) }, { signal: this.#ended })
+        return true
+      } catch (error) {
+        if (this.#ended.aborted) break
+        if (!isTemporary(error)) throw error
+        await pause(this.#options.clock, this.#options.retryIntervalMs, this.#ended)
+      }
+    }
+    this.#throwIfAborted()
+    return false
+  }
+
+  /** Returns true once `work` is done, or false on timeout, in which case the work continues. */
+  async untilDone(work: Promise<void>): Promise<boolean> {
+    const isDone = await abortable(work, this.#ended).then(
+      () => true,
+      (error: unknown) => (error === this.#ended.reason ? false : Promise.reject(error)),
+    )
+    this.#throwIfAborted()
+    return isDone
+  }
+
+  #throwIfAborted(): void {
+    for (const signal of this.#options.signals) signal.throwIfAborted()
+  }
+}
+
+/** Whether the error is expected while the cluster has no leader. */
+function isTemporary(error: unknown): boolean {
+  return hasCode(error, 'request-timed-out', 'no-leader', 'leader-changed', 'leader-failed')
+}

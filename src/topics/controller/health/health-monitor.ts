@@ -1,0 +1,230 @@
+import { BackgroundTask } from '../../../base/background-task.js'
+import type { CancelSignal } from '../../../base/cancel-signal.js'
+import { toHexId } from '../../../base/ids.js'
+import { pause } from '../../../base/time/clock.js'
+import {
+  type BrokerRequest,
+  type ImpairedReplica,
+  ImpairmentsResponse,
+  Partition,
+  Topic,
+} from '../../../wire/index.js'
+import type { BrokerContext } from '../context.js'
+import type { Metadata } from '../metadata/metadata.js'
+import { groupIdOf, hostsOf, type TopicMetadata } from '../metadata/metadata-schema.js'
+import { within } from '../within.js'
+import { logConditions } from './condition-log.js'
+import { HealthLog, type HealthSummary } from './health-log.js'
+import { Impairments } from './impairments.js'
+import {
+  assess,
+  dataLost,
+  isLost,
+  noPartitions,
+  type PartitionState,
+  partitionStates,
+} from './partition-health.js'
+
+const intervalMs = 1_000
+const timeoutMs = 2_000
+const roundsPerScan = 10
+const maxExamples = 5
+
+export interface HealthMonitorOptions extends BrokerContext {
+  readonly metadata: Metadata
+  readonly reaches: (id: bigint) => boolean
+  readonly ask: (
+    id: bigint,
+    request: Partial<BrokerRequest>,
+    signal: CancelSignal,
+  ) => Promise<Buffer>
+}
+
+interface Report {
+  readonly digest: string
+  /** Keyed by group ID. */
+  readonly replicas: ReadonlyMap<bigint, ImpairedReplica>
+}
+
+/**
+ * This member's view of every partition's health. Brokers are polled for their impaired replicas:
+ * unlike metadata, that works without a cluster leader and on a full disk.
+ */
+export class HealthMonitor {
+  readonly local: Impairments
+  readonly #options: HealthMonitorOptions
+  /** Keyed by broker ID. */
+  readonly #reports = new Map<bigint, Report>()
+  readonly #polling = new Set<bigint>()
+  readonly #stopLogging: () => void
+  readonly #task: BackgroundTask
+  #summary: { readonly inputs: string; readonly value: HealthSummary } | undefined
+
+  /** Starts immediately. */
+  constructor(options: HealthMonitorOptions) {
+    this.#options = options
+    this.local = new Impairments(options.memberId, options.groups)
+    this.#stopLogging = logConditions(options)
+    this.#task = new BackgroundTask((closing) => this.#run(closing))
+  }
+
+  /** Visits the partitions only if something has changed since the last call. */
+  summary(): HealthSummary {
+    const { metadata, reaches } = this.#options
+    this.#refreshLocal()
+    const up = new Set([...metadata.online].filter(reaches))
+    const digests = [...this.#reports].map(([id, { digest }]) => `${id}:${digest}`)
+    const inputs = `${metadata.revision} ${[...up]} ${digests}`
+    if (this.#summary?.inputs !== inputs) this.#summary = { inputs, value: this.#summarize(up) }
+    return this.#summary.value
+  }
+
+  /** Adds each partition's health to a topic's description. */
+  annotate(topic: Topic): Topic {
+    this.#refreshLocal()
+    const partitions = topic.partitions.map((each) => {
+      const hosts = new Map([...each.replicas, ...each.movingTo].map((it) => [it.brokerId, it]))
+      const isUp = (id: bigint) => hosts.get(id)?.isOnline === true && this.#options.reaches(id)
+      const impaired = this.#impaired(groupIdOf(topic.topicId, each.partition), [...hosts.keys()])
+      const replicas = each.replicas.map(({ brokerId }) => brokerId)
+      const health = assess({ replicas, leaderId: each.leaderId, impaired }, isUp)
+      const { offline: isOffline, underReplicated: isUnderReplicated } = health
+      return Partition.create({ ...each, isOffline, isUnderReplicated, impaired })
+    })
+    return Topic.create({ ...topic, partitions })
+  }
+
+  /**
+   * Costs no request unless a replica was last reported as lost. That is confirmed first, because
+   * the loss may just have been accepted.
+   * @throws MetastoreError `partition-data-lost`
+   */
+  async requireNotLost(name: string, partition: number, signal: CancelSignal): Promise<void> {
+    const { metadata, store, reaches } = this.#options
+    const topic = metadata.topics.get(name)
+    if (topic === undefined) return
+    this.#refreshLocal()
+    if (!this.seemsLost(topic, partition)) return
+    const [lost] = await this.lostReplicas(topic, partition, signal)
+    if (lost === undefined) return
+    const members = await store.members()
+    const nameOf = (id: bigint) => members.find((each) => each.id === id)?.name || toHexId(id)
+    const down = hostsOf(topic, partition)
+      .filter((id) => !reaches(id))
+      .map(nameOf)
+    throw dataLost({ topic: name, partition, replica: lost, broker: nameOf(lost.brokerId), down })
+  }
+
+  /** Whether the latest reports, which can lag by a second, show a lost replica. */
+  seemsLost(topic: TopicMetadata, partition: number): boolean {
+    return this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition)).some(isLost)
+  }
+
+  /** Asks the partition's brokers now. Those that do not respond are left out. */
+  async lostReplicas(
+    topic: TopicMetadata,
+    partition: number,
+    signal: CancelSignal | undefined,
+  ): Promise<ImpairedReplica[]> {
+    const request = { groupId: groupIdOf(topic.id, partition), impairments: { digest: '' } }
+    const responses = await Promise.all(
+      hostsOf(topic, partition).map((id) => this.#ask(id, request, signal)),
+    )
+    const groups = responses.flatMap((response) => response?.groups ?? [])
+    return groups.flatMap(({ replica }) => replica ?? []).filter(isLost)
+  }
+
+  /** Polls these brokers without waiting for the next round. */
+  async refresh(brokers: readonly bigint[], signal: CancelSignal | undefined): Promise<void> {
+    await Promise.all(brokers.map((id) => this.#poll(id, signal)))
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    this.local.close()
+    this.#stopLogging()
+    await this.#task.close()
+  }
+
+  async #run(closing: CancelSignal): Promise<void> {
+    const { clock, logger, metadata } = this.#options
+    const log = new HealthLog(logger)
+    for (let round = 1; ; round++) {
+      await pause(clock, intervalMs, closing)
+      if (closing.aborted) return
+      if (round % roundsPerScan === 0) this.local.scan()
+      log.sample(this.summary())
+      for (const id of this.#reports.keys()) if (!metadata.brokers.has(id)) this.#reports.delete(id)
+      if (metadata.topics.size === 0) continue
+      for (const id of metadata.brokers) {
+        if (this.#polling.has(id)) continue
+        this.#polling.add(id)
+        void this.#poll(id, closing).then(() => this.#polling.delete(id))
+      }
+    }
+  }
+
+  async #poll(id: bigint, signal: CancelSignal | undefined): Promise<void> {
+    if (id === this.#options.memberId) return
+    const known = this.#reports.get(id)
+    const response = await this.#ask(id, { impairments: { digest: known?.digest ?? '' } }, signal)
+    if (response === undefined) this.#reports.delete(id)
+    else if (response.digest !== known?.digest) this.#reports.set(id, reportOf(response))
+  }
+
+  #refreshLocal(): void {
+    const { memberId } = this.#options
+    const known = this.#reports.get(memberId)
+    const response = this.local.report(known?.digest ?? '')
+    if (response.digest !== known?.digest) this.#reports.set(memberId, reportOf(response))
+  }
+
+  /** Undefined if the broker is down, or of a release that does not report impairments. */
+  async #ask(
+    id: bigint,
+    request: Partial<BrokerRequest>,
+    signal: CancelSignal | undefined,
+  ): Promise<ImpairmentsResponse | undefined> {
+    const { clock, reaches, ask } = this.#options
+    if (!reaches(id)) return undefined
+    let response: ImpairmentsResponse | undefined
+    await within(clock, timeoutMs, signal, async (limited) => {
+      response = ImpairmentsResponse.decode(await ask(id, request, limited))
+    }).catch(() => undefined)
+    return response
+  }
+
+  #impaired(groupId: bigint, hosts: readonly bigint[]): ImpairedReplica[] {
+    const impaired: ImpairedReplica[] = []
+    for (const id of hosts) {
+      const replica = this.#reports.get(id)?.replicas.get(groupId)
+      if (replica !== undefined) impaired.push(replica)
+    }
+    return impaired
+  }
+
+  #summarize(up: ReadonlySet<bigint>): HealthSummary {
+    const { metadata } = this.#options
+    const isUp = (id: bigint) => up.has(id)
+    const totals = { ...noPartitions }
+    const examples = new Map<PartitionState, string[]>(partitionStates.map((state) => [state, []]))
+    for (const topic of metadata.topics.values()) {
+      for (const [partition, replicas] of topic.partitions.entries()) {
+        const leaderId = metadata.leaderOf(topic.name, partition)?.leaderId ?? 0n
+        const impaired = this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition))
+        const health = assess({ replicas, leaderId, impaired }, isUp)
+        for (const state of partitionStates) {
+          if (!health[state] || ++totals[state] > maxExamples) continue
+          examples.get(state)?.push(`${topic.name}/${partition}`)
+        }
+      }
+    }
+    return { totals, examples: [...examples.values()].find(({ length }) => length > 0) ?? [] }
+  }
+}
+
+function reportOf({ digest, groups }: ImpairmentsResponse): Report {
+  const replicas = new Map<bigint, ImpairedReplica>()
+  for (const { groupId, replica } of groups) if (replica) replicas.set(groupId, replica)
+  return { digest, replicas }
+}

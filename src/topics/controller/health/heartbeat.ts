@@ -1,0 +1,112 @@
+import { brokerLeaseHolder, essentialTopicKeeper } from '../../../base/caller.js'
+import { CancelSource } from '../../../base/cancel-signal.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { pause } from '../../../base/time/clock.js'
+import type { BrokerContext } from '../context.js'
+import type { Metadata } from '../metadata/metadata.js'
+import { brokerKey, encodeLimit, limitKey, onlineKey } from '../metadata/metadata-schema.js'
+import { exists, put, txn } from '../metadata/requests.js'
+
+const retryDelayMs = 200
+/** Limits how long shutdown waits for the lease to be revoked. */
+const revokeTimeoutMs = 500
+/** Heartbeats per lease TTL, so that one or two can be lost. */
+const beatsPerLease = 3
+
+export interface HeartbeatOptions extends BrokerContext {
+  readonly metadata: Metadata
+  readonly leaseSeconds: number
+}
+
+/** Keeps this broker marked as online by renewing a lease, and publishes its replica limit. */
+export class Heartbeat {
+  readonly #options: HeartbeatOptions
+  readonly #closing = new CancelSource()
+  readonly #ended: Promise<void>
+  #lease = 0n
+
+  /** Starts immediately. */
+  constructor(options: HeartbeatOptions) {
+    this.#options = options
+    this.#ended = this.#run()
+  }
+
+  /** Revokes the lease, so the broker goes offline without waiting for expiry. Idempotent. */
+  async close(): Promise<void> {
+    if (this.#closing.aborted) return this.#ended
+    this.#closing.abort(new MetastoreError('server-stopped'))
+    await this.#ended
+    await this.#revoke()
+  }
+
+  async #run(): Promise<void> {
+    const { metadata, memberId, clock, onError } = this.#options
+    while (!this.#closing.aborted) {
+      try {
+        await metadata.until(() => metadata.brokers.has(memberId), this.#closing)
+        if (this.#lease === 0n || !metadata.online.has(memberId)) await this.#comeOnline()
+        else await this.#renew()
+        await this.#untilNext()
+      } catch (error) {
+        if (this.#closing.aborted) return
+        // The lease expired while this member was partitioned. The next iteration grants a new one.
+        if (hasCode(error, 'lease-not-found')) this.#lease = 0n
+        else onError('sending the broker heartbeat', error)
+        await pause(clock, retryDelayMs, this.#closing)
+      }
+    }
+  }
+
+  async #comeOnline(): Promise<void> {
+    const { store, memberId, metadata, leaseSeconds, capacity } = this.#options
+    await this.#revoke()
+    const granted = await store.leaseGrant(
+      { ttl: leaseSeconds },
+      { caller: brokerLeaseHolder, signal: this.#closing },
+    )
+    this.#lease = granted.id
+    const operations = [put(onlineKey(memberId), Buffer.of(), granted.id)]
+    if (metadata.limits.get(memberId)?.maxReplicas !== capacity.limit) {
+      const limit = encodeLimit({ maxReplicas: capacity.limit, epoch: metadata.revision })
+      operations.push(put(limitKey(memberId), limit))
+    }
+    await store.txn(txn([exists(brokerKey(memberId))], operations), {
+      caller: essentialTopicKeeper,
+      signal: this.#closing,
+    })
+    const isKnown = () => metadata.online.has(memberId) || !metadata.brokers.has(memberId)
+    await metadata.until(isKnown, this.#closing)
+  }
+
+  async #renew(): Promise<void> {
+    const { store } = this.#options
+    const { ttl } = await store.leaseKeepAlive({ id: this.#lease }, { signal: this.#closing })
+    if (ttl <= 0) throw new MetastoreError('lease-not-found')
+  }
+
+  /** Waits until the next heartbeat is due, or this member is unregistered or marked offline. */
+  async #untilNext(): Promise<void> {
+    const { metadata, memberId, clock, leaseSeconds } = this.#options
+    const wait = new CancelSource()
+    const end = (): void => wait.abort(undefined)
+    const timer = clock.schedule((leaseSeconds * 1000) / beatsPerLease, end)
+    this.#closing.addEventListener('abort', end)
+    const isWrong = () => !metadata.brokers.has(memberId) || !metadata.online.has(memberId)
+    await metadata.until(isWrong, wait).catch(() => {})
+    this.#closing.removeEventListener('abort', end)
+    timer.cancel()
+    if (!metadata.brokers.has(memberId)) await this.#revoke()
+  }
+
+  async #revoke(): Promise<void> {
+    const lease = this.#lease
+    this.#lease = 0n
+    if (lease === 0n) return
+    const { store, clock } = this.#options
+    const late = new CancelSource()
+    const timer = clock.schedule(revokeTimeoutMs, () => late.abort(undefined))
+    // If this fails, the lease simply expires.
+    await store.leaseRevoke({ id: lease }, { signal: late }).catch(() => {})
+    timer.cancel()
+  }
+}

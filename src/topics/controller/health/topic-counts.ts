@@ -1,0 +1,22 @@
+import { doubled, Histogram } from '../../../base/histogram.js'
+import { noPartitions, type PartitionTotals } from './partition-health.js'
+
+/** Exponential buckets starting at 10 ms. */
+const waitSeconds = doubled(0.01, 12)
+
+/** Topic counters since startup, exported at `/metrics`. */
+export class TopicCounts {
+  created = 0
+  deleted = 0
+  partitionsDeleted = 0
+  groupsRunning = 0
+  groupsStarted = 0
+  groupsStopped = 0
+  backupFailures = 0
+  /** Counts the cluster's unhealthy partitions, as this member sees them. */
+  unhealthy: () => PartitionTotals = () => noPartitions
+  /** Whether the last attempt to open this member's partitions failed. */
+  isStorageFailing = false
+  /** Time until all partitions of a new topic have leaders. */
+  readonly leaderWaits = new Histogram(waitSeconds)
+}

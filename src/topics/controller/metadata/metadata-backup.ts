@@ -1,0 +1,120 @@
+import { BackgroundTask } from '../../../base/background-task.js'
+import { topicKeeper } from '../../../base/caller.js'
+import {
+  type CancelSignal,
+  type CancelSource,
+  withLinkedSource,
+} from '../../../base/cancel-signal.js'
+import { reservedSpan } from '../../../base/reserved-keys.js'
+import { pause } from '../../../base/time/clock.js'
+import { readPages, Watch } from '../../../client/concurrency/index.js'
+import type { ReplicatedStore } from '../../../store/index.js'
+import { EventType, type RangeRequest } from '../../../wire/index.js'
+import type { BrokerContext } from '../context.js'
+import { rangeMetadata } from './metadata-reads.js'
+
+/** How often a member checks whether it is the leader. */
+const checkMs = 5_000
+const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
+
+export interface MetadataChange {
+  readonly key: Buffer
+  /** Undefined if the key was deleted. */
+  readonly value: Buffer | undefined
+}
+
+/** The destination of the metadata backup. */
+export interface BackupDatabase {
+  clear(): Promise<void>
+  write(changes: readonly MetadataChange[]): Promise<void>
+  close(): Promise<void>
+}
+
+export interface MetadataBackupOptions extends BrokerContext {
+  readonly open: () => Promise<BackupDatabase>
+}
+
+/**
+ * Asynchronously copies broker and topic metadata to a write-only second database while this member
+ * is the cluster leader. The copy restarts on each election and after each error.
+ */
+export function startMetadataBackup(options: MetadataBackupOptions): BackgroundTask {
+  const { store, clock, counts, onError } = options
+  return new BackgroundTask(async (closing) => {
+    while (!closing.aborted) {
+      try {
+        if (leads(store))
+          await withLinkedSource(closing, (source) => copyWhileLeading(options, source))
+      } catch (error) {
+        if (closing.aborted) return
+        counts.backupFailures++
+        onError('backing up topic metadata', error)
+      }
+      await pause(clock, checkMs, closing)
+    }
+  })
+}
+
+function leads(store: ReplicatedStore): boolean {
+  return store.getRaftStatus().state === 'leader'
+}
+
+async function copyWhileLeading(
+  { store, clock, open }: MetadataBackupOptions,
+  source: CancelSource,
+): Promise<void> {
+  const database = await open()
+  const look = (): void => {
+    if (leads(store)) timer = clock.schedule(checkMs, look)
+    else source.abort(undefined)
+  }
+  let timer = clock.schedule(checkMs, look)
+  try {
+    await follow(store, database, source, await copyAll(store, database, source))
+  } finally {
+    timer.cancel()
+    await database.close()
+  }
+}
+
+/** Returns the revision of the copy. */
+async function copyAll(
+  store: ReplicatedStore,
+  database: BackupDatabase,
+  signal: CancelSignal,
+): Promise<number> {
+  await database.clear()
+  const read = (request: Partial<RangeRequest>) =>
+    rangeMetadata(store, { ...request, serializable: true }, { signal })
+  let revision = 0
+  for await (const page of readPages(read, metadataRange)) {
+    await database.write(page.kvs)
+    revision = page.revision
+  }
+  return revision
+}
+
+async function follow(
+  store: ReplicatedStore,
+  database: BackupDatabase,
+  signal: CancelSignal,
+  revision: number,
+): Promise<void> {
+  const request = { ...metadataRange, startRevision: revision + 1 }
+  const watch = new Watch(store, request, { signal, caller: topicKeeper })
+  try {
+    for (;;) {
+      const events = await watch.next()
+      if (events === undefined) return
+      // While the prefix is not reserved, puts are user keys. Deletions may come from a reset.
+      const changes = events.filter(({ type }) => store.isPrefixReserved || type !== EventType.PUT)
+      await database.write(
+        changes.map(({ type, kv: { key, value } }) => {
+          return { key, value: type === EventType.PUT ? value : undefined }
+        }),
+      )
+    }
+  } finally {
+    watch.close()
+  }
+}

@@ -1,0 +1,395 @@
+import { essentialTopicKeeper } from '../../../base/caller.js'
+import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { toHexId } from '../../../base/ids.js'
+import { pause } from '../../../base/time/clock.js'
+import type { RemovalReason } from '../../partitions/index.js'
+import { GroupsByTopic } from '../metadata/groups-by-topic.js'
+import { wasTopicCreated } from '../metadata/metadata-reads.js'
+import {
+  encodeLeader,
+  groupIdOf,
+  hostsOf,
+  leaderKey,
+  partitionOf,
+  type TopicMetadata,
+  topicIdOf,
+  topicKey,
+} from '../metadata/metadata-schema.js'
+import { createdAt, modifiedAt, put, txn } from '../metadata/requests.js'
+import { until } from '../until.js'
+import { Mover, type MoverOptions } from './mover.js'
+
+const retryDelayMs = 200
+/** Minimum interval between passes, which batches changes. */
+const pauseMs = 5
+/** Thousands of elections at startup must leave heap and proposal slots for keys. */
+const maxRecording = 256
+/** How many replicas start or stop at once, which bounds the heap that this takes. */
+const batchSize = 512
+
+/** A partition with a replica on this member. */
+interface Assignment {
+  readonly topic: TopicMetadata
+  readonly partition: number
+  readonly replicas: readonly bigint[]
+}
+
+interface Start extends Pick<Assignment, 'replicas'> {
+  readonly hadLeader: boolean
+}
+
+/**
+ * Reconciles local replicas with the metadata and records local leadership. It compares all groups
+ * at startup, so events missed during downtime do not matter, and afterwards only those that changed.
+ */
+export class Reconciler {
+  readonly #options: MoverOptions
+  readonly #closing = new CancelSource()
+  readonly #releases: readonly (() => void)[]
+  readonly #listeners = new Set<() => void>()
+  /** The term in which this member leads each group. */
+  readonly #leading = new Map<bigint, number>()
+  /** Groups whose leader is being recorded. */
+  readonly #recording = new Set<bigint>()
+  /** Groups that wait until fewer than {@link maxRecording} leaders are being recorded. */
+  readonly #unrecorded = new Set<bigint>()
+  readonly #mover: Mover
+  /** Groups to compare in the next pass. */
+  #changed = new Set<bigint>()
+  /** Topics whose moves are compared in the next pass, by name. */
+  #changedTopics = new Set<string>()
+  /** Groups to compare again after {@link retryDelayMs}. */
+  readonly #retries = new Set<bigint>()
+  /** Groups that are starting, running or being removed. */
+  readonly #admitted = new Set<bigint>()
+  /** Groups that wait for room in the heap, oldest first. */
+  readonly #waiting = new Set<bigint>()
+  /** Assigned groups that are not running, with the start error if there is one. */
+  readonly #missing = new GroupsByTopic<unknown>()
+  /** Unassigned groups that have not been removed yet. */
+  readonly #leftovers = new GroupsByTopic<undefined>()
+  /** Groups found on disk that the metadata has not assigned to this member since. */
+  readonly #unconfirmed: Set<bigint>
+  /** The metadata revision of the last completed pass. */
+  #compared = 0
+  #hasReportedOverload = false
+  #isDue = false
+  #isRetryDue = false
+  #running: Promise<void> | undefined
+
+  constructor(options: MoverOptions) {
+    const { metadata, groups, memberId } = options
+    this.#options = options
+    this.#mover = new Mover(options)
+    this.#unconfirmed = new Set(groups.list())
+    for (const id of this.#unconfirmed) this.#changed.add(id)
+    for (const topic of metadata.topics.values()) this.#topicChanged(topic)
+    this.#releases = [
+      metadata.observe({
+        topicChanged: (topic) => this.#topicChanged(topic),
+        leaderChanged: (topic, partition) => {
+          const id = groupIdOf(topic.id, partition)
+          if (this.#leading.has(id)) this.#changed.add(id)
+        },
+      }),
+      metadata.onChange(() => this.#wake()),
+      groups.onLeaderChange((id, leaderId, term) => {
+        if (leaderId === memberId) this.#leading.set(id, term)
+        else this.#leading.delete(id)
+        this.#changed.add(id)
+        this.#wake()
+      }),
+    ]
+    this.#wake()
+  }
+
+  /**
+   * Resolves when the metadata has reached `revision` and the topic's local partitions are running.
+   * @throws MetastoreError a partition's start error, or the signal's reason
+   */
+  started(topicId: number, revision: number, signal: CancelSignal): Promise<void> {
+    return this.#until(() => {
+      if (this.#compared < revision) return false
+      const missing = this.#missing.of(topicId)
+      for (const error of missing.values()) if (error !== undefined) throw error
+      return missing.size === 0
+    }, signal)
+  }
+
+  /** Resolves when all local replicas of the topic have been removed. */
+  stopped(topicId: number, revision: number, signal: CancelSignal): Promise<void> {
+    const isStopped = () => this.#compared >= revision && this.#leftovers.of(topicId).size === 0
+    return this.#until(isStopped, signal)
+  }
+
+  /** Stops reconciling. Idempotent. */
+  async close(): Promise<void> {
+    this.#closing.abort(new MetastoreError('server-stopped'))
+    for (const release of this.#releases) release()
+    this.#mover.close()
+    await this.#running
+  }
+
+  /** Resolves when `holds` returns true, checking after every pass. */
+  #until(holds: () => boolean, signal: CancelSignal): Promise<void> {
+    return until(holds, this.#listeners, signal, this.#closing)
+  }
+
+  #topicChanged(topic: TopicMetadata): void {
+    this.#changedTopics.add(topic.name)
+    for (const partition of topic.partitions.keys()) {
+      if (hostsOf(topic, partition).includes(this.#options.memberId))
+        this.#changed.add(groupIdOf(topic.id, partition))
+    }
+  }
+
+  #wake(): void {
+    this.#isDue = true
+    this.#running ??= this.#run().finally(() => {
+      this.#running = undefined
+      // A change may arrive between the last pass and this callback.
+      if (this.#isDue && !this.#closing.aborted) this.#wake()
+    })
+  }
+
+  async #run(): Promise<void> {
+    while (this.#isDue && !this.#closing.aborted) {
+      this.#isDue = false
+      if (this.#options.metadata.revision > 0) await this.#compare()
+      for (const listener of [...this.#listeners]) listener()
+      await pause(this.#options.clock, pauseMs, this.#closing)
+    }
+  }
+
+  async #compare(): Promise<void> {
+    const { groups, metadata } = this.#options
+    const { revision } = metadata
+    const [changed, topics] = [this.#changed, this.#changedTopics]
+    this.#changed = new Set()
+    this.#changedTopics = new Set()
+    const removals: bigint[] = []
+    const missing: [bigint, Assignment][] = []
+    for (const id of changed) {
+      const assignment = this.#assignmentOf(id)
+      this.#missing.delete(id)
+      this.#leftovers.delete(id)
+      if (assignment !== undefined) this.#unconfirmed.delete(id)
+      if (assignment === undefined) removals.push(id)
+      else if (!groups.has(id)) missing.push([id, assignment])
+    }
+    const lookups = new Map<number, Promise<boolean>>()
+    await this.#inBatches(removals, (id) => this.#remove(id, lookups))
+    await this.#startAll(missing)
+    for (const id of changed) {
+      const assignment = this.#assignmentOf(id)
+      const term = this.#leading.get(id)
+      if (assignment === undefined || term === undefined) continue
+      topics.add(assignment.topic.name)
+      if (groups.status(id)?.isRetired === false) this.#recordLeader(id, term, assignment)
+    }
+    for (const name of topics) this.#mover.compare(name)
+    if (this.#waiting.size === 0) this.#hasReportedOverload = false
+    this.#resume(this.#waiting, this.#runnable() - this.#admitted.size)
+    this.#resume(this.#unrecorded, maxRecording - this.#recording.size)
+    if (!this.#closing.aborted) this.#compared = revision
+  }
+
+  #assignmentOf(id: bigint): Assignment | undefined {
+    const { metadata, memberId } = this.#options
+    const topic = metadata.topicWithId(topicIdOf(id))
+    const partition = partitionOf(id)
+    if (topic === undefined || !hostsOf(topic, partition).includes(memberId)) return undefined
+    return { topic, partition, replicas: topic.partitions[partition] ?? [] }
+  }
+
+  /**
+   * A restored partition that lists another cluster's brokers waits for reassignment, since they
+   * would never vote.
+   */
+  async #startAll(missing: [bigint, Assignment][]): Promise<void> {
+    if (missing.length === 0) return
+    const { store, metadata } = this.#options
+    for (const [id] of missing) this.#missing.set(id, undefined)
+    let members: Set<bigint>
+    try {
+      members = new Set((await store.members()).map(({ id }) => id))
+    } catch (error) {
+      for (const [id] of missing) this.#failed(id, 'starting a partition', error)
+      return
+    }
+    const isOurs = (id: bigint) => members.has(id) || store.wasRemoved(id)
+    const starts: [bigint, Start][] = []
+    const runnable = this.#runnable()
+    let overload: MetastoreError | undefined
+    // If not all fit, the oldest topics run.
+    for (const [id, assignment] of missing.sort(([left], [right]) => (left < right ? -1 : 1))) {
+      const { topic, partition } = assignment
+      if (!hostsOf(topic, partition).every(isOurs)) {
+        this.#waiting.delete(id)
+        this.#failed(id, 'starting a partition', 'one of its brokers is not a cluster member')
+      } else if (this.#admitted.has(id) || this.#admitted.size < runnable) {
+        this.#admitted.add(id)
+        const leader = metadata.leaderOf(topic.name, partition)
+        // A leader from another cluster's snapshot never had records here.
+        const hadLeader = leader !== undefined && isOurs(leader.leaderId)
+        starts.push([id, { replicas: assignment.replicas, hadLeader }])
+      } else {
+        overload ??= this.#reportOverload(topic)
+        this.#missing.set(id, overload)
+        this.#waiting.add(id)
+      }
+    }
+    await this.#inBatches(starts, ([id, start]) => this.#start(id, start))
+  }
+
+  async #inBatches<Item>(
+    items: readonly Item[],
+    run: (item: Item) => Promise<void>,
+  ): Promise<void> {
+    for (let first = 0; first < items.length; first += batchSize) {
+      if (this.#closing.aborted) return
+      await Promise.all(items.slice(first, first + batchSize).map(run))
+    }
+  }
+
+  #runnable(): number {
+    const { capacity, metadata, memberId } = this.#options
+    return capacity.runnable(metadata.loadOf(memberId).replicas)
+  }
+
+  async #start(id: bigint, { replicas, hadLeader }: Start): Promise<void> {
+    const { groups, memberId, counts } = this.#options
+    this.#waiting.delete(id)
+    try {
+      await groups.start({ id, replicas, joins: !replicas.includes(memberId), hadLeader })
+      this.#missing.delete(id)
+      counts.groupsStarted++
+      counts.groupsRunning++
+    } catch (error) {
+      this.#admitted.delete(id)
+      this.#missing.set(id, error)
+      this.#failed(id, 'starting a partition', error)
+    }
+  }
+
+  /** Returns the start error for replicas that do not fit, and logs it once per overload. */
+  #reportOverload({ name }: TopicMetadata): MetastoreError {
+    const { metadata, memberId, logger } = this.#options
+    const { replicas } = metadata.loadOf(memberId)
+    const message = `this member has ${replicas} partition replicas, but its heap holds only ${this.#runnable()}, so those of the newest topics stay stopped, starting with topic ${name}: delete or reassign topics, or raise --max-old-space-size`
+    const error = new MetastoreError('too-many-replicas', message)
+    if (!this.#hasReportedOverload) {
+      logger
+        .with({ caller: 'topics/controller/placement/reconciler.ts' })
+        .error('too many partition replicas; some are not started', { error })
+    }
+    this.#hasReportedOverload = true
+    return error
+  }
+
+  /** Schedules as many queued groups as there is room for. */
+  #resume(queue: Set<bigint>, room: number): void {
+    const remaining = queue.size - room
+    for (const id of queue) {
+      if (queue.size <= remaining) return
+      queue.delete(id)
+      this.#changed.add(id)
+      this.#wake()
+    }
+  }
+
+  /**
+   * A group newer than the known revision cannot belong to a deleted topic. It is quarantined so
+   * that later passes keep it.
+   */
+  async #remove(id: bigint, lookups: Map<number, Promise<boolean>>): Promise<void> {
+    const { groups, metadata, logger, counts } = this.#options
+    if (groups.has(id)) counts.groupsRunning--
+    this.#waiting.delete(id)
+    try {
+      if (topicIdOf(id) > metadata.revision) {
+        logger
+          .with({ caller: 'topics/controller/placement/reconciler.ts' })
+          .warn('quarantined the data of a partition that belongs to no known topic', {
+            group: toHexId(id),
+          })
+        await groups.quarantine(id)
+        return
+      }
+      await groups.remove(id, await this.#reasonToRemove(id, lookups))
+      this.#unconfirmed.delete(id)
+      this.#leading.delete(id)
+      if (this.#admitted.delete(id)) counts.groupsStopped++
+    } catch (error) {
+      this.#leftovers.set(id, undefined)
+      this.#failed(id, 'removing a partition', error)
+    }
+  }
+
+  /**
+   * A replica found on disk may belong to other metadata, such as that before a restore. It is
+   * deleted only if the history shows its topic. `lookups` caches that by topic ID.
+   */
+  async #reasonToRemove(
+    id: bigint,
+    lookups: Map<number, Promise<boolean>>,
+  ): Promise<RemovalReason> {
+    const { metadata, store } = this.#options
+    const topicId = topicIdOf(id)
+    if (this.#unconfirmed.has(id)) {
+      const lookup = lookups.get(topicId) ?? wasTopicCreated(store, topicId, this.#closing)
+      lookups.set(topicId, lookup)
+      if (!(await lookup)) return 'unexplained'
+    }
+    return metadata.topicWithId(topicId) === undefined ? 'deleted' : 'moved'
+  }
+
+  #recordLeader(id: bigint, term: number, { topic, partition }: Assignment): void {
+    const { metadata, memberId, store, groups } = this.#options
+    const known = metadata.leaderOf(topic.name, partition)
+    if ((known?.term === term && known.leaderId === memberId) || this.#recording.has(id)) return
+    if (this.#recording.size >= maxRecording) {
+      this.#unrecorded.add(id)
+      return
+    }
+    this.#recording.add(id)
+    const key = leaderKey(topic.name, partition)
+    // A concurrent write fails these conditions and triggers another pass.
+    const conditions = [
+      createdAt(topicKey(topic.name), topic.id),
+      modifiedAt(key, known?.modRevision ?? 0),
+    ]
+    const request = txn(conditions, [put(key, encodeLeader({ leaderId: memberId, term }))])
+    const signal = this.#closing
+    // Either this member lost leadership, or the metadata predates a restore, which resets terms.
+    const isInDoubt = known !== undefined && known.term >= term
+    const confirmed = isInDoubt ? groups.confirmLeadership(id, { signal }) : Promise.resolve()
+    confirmed
+      .then(() => store.txn(request, { caller: essentialTopicKeeper, signal }))
+      .finally(() => this.#recording.delete(id))
+      .then(
+        () => {
+          this.#changed.add(id)
+          this.#wake()
+        },
+        (error: unknown) => this.#failed(id, 'recording a partition leader', error),
+      )
+  }
+
+  /** Reports the error and schedules a retry. */
+  #failed(id: bigint, what: string, error: unknown): void {
+    if (this.#closing.aborted) return
+    const { clock, onError } = this.#options
+    onError(what, error)
+    this.#retries.add(id)
+    if (this.#isRetryDue) return
+    this.#isRetryDue = true
+    void pause(clock, retryDelayMs, this.#closing).then(() => {
+      this.#isRetryDue = false
+      for (const each of this.#retries) this.#changed.add(each)
+      this.#retries.clear()
+      this.#wake()
+    })
+  }
+}

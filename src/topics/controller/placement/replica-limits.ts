@@ -1,0 +1,134 @@
+import { type Caller, topicKeeper } from '../../../base/caller.js'
+import { excerpt } from '../../../base/encoding/quoting.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { toHexId } from '../../../base/ids.js'
+import type { CallOptions } from '../../../store/index.js'
+import type { Compare, RequestOp } from '../../../wire/index.js'
+import type { BrokerContext } from '../context.js'
+import type { Metadata } from '../metadata/metadata.js'
+import {
+  encodeLimit,
+  limitKey,
+  replicaCountsOf,
+  type TopicMetadata,
+} from '../metadata/metadata-schema.js'
+import { createdAt, hasValue, put, putTopic, writtenAtMost } from '../metadata/requests.js'
+
+/** The most replicas that a write may add to a broker without changing its epoch. */
+const smallWrite = 32
+
+export interface ReplicaLimitsParts extends Pick<BrokerContext, 'store' | 'capacity'> {
+  readonly metadata: Metadata
+}
+
+/** The part of a transaction that keeps brokers within their limits. */
+interface Reservation {
+  readonly conditions: Compare[]
+  readonly operations: RequestOp[]
+}
+
+/**
+ * Keeps every broker within its replica limit, although all members assign replicas concurrently
+ * and from cached metadata.
+ *
+ * A write that adds replicas to a broker also rewrites the broker's limit key, so the key's version
+ * counts the writes that a cache has missed. A transaction tolerates as many as would fit if each
+ * added {@link smallWrite} replicas. A larger write changes the key's epoch, which fails every
+ * transaction that has not seen it. Small writes therefore conflict only near the limit.
+ */
+export class ReplicaLimits {
+  readonly #parts: ReplicaLimitsParts
+
+  constructor(parts: ReplicaLimitsParts) {
+    this.#parts = parts
+  }
+
+  /** How many more replicas the broker can take. */
+  roomOn(id: bigint): number {
+    return Math.max(0, this.#limitOf(id) - this.#parts.metadata.loadOf(id).replicas)
+  }
+
+  /** Returns the error for a request that does not fit on these brokers. */
+  exceeded(name: string, needed: number, brokers: readonly bigint[]): MetastoreError {
+    const usage = brokers.map((id) => {
+      const { replicas } = this.#parts.metadata.loadOf(id)
+      return `broker ${toHexId(id)} has ${replicas} of ${this.#limitOf(id)}`
+    })
+    const message = `the partitions of topic ${excerpt(name)} need ${needed} more replicas, which exceeds the replica limit (${usage.join(', ')}): use fewer partitions, delete topics, add brokers or raise --max-partition-replicas`
+    return new MetastoreError('too-many-replicas', message)
+  }
+
+  /**
+   * Stores a topic. Returns the new revision, or undefined if the metadata changed concurrently, in
+   * which case the caller plans again.
+   * @param before the stored metadata that `topic` replaces
+   * @throws MetastoreError `too-many-replicas`
+   */
+  async write(
+    topic: TopicMetadata,
+    before: TopicMetadata | undefined,
+    options: CallOptions,
+    writer: Caller = topicKeeper,
+  ): Promise<number | undefined> {
+    const { store, metadata } = this.#parts
+    await metadata.until(() => metadata.revision >= topic.modRevision, options.signal)
+    const added = addedReplicas(topic, before)
+    const findFull = () => [...added].find(([id, count]) => count > this.roomOn(id))
+    // The cache may have missed a deletion.
+    if (findFull() !== undefined) await metadata.catchUp(options)
+    const full = findFull()
+    if (full !== undefined) throw this.exceeded(topic.name, full[1], [full[0]])
+    const { conditions, operations } = this.#reserve(added)
+    const { compare = [], success = [] } = putTopic(topic)
+    const { succeeded, header } = await store.txn(
+      { compare: [...compare, ...conditions], success: [...success, ...operations] },
+      { ...options, caller: writer },
+    )
+    if (succeeded) return header?.revision
+    if (added.size > 0) await metadata.catchUpOnLimits(options)
+    return undefined
+  }
+
+  /** A broker that has published no limit, such as one of an earlier release, gets this member's. */
+  #limitOf(id: bigint): number {
+    const { metadata, capacity } = this.#parts
+    return metadata.limits.get(id)?.maxReplicas ?? capacity.limit
+  }
+
+  #reserve(added: ReadonlyMap<bigint, number>): Reservation {
+    const { metadata } = this.#parts
+    const reservation: Reservation = { conditions: [], operations: [] }
+    for (const [id, count] of added) {
+      const key = limitKey(id)
+      const known = metadata.limits.get(id)
+      if (known === undefined) reservation.conditions.push(createdAt(key, 0))
+      else {
+        const tolerated = Math.floor((this.roomOn(id) - count) / smallWrite)
+        reservation.conditions.push(
+          hasValue(key, known.value),
+          writtenAtMost(key, known.version + tolerated),
+        )
+      }
+      const value =
+        known !== undefined && count <= smallWrite
+          ? known.value
+          : encodeLimit({ maxReplicas: known?.maxReplicas, epoch: metadata.revision })
+      reservation.operations.push(put(key, value))
+    }
+    return reservation
+  }
+}
+
+/** Returns how many replicas each broker gains, omitting those that gain none. */
+function addedReplicas(
+  topic: TopicMetadata,
+  before: TopicMetadata | undefined,
+): Map<bigint, number> {
+  const present = before && replicaCountsOf(before)
+  const added = new Map<bigint, number>()
+  for (const [id, count] of replicaCountsOf(topic)) {
+    const gain = count - (present?.get(id) ?? 0)
+    if (gain > 0) added.set(id, gain)
+  }
+  return added
+}

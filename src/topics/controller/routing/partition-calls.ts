@@ -1,0 +1,243 @@
+import type { ResponseMemory } from '../../../base/budgets/response-memory.js'
+import {
+  type CancelSignal,
+  type CancelSource,
+  withLinkedSource,
+} from '../../../base/cancel-signal.js'
+import { excerpt } from '../../../base/encoding/quoting.js'
+import type { ErrorCode } from '../../../base/errors/error-catalogue.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { type Clock, pause } from '../../../base/time/clock.js'
+import type { CallOptions } from '../../../store/index.js'
+import {
+  AppendRequest,
+  AppendResponse,
+  type ExportRecordsRequest,
+  ExportRecordsResponse,
+  type PartitionOffset,
+  type ReadRequest,
+  type ReadResponse,
+  type WaitRequest,
+} from '../../../wire/index.js'
+import type { LocalBroker } from '../local-broker.js'
+import { groupIdOf } from '../metadata/metadata-schema.js'
+import { type AskLeader, BudgetedReads, type SendRead } from './budgeted-reads.js'
+import { waitForRecords } from './record-waits.js'
+
+/** Timeout for locating the partition leader and getting its response. */
+const timeoutMs = 10_000
+const retryDelayMs = 20
+
+/** Errors indicating that the member is not the partition leader. */
+const leaderIsElsewhere: readonly ErrorCode[] = [
+  'not-leader',
+  'no-leader',
+  'leader-changed',
+  'partition-not-found',
+  // The health monitor confirms this, and adds the topic's name and the remedy.
+  'partition-data-lost',
+  'server-stopped',
+]
+
+/** Errors after which the outcome of an append is unknown. */
+const mayBeDone: readonly ErrorCode[] = [
+  'no-leader',
+  // Returned by a stopping replica, including on topic deletion.
+  'server-stopped',
+  'leader-changed',
+  'request-timed-out',
+]
+
+interface PartitionName {
+  readonly topic: string
+  readonly partition: number
+}
+
+interface CalledPartition extends PartitionName {
+  /** Given, or pinned on first lookup, so a request never continues on a re-created topic. */
+  topicId?: number | undefined
+}
+
+interface PartitionCallsParts {
+  readonly broker: LocalBroker
+  readonly clock: Clock
+  readonly memory: ResponseMemory
+  /** Waits until the local cache has all previously written metadata. */
+  readonly refresh: (topic: string, options: CallOptions) => Promise<void>
+}
+
+/** Routes appends and reads to partition leaders. */
+export class PartitionCalls {
+  readonly #parts: PartitionCallsParts
+
+  constructor(parts: PartitionCallsParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * Retries only appends with a producer ID, since others cannot be deduplicated.
+   * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `sequence-out-of-order`, or
+   * `leader-failed` (outcome unknown)
+   */
+  async append(request: AppendRequest, options: CallOptions): Promise<AppendResponse> {
+    const append = AppendRequest.create({ ...request, topic: '', partition: 0, topicId: 0 })
+    const { producerId } = request
+    let mayBeAppended = false
+    const ask = async (leader: bigint, groupId: bigint, signal: CancelSignal) => {
+      try {
+        return await this.#parts.broker.ask(leader, { append, groupId }, signal)
+      } catch (error) {
+        if (!signal.aborted && !hasCode(error, ...mayBeDone)) throw error
+        mayBeAppended = true
+        throw producerId === 0n ? leaderFailed(request) : new MetastoreError('not-leader')
+      }
+    }
+    try {
+      return AppendResponse.decode(await this.#askLeader(calledBy(request), options, ask))
+    } catch (error) {
+      throw mayBeAppended && hasCode(error, 'partition-leaderless', 'no-space')
+        ? leaderFailed(request)
+        : error
+    }
+  }
+
+  /**
+   * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `offset-out-of-range`,
+   * `too-many-requests`
+   */
+  read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
+    return this.#readsOf(request, options).read()
+  }
+
+  /** Reads until the signal aborts or the topic is deleted. Yields empty responses while idle. */
+  follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
+    return this.#readsOf(request, options).follow()
+  }
+
+  /** See {@link waitForRecords}. */
+  wait(request: WaitRequest, { signal }: CallOptions): Promise<number[]> {
+    const leaderOf = (wanted: PartitionOffset): bigint => {
+      const leader = this.#leaderOf(wanted, groupIdOf(wanted.topicId, wanted.partition))
+      return this.#parts.broker.reaches(leader) ? leader : 0n
+    }
+    return waitForRecords({ ...this.#parts, leaderOf }, request, signal)
+  }
+
+  #readsOf(request: ReadRequest, options: CallOptions): BudgetedReads {
+    const called = calledBy(request)
+    const askLeader: AskLeader = (attempt, waitMs) => {
+      const ask = (leader: bigint, groupId: bigint, signal: CancelSignal) => {
+        const send: SendRead = (read, roomBytes) =>
+          this.#parts.broker.ask(leader, { read, groupId, roomBytes }, signal)
+        return attempt(send)
+      }
+      return this.#askLeader(called, options, ask, waitMs)
+    }
+    return new BudgetedReads(this.#parts.memory, askLeader, request, options)
+  }
+
+  /** Reads a page of batches for a backup. @throws MetastoreError `partition-leaderless` */
+  async exportRecords(
+    request: ExportRecordsRequest,
+    options: CallOptions,
+  ): Promise<ExportRecordsResponse> {
+    const { topic, topicId, partition } = request
+    const { broker, refresh } = this.#parts
+    // A stale cache must not make the topic look deleted.
+    if (broker.metadata.topics.get(topic)?.id !== topicId) await refresh(topic, options)
+    try {
+      const response = await this.#askLeader(
+        { topic, topicId, partition },
+        options,
+        (leader, groupId, signal) =>
+          broker.ask(leader, { exportRecords: request, groupId }, signal),
+      )
+      return ExportRecordsResponse.decode(response)
+    } catch (error) {
+      if (!hasCode(error, 'topic-not-found')) throw error
+      return ExportRecordsResponse.create({ topicDeleted: true })
+    }
+  }
+
+  /** Sends a request to the partition leader, following leader changes until the timeout. */
+  async #askLeader(
+    name: CalledPartition,
+    options: CallOptions,
+    ask: (leader: bigint, groupId: bigint, signal: CancelSignal) => Promise<Buffer>,
+    waitMs = 0,
+  ): Promise<Buffer> {
+    const { clock, broker } = this.#parts
+    return withLinkedSource(options.signal, async (source) => {
+      const timer = this.#limit(name, source, waitMs)
+      try {
+        for (;;) {
+          const groupId = await this.#groupOf(name, { ...options, signal: source })
+          const leader = this.#leaderOf(name, groupId)
+          if (leader !== 0n && broker.reaches(leader)) {
+            try {
+              return await ask(leader, groupId, source)
+            } catch (error) {
+              if (source.aborted) throw source.reason
+              if (!hasCode(error, ...leaderIsElsewhere)) throw error
+            }
+          }
+          await broker.health.requireNotLost(name.topic, name.partition, source)
+          await pause(clock, retryDelayMs, source)
+          if (source.aborted) throw source.reason
+        }
+      } finally {
+        timer.cancel()
+      }
+    })
+  }
+
+  #limit(name: PartitionName, source: CancelSource, waitMs: number) {
+    return this.#parts.clock.schedule(timeoutMs + waitMs, () => {
+      source.abort(new MetastoreError('partition-leaderless', `${nameOf(name)} has no leader`))
+    })
+  }
+
+  /** A connected local replica is more current than the metadata. */
+  #leaderOf({ topic, partition }: PartitionName, groupId: bigint): bigint {
+    const { groups, metadata } = this.#parts.broker
+    const status = groups.status(groupId)
+    const { leaderId = 0n, term = 0 } = metadata.leaderOf(topic, partition) ?? {}
+    return status === undefined || status.isRetired || status.term < term
+      ? leaderId
+      : status.leaderId
+  }
+
+  /** @throws MetastoreError `topic-not-found` */
+  async #groupOf(called: CalledPartition, options: CallOptions): Promise<bigint> {
+    const { topic: name, partition } = called
+    const { metadata } = this.#parts.broker
+    const isKnown = () => (metadata.topics.get(name)?.partitions.length ?? 0) > partition
+    const isOutdated = (metadata.topics.get(name)?.id ?? 0) < (called.topicId ?? 0)
+    if (isOutdated || !isKnown()) await this.#parts.refresh(name, options)
+    const topic = metadata.topics.get(name)
+    if (topic === undefined) throw topicNotFound(name)
+    called.topicId ??= topic.id
+    if (called.topicId !== topic.id) throw topicNotFound(`${name} with ID ${called.topicId}`)
+    if (partition >= 0 && isKnown()) return groupIdOf(topic.id, partition)
+    const last = topic.partitions.length - 1
+    const message = `topic ${excerpt(name)} has no partition ${partition} (valid range: 0 to ${last})`
+    throw new MetastoreError('topic-not-found', message)
+  }
+}
+
+function calledBy({ topic, partition, topicId }: AppendRequest | ReadRequest): CalledPartition {
+  return { topic, partition, topicId: topicId || undefined }
+}
+
+export function topicNotFound(name: string): MetastoreError {
+  return new MetastoreError('topic-not-found', `topic ${excerpt(name)} does not exist`)
+}
+
+function leaderFailed(name: PartitionName): MetastoreError {
+  const message = `the leader of ${nameOf(name)} failed or lost quorum: the records may or may not have been appended`
+  return new MetastoreError('leader-failed', message)
+}
+
+function nameOf({ topic, partition }: PartitionName): string {
+  return `partition ${partition} of topic ${excerpt(topic)}`
+}
