@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
-import { CancelSource } from '../../src/base/cancel-signal.js'
+import { abortable, CancelSource } from '../../src/base/cancel-signal.js'
+import { withDeadline } from '../../src/base/time/clock.js'
+import { FakeClock } from '../support/fake-clock.js'
 
 test('calls each listener once, in order, with the reason set', () => {
   const source = new CancelSource()
@@ -34,4 +36,23 @@ test('does not call a listener added after the abort', () => {
   source.addEventListener('abort', () => heard.push('late'))
   source.abort('rain')
   expect(heard).toEqual([])
+})
+
+test('a deadline aborts on timeout or with its signal, and not after the work has settled', async () => {
+  const clock = new FakeClock()
+  const deadline = { clock, timeoutMs: 10, timeoutError: () => 'late' }
+  const hang = (source) => abortable(new Promise(() => {}), source).catch((reason) => reason)
+  const signal = new CancelSource()
+  const sources: CancelSource[] = []
+  const failing = withDeadline({ ...deadline, signal }, (source) => {
+    sources.push(source)
+    throw new Error('failed')
+  })
+  await expect(failing).rejects.toThrow('failed')
+  const results = [withDeadline(deadline, hang), withDeadline({ ...deadline, signal }, hang)]
+  await clock.advance(9)
+  signal.abort('canceled')
+  await clock.advance(1)
+  expect(await Promise.all(results)).toEqual(['late', 'canceled'])
+  expect(sources).toMatchObject([{ aborted: false }])
 })

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../cancel-signal.js'
+import { type CancelSignal, type CancelSource, withLinkedSource } from '../cancel-signal.js'
 import { clearTimeout, monotonicMs, setTimeout } from './timers.js'
 
 /** A scheduled timer. Canceling it after it has fired or been canceled is a no-op. */
@@ -37,5 +37,32 @@ export function pause(clock: Clock, durationMs: number, signal: CancelSignal): P
       resolve()
     })
     signal.addEventListener('abort', stop, { once: true })
+  })
+}
+
+export interface Deadline {
+  readonly clock: Clock
+  readonly timeoutMs: number
+  /** Aborts the work earlier, with its own reason. */
+  readonly signal?: CancelSignal | undefined
+  /** Creates the abort reason on timeout. Without it, the reason is undefined. */
+  readonly timeoutError?: () => unknown
+}
+
+/**
+ * Calls `work` with a source that aborts at the deadline, and settles like `work`, which must
+ * therefore stop when the source aborts. Leaves no timer or listener behind.
+ */
+export function withDeadline<T>(
+  { clock, timeoutMs, signal, timeoutError }: Deadline,
+  work: (source: CancelSource) => Promise<T>,
+): Promise<T> {
+  return withLinkedSource(signal, async (source) => {
+    const timer = clock.schedule(timeoutMs, () => source.abort(timeoutError?.()))
+    try {
+      return await work(source)
+    } finally {
+      timer.cancel()
+    }
   })
 }

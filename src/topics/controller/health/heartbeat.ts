@@ -1,7 +1,7 @@
 import { brokerLeaseHolder, essentialTopicKeeper } from '../../../base/caller.js'
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { pause } from '../../../base/time/clock.js'
+import { pause, withDeadline } from '../../../base/time/clock.js'
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { brokerKey, encodeLimit, limitKey, onlineKey } from '../metadata/metadata-schema.js'
@@ -87,14 +87,11 @@ export class Heartbeat {
   /** Waits until the next heartbeat is due, or this member is unregistered or marked offline. */
   async #untilNext(): Promise<void> {
     const { metadata, memberId, clock, leaseSeconds } = this.#options
-    const wait = new CancelSource()
-    const end = (): void => wait.abort(undefined)
-    const timer = clock.schedule((leaseSeconds * 1000) / beatsPerLease, end)
-    this.#closing.addEventListener('abort', end)
+    const timeoutMs = (leaseSeconds * 1000) / beatsPerLease
     const isWrong = () => !metadata.brokers.has(memberId) || !metadata.online.has(memberId)
-    await metadata.until(isWrong, wait).catch(() => {})
-    this.#closing.removeEventListener('abort', end)
-    timer.cancel()
+    await withDeadline({ clock, timeoutMs, signal: this.#closing }, (signal) =>
+      metadata.until(isWrong, signal).catch(() => {}),
+    )
     if (!metadata.brokers.has(memberId)) await this.#revoke()
   }
 
@@ -103,10 +100,9 @@ export class Heartbeat {
     this.#lease = 0n
     if (lease === 0n) return
     const { store, clock } = this.#options
-    const late = new CancelSource()
-    const timer = clock.schedule(revokeTimeoutMs, () => late.abort(undefined))
     // If this fails, the lease simply expires.
-    await store.leaseRevoke({ id: lease }, { signal: late }).catch(() => {})
-    timer.cancel()
+    await withDeadline({ clock, timeoutMs: revokeTimeoutMs }, (signal) =>
+      store.leaseRevoke({ id: lease }, { signal }).catch(() => {}),
+    )
   }
 }

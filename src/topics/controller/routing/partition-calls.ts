@@ -1,13 +1,9 @@
 import type { ResponseMemory } from '../../../base/budgets/response-memory.js'
-import {
-  type CancelSignal,
-  type CancelSource,
-  withLinkedSource,
-} from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import type { ErrorCode } from '../../../base/errors/error-catalogue.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { type Clock, pause } from '../../../base/time/clock.js'
+import { type Clock, pause, withDeadline } from '../../../base/time/clock.js'
 import type { CallOptions } from '../../../store/index.js'
 import {
   AppendRequest,
@@ -167,33 +163,29 @@ export class PartitionCalls {
     waitMs = 0,
   ): Promise<Buffer> {
     const { clock, broker } = this.#parts
-    return withLinkedSource(options.signal, async (source) => {
-      const timer = this.#limit(name, source, waitMs)
-      try {
-        for (;;) {
-          const groupId = await this.#groupOf(name, { ...options, signal: source })
-          const leader = this.#leaderOf(name, groupId)
-          if (leader !== 0n && broker.reaches(leader)) {
-            try {
-              return await ask(leader, groupId, source)
-            } catch (error) {
-              if (source.aborted) throw source.reason
-              if (!hasCode(error, ...leaderIsElsewhere)) throw error
-            }
+    const deadline = {
+      clock,
+      timeoutMs: timeoutMs + waitMs,
+      signal: options.signal,
+      timeoutError: () =>
+        new MetastoreError('partition-leaderless', `${nameOf(name)} has no leader`),
+    }
+    return withDeadline(deadline, async (source) => {
+      for (;;) {
+        const groupId = await this.#groupOf(name, { ...options, signal: source })
+        const leader = this.#leaderOf(name, groupId)
+        if (leader !== 0n && broker.reaches(leader)) {
+          try {
+            return await ask(leader, groupId, source)
+          } catch (error) {
+            if (source.aborted) throw source.reason
+            if (!hasCode(error, ...leaderIsElsewhere)) throw error
           }
-          await broker.health.requireNotLost(name.topic, name.partition, source)
-          await pause(clock, retryDelayMs, source)
-          if (source.aborted) throw source.reason
         }
-      } finally {
-        timer.cancel()
+        await broker.health.requireNotLost(name.topic, name.partition, source)
+        await pause(clock, retryDelayMs, source)
+        if (source.aborted) throw source.reason
       }
-    })
-  }
-
-  #limit(name: PartitionName, source: CancelSource, waitMs: number) {
-    return this.#parts.clock.schedule(timeoutMs + waitMs, () => {
-      source.abort(new MetastoreError('partition-leaderless', `${nameOf(name)} has no leader`))
     })
   }
 

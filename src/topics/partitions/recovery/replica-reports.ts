@@ -1,6 +1,6 @@
-import { type CancelSignal, withLinkedSource } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import type { Clock } from '../../../base/time/clock.js'
+import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import type { Transport } from '../../../consensus/driver/index.js'
 import type { Configuration, LogPosition, MemberId } from '../../../consensus/raft/index.js'
 import {
@@ -85,11 +85,8 @@ export function withTimeout<T>(
   { clock, timeoutMs, signal }: SurveyOptions,
   work: (signal: CancelSignal) => Promise<T>,
 ): Promise<T> {
-  return withLinkedSource(signal, (source) => {
-    const late = () => source.abort(new MetastoreError('request-timed-out'))
-    const timer = clock.schedule(timeoutMs, late)
-    return work(source).finally(() => timer.cancel())
-  })
+  const timeoutError = () => new MetastoreError('request-timed-out')
+  return withDeadline({ clock, timeoutMs, signal, timeoutError }, work)
 }
 
 const requestBytes = 9
