@@ -203,8 +203,9 @@ function link(name: string, text = name): string {
   return `[\`${text}\`](#${name.toLowerCase()})`
 }
 
+/** Unlike `@internal`, `@hidden` keeps a released declaration in the published types. */
 function isInternal(node: ts.Node): boolean {
-  return ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal')
+  return ts.getJSDocTags(node).some(({ tagName }) => ['internal', 'hidden'].includes(tagName.text))
 }
 
 function isPublic(member: Member): boolean {

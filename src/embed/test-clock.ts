@@ -89,6 +89,7 @@ export class TestClock implements Clock {
     return this.#startMs + this.#nowMs
   }
 
+  /** @hidden */
   schedule(delayMs: number, callback: () => void): Timer {
     const timer = {
       dueMs: this.#nowMs + Math.max(0, delayMs),
@@ -102,6 +103,7 @@ export class TestClock implements Clock {
 
   /**
    * Makes {@link advance} wait for `user`. Call the returned function when its members are closed.
+   * @hidden
    */
   join(user: ClockUser): () => void {
     this.#users.add(user)

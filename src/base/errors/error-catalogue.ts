@@ -190,6 +190,10 @@ export const errorCatalogue = {
   'value-unreadable': row('DataLoss', 'value cannot be decoded'),
 } as const satisfies Record<string, CatalogueRow>
 
+/**
+ * The `code` of a `MetastoreError`, such as `lease-not-found`. Codes are stable across releases, so
+ * match on them rather than on messages.
+ */
 export type ErrorCode = keyof typeof errorCatalogue
 
 function row(status: StatusName, message: string): CatalogueRow {
