@@ -91,7 +91,7 @@ export class RevisionInfoChecker {
   }
 }
 
-function kindOf({ stamp, header, rollback, leaseRevoke }: Command): RevisionKind {
+function kindOf({ stamp, header, rollback, leaseRevoke }: Command): RevisionInfo['kind'] {
   if (stamp === undefined) return RevisionKind.UNKNOWN
   if (rollback !== undefined) return RevisionKind.ROLLBACK
   if (leaseRevoke !== undefined) {

@@ -70,6 +70,9 @@ function lost(seed: number): SeedResult {
     denied: 0,
     membersChanged: 0,
     hashesCompared: 0,
+    backups: 0,
+    infosChecked: 0,
+    rollbacks: 0,
     simulatedMs: 0,
   }
   const failure = 'the run did not terminate'

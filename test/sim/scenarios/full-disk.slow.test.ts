@@ -123,7 +123,7 @@ test('deleting and compacting keys frees a full disk', async () => {
 test('the NOSPACE alarm stops appends, but not deletion', async () => {
   const { cluster, append, ...topic } = await startCluster(['a'], [])
   await topic.create()
-  const alarm = (action: AlarmAction) =>
+  const alarm = (action: number) =>
     cluster.complete(cluster.store('a').alarm({ action, alarm: AlarmType.NOSPACE, memberId: 1n }))
   await alarm(AlarmAction.ACTIVATE)
   expect(await append()).toBe(false)

@@ -94,6 +94,10 @@ function memberDisk({ random }: World, { disk, process }: EnvironmentOptions): M
   return {
     fileSystem: disk,
     checkWritable: done,
+    readKeyFile: async (path) => {
+      const file = await disk.open(path, 'read')
+      return file.read(await file.size(), 0).finally(() => file.close())
+    },
     // A machine runs one process at a time.
     lock: async () => ({ isFragile: false, extendTo: async () => true, close: done }),
     openEngine: async () => {
@@ -110,6 +114,10 @@ function memberNetwork({ network }: World, options: EnvironmentOptions): MemberN
   return {
     checkAddresses: async () => {},
     lookUp: async () => [],
+    openTls: () => Promise.reject(new Error('the simulator does not support TLS')),
+    openResolver: () => {
+      throw new Error('the simulator does not support DNS')
+    },
     openPeers: (peerOptions) => {
       const peers = new SimulatedPeers(network, name, process, peerOptions)
       options.onPeers(peers)

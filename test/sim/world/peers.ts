@@ -41,7 +41,9 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     this.setPeers(options.peers)
   }
 
-  async listen({ port }: { readonly port: number }): Promise<number> {
+  async listen(url: Parameters<PeerConnections['listen']>[0]): Promise<number> {
+    invariant('port' in url, 'simulated peers listen on TCP ports')
+    const { port } = url
     this.addresses.add(`${this.machine}:${port}`)
     for (const other of this.#network.hosts) other.connect(this)
     return port

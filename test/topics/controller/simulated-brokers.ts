@@ -201,7 +201,7 @@ export class SimulatedBrokers {
       isLate: () => false,
       isIncompatible: () => false,
       setPeers: () => {},
-      listen: async ({ port }) => port,
+      listen: async (url) => ('port' in url ? url.port : 0),
       close: async () => {},
     }
   }
