@@ -26,3 +26,6 @@ function readHost(text: string | undefined): HostKind {
   if (kind === undefined) throw new Error(`METASTORE_TEST_HOST: unknown host ${text}`)
   return kind
 }
+
+/** The number of calls whose handlers are running on a host. */
+export const runningCalls = (host): number => host.calls.size

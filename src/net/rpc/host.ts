@@ -94,8 +94,6 @@ export interface CloseOptions {
  * A gRPC server that dispatches calls to route handlers. Its sockets do not keep the process alive.
  */
 export interface Host {
-  /** Number of calls whose handlers are running. */
-  readonly runningCalls: number
   /** Runs this host's handlers for requests that arrive elsewhere. */
   readonly callStarter: CallStarter
   /**
@@ -164,10 +162,6 @@ export abstract class BaseHost implements Host {
       methods: () => this.routes.all(),
     }
     this.web = options.web?.(this.callStarter)
-  }
-
-  get runningCalls(): number {
-    return this.calls.size
   }
 
   bind(host: string, port: number, tls?: ListenerTls): Promise<number> {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { HealthService } from '../../../src/api/grpc/generated/services.js'
 import { AlarmType, HealthCheckRequest, ServingStatus } from '../../../src/wire/index.js'
+import { runningCalls } from '../../support/hosts.js'
 import { waitFor } from '../../support/wait-for.js'
 import { type ServedMember, serveMember } from './member.js'
 
@@ -70,6 +71,6 @@ describe('Health.Watch', () => {
     await waitFor('it waits to look', () => member.clock.timerCount === 1)
     stream.cancel()
     await waitFor('no timer is left', () => member.clock.timerCount === 0)
-    await waitFor('no call runs', () => member.host.runningCalls === 0)
+    await waitFor('no call runs', () => runningCalls(member.host) === 0)
   })
 })

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { KvService } from '../../../src/api/grpc/generated/services.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { KeyValue, RangeRequest, RangeResponse } from '../../../src/wire/index.js'
+import { runningCalls } from '../../support/hosts.js'
 import { waitFor } from '../../support/wait-for.js'
 import { header } from './fake-store.js'
 import { serveMember } from './member.js'
@@ -76,7 +77,7 @@ describe('KV.RangeStream', () => {
     expect(member.store.openRangeStreams).toBe(1)
     stream.cancel()
     await waitFor('the range to be let go', () => member.store.openRangeStreams === 0)
-    await waitFor('the call to end', () => member.host.runningCalls === 0)
+    await waitFor('the call to end', () => runningCalls(member.host) === 0)
     expect(member.store.takenPieces).toBeLessThan(count)
   })
 })

@@ -26,6 +26,7 @@ import {
   RequestOp,
   TxnRequest,
 } from '../../../src/wire/index.js'
+import { runningCalls } from '../../support/hosts.js'
 
 import { waitFor } from '../../support/wait-for.js'
 import { header } from './fake-store.js'
@@ -131,7 +132,7 @@ describe('a unary method', () => {
       stream.send(request as never)
       await waitFor('the call comes', () => member.store.calls.length === 1)
       stream.cancel()
-      await waitFor('the call ends', () => member.host.runningCalls === 0)
+      await waitFor('the call ends', () => runningCalls(member.host) === 0)
       expect(member.store.calls[0]?.signal?.reason).toMatchObject({ code: 'context-canceled' })
     },
   )

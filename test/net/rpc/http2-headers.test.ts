@@ -4,7 +4,7 @@ import type { CallContext } from '../../../src/net/rpc/call-context.js'
 import { unary } from '../../../src/net/rpc/method.js'
 import { data, headers } from '../../support/frames.js'
 import { hostDifferences } from '../../support/host-differences.js'
-import { hostKinds } from '../../support/hosts.js'
+import { hostKinds, runningCalls } from '../../support/hosts.js'
 import { framed, type Running, serve, textMethod } from '../../support/test-service.js'
 import { waitFor } from '../../support/wait-for.js'
 import { callFields, FrameCaller } from './frame-caller.js'
@@ -179,7 +179,7 @@ describe.each(hostKinds)('unusual requests to the %s host', (kind) => {
           .unary(ask, 'wait', { onCall: (cancel) => cancels.push(cancel) })
           .catch((error: { code: number }) => error.code),
       )
-      await waitFor('all run', () => running.host.runningCalls === 400)
+      await waitFor('all run', () => runningCalls(running.host) === 400)
       for (const cancel of cancels) cancel()
       expect(new Set(await Promise.all(calls))).toEqual(new Set([1]))
     }

@@ -4,7 +4,7 @@ import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { CallContext } from '../../../src/net/rpc/call-context.js'
 import type { Interceptor } from '../../../src/net/rpc/interceptor.js'
 import { type Route, stream, unary } from '../../../src/net/rpc/method.js'
-import { hostKinds } from '../../support/hosts.js'
+import { hostKinds, runningCalls } from '../../support/hosts.js'
 import { collect, type Running, serve, textMethod } from '../../support/test-service.js'
 import { waitFor } from '../../support/wait-for.js'
 
@@ -123,7 +123,7 @@ describe.each(hostKinds)('interceptors on the %s host', (kind) => {
       status: 3,
       message: '3 bad request',
     })
-    await waitFor('no call runs', () => running.host.runningCalls === 0)
+    await waitFor('no call runs', () => runningCalls(running.host) === 0)
     expect(log).toEqual(['handler'])
   })
 

@@ -7,7 +7,7 @@ import { stream, unary } from '../../../src/net/rpc/method.js'
 import { cases } from '../../support/effort.js'
 import { data, settings, windowUpdate } from '../../support/frames.js'
 import { hostDifferences } from '../../support/host-differences.js'
-import { hostKinds } from '../../support/hosts.js'
+import { hostKinds, runningCalls } from '../../support/hosts.js'
 import { framed, type Running, serve, textMethod } from '../../support/test-service.js'
 import { waitFor } from '../../support/wait-for.js'
 import { FrameCaller, flagged } from './frame-caller.js'
@@ -102,7 +102,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       }
       caller.client.send(data(id, framed('and more')), data(id, '', true))
       expect(await caller.call(ask, 'after')).toMatchObject({ messages: ['you said after'] })
-      await waitFor('no call runs', () => running.host.runningCalls === 0)
+      await waitFor('no call runs', () => runningCalls(running.host) === 0)
     })
   })
 
@@ -174,7 +174,7 @@ describe.each(hostKinds)('malformed requests to the %s host', (kind) => {
     const [asked, talked] = expected[kind]
     expect(await caller.call(ask, body)).toMatchObject(asked)
     expect(await caller.call(talk, Buffer.concat([framed('whole'), body]))).toMatchObject(talked)
-    await waitFor('no call runs', () => running.host.runningCalls === 0)
+    await waitFor('no call runs', () => runningCalls(running.host) === 0)
   })
 
   test('a corrupt gzip message fails with INTERNAL', async () => {

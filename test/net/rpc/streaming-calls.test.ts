@@ -3,7 +3,7 @@ import { connect, constants } from 'node:http2'
 import { status } from '@grpc/grpc-js'
 import { afterEach, describe, expect, test } from 'vitest'
 import { type ResponseSink, type StreamHandler, stream } from '../../../src/net/rpc/method.js'
-import { hostKinds } from '../../support/hosts.js'
+import { hostKinds, runningCalls } from '../../support/hosts.js'
 import {
   collect,
   deferred,
@@ -44,7 +44,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
         status: status.OK,
         message: '',
       })
-      expect(running.host.runningCalls).toBe(0)
+      expect(runningCalls(running.host)).toBe(0)
     })
 
     test('can respond to each request before the next one is sent', async () => {
@@ -117,7 +117,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
         message: 'grpc: received message larger than max (1001 vs. 1000)',
       })
       await ended.promise
-      expect(running.host.runningCalls).toBe(0)
+      expect(runningCalls(running.host)).toBe(0)
     })
 
     test('fails if a response cannot be encoded, without throwing to the sender', async () => {
@@ -150,7 +150,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       await first.promise
       call.cancel()
       expect(await ended.promise).toMatchObject({ code: 'context-canceled' })
-      await waitFor('no call runs', () => running.host.runningCalls === 0)
+      await waitFor('no call runs', () => runningCalls(running.host) === 0)
     })
 
     test('aborts the signal when the handler is not reading', async () => {
@@ -167,7 +167,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       await started.promise
       call.cancel()
       await aborted.promise
-      await waitFor('no call runs', () => running.host.runningCalls === 0)
+      await waitFor('no call runs', () => runningCalls(running.host) === 0)
     })
 
     test('aborts the signal when the connection is lost', async () => {

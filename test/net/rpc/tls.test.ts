@@ -19,7 +19,7 @@ import {
 } from '../../../src/net/rpc/method.js'
 import type { Identity } from '../../../src/net/tls/issue-certificate.js'
 import { selfSigned } from '../../support/certificates.js'
-import { hostKinds, newHost } from '../../support/hosts.js'
+import { hostKinds, newHost, runningCalls } from '../../support/hosts.js'
 import {
   collect,
   deferred,
@@ -167,7 +167,7 @@ describe.each(hostKinds)('the %s host over TLS', (kind) => {
     call.write(framed('hello'))
     await running.promise
     socket.destroy()
-    await waitFor('no call runs', () => host.runningCalls === 0)
+    await waitFor('no call runs', () => runningCalls(host) === 0)
     expect(await client.unary(askPath, 'others go on')).toBe('others go on')
   })
 

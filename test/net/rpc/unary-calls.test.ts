@@ -4,7 +4,7 @@ import { Metadata, status } from '@grpc/grpc-js'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { CallContext } from '../../../src/net/rpc/call-context.js'
 import { type UnaryHandler, unary } from '../../../src/net/rpc/method.js'
-import { hostKinds } from '../../support/hosts.js'
+import { hostKinds, runningCalls } from '../../support/hosts.js'
 import {
   deferred,
   framed,
@@ -48,7 +48,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       const requests = Array.from({ length: 300 }, (_, index) => `request ${index}`)
       const answers = await Promise.all(requests.map((text) => running.client.unary(path, text)))
       expect(answers).toEqual(requests)
-      expect(running.host.runningCalls).toBe(0)
+      expect(runningCalls(running.host)).toBe(0)
     })
 
     test('ends with the status of the handler’s error', async () => {
@@ -86,7 +86,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
         code: status.INTERNAL,
         details: 'grpc: error unmarshalling request: malformed protobuf message',
       })
-      expect(running.host.runningCalls).toBe(0)
+      expect(runningCalls(running.host)).toBe(0)
     })
 
     test('fails with RESOURCE_EXHAUSTED on an oversized request', async () => {
@@ -96,7 +96,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
         details: 'grpc: received message larger than max (1001 vs. 1000)',
       })
       expect(await running.client.unary(path, 'x'.repeat(1000))).toBe('1000')
-      expect(running.host.runningCalls).toBe(0)
+      expect(runningCalls(running.host)).toBe(0)
     })
 
     test('fails with INTERNAL if the request is missing', async () => {
@@ -106,7 +106,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       call.end()
       const ended = await new Promise<{ code: number }>((resolve) => call.on('status', resolve))
       expect(ended.code).toBe(status.INTERNAL)
-      expect(running.host.runningCalls).toBe(0)
+      expect(runningCalls(running.host)).toBe(0)
     })
   })
 
@@ -175,7 +175,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       call.end(framed('hello'))
       const [headers] = await once(call, 'response')
       expect(statusOf(headers)).toEqual({ code: 4, message: 'context deadline exceeded' })
-      expect(running.host.runningCalls).toBe(0)
+      expect(runningCalls(running.host)).toBe(0)
       session.close()
     })
 
@@ -197,7 +197,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       await started.promise
       session.destroy()
       await aborted.promise
-      await waitFor('no call runs', () => running.host.runningCalls === 0)
+      await waitFor('no call runs', () => runningCalls(running.host) === 0)
     })
 
     test('is not created for a call cancelled before its request arrives', async () => {
@@ -205,9 +205,9 @@ describe.each(hostKinds)('the %s host', (kind) => {
       const session = connect(`http://127.0.0.1:${running.port}`)
       const call = openRaw(session, path)
       call.on('error', () => {})
-      await waitFor('the call runs', () => running.host.runningCalls === 1)
+      await waitFor('the call runs', () => runningCalls(running.host) === 1)
       call.close(constants.NGHTTP2_CANCEL)
-      await waitFor('no call runs', () => running.host.runningCalls === 0)
+      await waitFor('no call runs', () => runningCalls(running.host) === 0)
       session.close()
     })
   })

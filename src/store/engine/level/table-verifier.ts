@@ -11,6 +11,7 @@ import { crc32c } from '../../../base/encoding/crc32c.js'
 import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import { listFolder, openFailure } from './level-database.js'
+import { Cursor } from './level-files.js'
 
 /** Bytes verified per background step, for about 2% CPU time. */
 const stepBytes = 2 * 1024 * 1024
@@ -161,8 +162,8 @@ async function* verifyTable(file: FileHandle): AsyncGenerator<number, void> {
   if (footerAt < 0) throw damaged('missing footer')
   const footer = await read(file, footerAt, footerAt + footerBytes)
   if (footer.readBigUInt64LE(footerBytes - 8) !== magic) throw damaged('invalid footer')
-  const reader = new VarintReader(footer, 0)
-  const indexBlocks = [readHandle(reader), readHandle(reader)]
+  const cursor = new Cursor(footer)
+  const indexBlocks = [readHandle(cursor), readHandle(cursor)]
   let blocks = indexBlocks
   for (const block of indexBlocks) {
     if (endOf(block) > footerAt) throw damaged('invalid footer')
@@ -222,43 +223,30 @@ function readHandles(block: Buffer): BlockHandle[] {
   const restarts = block.readUInt32LE(block.length - 4)
   const end = block.length - 4 - restarts * 4
   const handles: BlockHandle[] = []
-  const reader = new VarintReader(block, 0)
-  while (reader.offset < end) {
-    reader.next()
-    const keyBytes = reader.next()
-    const valueBytes = reader.next()
-    const valueAt = reader.offset + keyBytes
-    handles.push(readHandle(new VarintReader(block, valueAt)))
-    reader.offset = valueAt + valueBytes
+  const cursor = new Cursor(block)
+  while (cursor.offset < end) {
+    readVarint(cursor)
+    const keyBytes = readVarint(cursor)
+    const valueBytes = readVarint(cursor)
+    const valueAt = cursor.offset + keyBytes
+    handles.push(readHandle(new Cursor(block, valueAt)))
+    cursor.offset = valueAt + valueBytes
   }
   return handles
 }
 
-function readHandle(reader: VarintReader): BlockHandle {
-  return { offset: reader.next(), size: reader.next() }
+function readHandle(cursor: Cursor): BlockHandle {
+  return { offset: readVarint(cursor), size: readVarint(cursor) }
+}
+
+function readVarint(cursor: Cursor): number {
+  try {
+    return cursor.varint()
+  } catch (error) {
+    throw damaged(`invalid block handle: ${messageOf(error)}`)
+  }
 }
 
 function damaged(problem: string): MetastoreError {
   return new MetastoreError('data-corrupt', problem)
-}
-
-/** Reads varints. Returns zeros past the end of the buffer. */
-class VarintReader {
-  offset: number
-  readonly #bytes: Buffer
-
-  constructor(bytes: Buffer, offset: number) {
-    this.#bytes = bytes
-    this.offset = offset
-  }
-
-  next(): number {
-    let value = 0
-    for (let scale = 1; scale < Number.MAX_SAFE_INTEGER; scale *= 128) {
-      const byte = this.#bytes[this.offset++] ?? 0
-      value += (byte & 127) * scale
-      if (byte < 128) break
-    }
-    return value
-  }
 }

@@ -9,7 +9,7 @@ import type { ReplicatedStore } from '../../../../src/store/index.js'
 import { SimulatedClock } from '../../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../../sim/simulated-member.js'
 import { FakeClock } from '../../../support/fake-clock.js'
-import { newHost } from '../../../support/hosts.js'
+import { newHost, runningCalls } from '../../../support/hosts.js'
 
 /** The outcome of a request. */
 export interface Answer {
@@ -69,7 +69,7 @@ export class FuzzedMember implements AsyncDisposable {
 
   /** Resources leaked by finished requests. */
   get leftovers(): object {
-    return { ...this.#opened.watchStatus(), calls: this.#host?.runningCalls }
+    return { ...this.#opened.watchStatus(), calls: this.#host && runningCalls(this.#host) }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
