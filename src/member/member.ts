@@ -89,7 +89,7 @@ export class Member {
       const { host, topics } = await serveClients(data)
       if (data.hasData) check.checkAfterStart()
       startBackups(data, topics)
-      fatalErrors.startEnded()
+      fatalErrors.markStarted()
       return new Member(data, host)
     } catch (error) {
       await cleanup.close().catch((closeError: unknown) => {

@@ -85,7 +85,7 @@ export class FatalErrorReporter {
   }
 
   /** Marks startup as complete, or throws the error reported during it. */
-  startEnded(): void {
+  markStarted(): void {
     if (this.first !== undefined) throw this.first
     this.#isRunning = true
   }

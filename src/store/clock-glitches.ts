@@ -4,7 +4,7 @@ import type { Timeline } from './mvcc/index.js'
 /** Members that agree on the time can still differ by a few seconds, so a smaller step is no glitch. */
 export const glitchToleranceMs = 5000
 /** A pause in writes of this length is evidence of a clock step. Shorter ones are common. */
-const tellingGapMs = 86_400_000
+const suspiciousGapMs = 86_400_000
 /** A step's size is only a lower bound, so the search for its start ignores shorter pauses. */
 const leastGapMs = 60_000
 /** Bounds that search. If it finds nothing, all earlier times are uncertain. */
@@ -99,7 +99,7 @@ export class GlitchDetector {
     const { revision, lastTimeMs } = this.#times
     const jumpMs = this.#jumpMs(now)
     const isBack = lastTimeMs - now.timeMs > glitchToleranceMs
-    if (!isBack && jumpMs === 0 && !this.#pending && now.timeMs - lastTimeMs < tellingGapMs) {
+    if (!isBack && jumpMs === 0 && !this.#pending && now.timeMs - lastTimeMs < suspiciousGapMs) {
       return undefined
     }
     const { timeline } = this.#times
@@ -124,7 +124,9 @@ export class GlitchDetector {
     if (latest === undefined || latest.peakMs === 0 || timeMs < latest.peakMs) return undefined
     const leastMs = latest.peakMs - latest.stepTimeMs - glitchToleranceMs
     // Only an ambiguous step is revised. Otherwise this may be a second glitch, ahead.
-    if (leastMs < tellingGapMs ? jumpMs <= 0 || jumpMs < leastMs : timeMs - lastTimeMs < leastMs) {
+    if (
+      leastMs < suspiciousGapMs ? jumpMs <= 0 || jumpMs < leastMs : timeMs - lastTimeMs < leastMs
+    ) {
       return undefined
     }
     return { firstRevision: latest.stepRevision, afterMs: latest.peakMs, replacesPrevious: true }
@@ -143,7 +145,7 @@ export class GlitchDetector {
   #afterStepBack(timeMs: number, stepMs: number): Partial<ClockGlitch> {
     const { timeline, lastTimeMs } = this.#times
     const gapAt = this.#gapBefore(timeMs, Math.max(stepMs, leastGapMs) - glitchToleranceMs)
-    const isLong = stepMs >= tellingGapMs
+    const isLong = stepMs >= suspiciousGapMs
     const wasAhead = isLong && gapAt !== undefined
     // Unless the clock was clearly ahead, new times are uncertain while they repeat earlier ones.
     const repeats = !wasAhead && (!isLong || timeline.timeOf(timeline.oldest) <= timeMs)

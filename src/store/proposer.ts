@@ -131,7 +131,7 @@ export class Proposer {
   }
 
   /**
-   * Bypassing the quota prevents rollback to versions before 0.2.1, so the flag is set only after
+   * Bypassing the quota prevents a downgrade to versions before 0.2.1, so the flag is set only after
    * the NOSPACE alarm has rejected the plain command. While a member runs an older version, that
    * rejection stands.
    */
@@ -226,7 +226,7 @@ export class Proposer {
     return this.#submit(command, options)
   }
 
-  /** The first stamp prevents rollback to versions before 0.3.0, even if its command is denied. */
+  /** The first stamp prevents a downgrade to versions before 0.3.0, even if its command is denied. */
   #getsStamp(command: Command): boolean {
     const { stamps } = this.#parts
     if (!needsStamp(command) || !stamps.isEnabled) return false
@@ -281,7 +281,7 @@ export class Proposer {
   }
 
   /**
-   * The flag prevents rollback to versions before 0.2.0, even if the command is then denied, so it
+   * The flag prevents a downgrade to versions before 0.2.0, even if the command is then denied, so it
    * is not set on unauthorized commands.
    */
   #allowReservedPrefix(command: Command): void {

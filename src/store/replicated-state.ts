@@ -172,7 +172,7 @@ export class ReplicatedState implements StateMachine {
    */
   onAlarms(listener: (alarms: readonly AlarmMember[]) => void): void {
     this.#alarmListener = listener
-    this.#tellAlarms()
+    this.#notifyAlarms()
   }
 
   /** Sets the listener that is called when member records change. */
@@ -292,7 +292,7 @@ export class ReplicatedState implements StateMachine {
       if (entry.attachment !== undefined) this.#complete(response)
       entry.respond(response)
     }
-    this.#tellAlarms()
+    this.#notifyAlarms()
     if (this.#membersChanged) {
       this.#membersChanged = false
       this.#membersListener()
@@ -306,7 +306,7 @@ export class ReplicatedState implements StateMachine {
     if (this.#state.canSweep) this.#compacted()
   }
 
-  #tellAlarms(): void {
+  #notifyAlarms(): void {
     const { alarms } = this.#state
     if (alarms.all === this.#alarms || alarms.all.length + this.#alarms.length === 0) return
     this.#alarms = alarms.all
@@ -365,7 +365,7 @@ export class ReplicatedState implements StateMachine {
       this.#compactedRevision = this.#state.compactedRevision
       this.#restored()
       this.#compacted()
-      this.#tellAlarms()
+      this.#notifyAlarms()
       this.#membersListener()
       this.#topicsListener()
     })

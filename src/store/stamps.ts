@@ -66,7 +66,7 @@ export class Stamps {
     const now = time.read()
     const nowMs = now.timeMs
     const timeline = nowMs > 0 ? this.#glitches.timeline(now) : state.keyValues.timeline
-    // A clock that may be behind cannot tell a client's skew from the past.
+    // If this clock may be behind, a time ahead of it can be a real revision time, not client skew.
     const mayBeBehind = nowMs < (timeline.uncertain.latest?.peakMs ?? 0)
     const latestMs = nowMs + (mayBeBehind ? glitchToleranceMs : maxSkewMs)
     return {

@@ -222,7 +222,7 @@ export class Mirror {
     const options = { signal: this.#options.signal, repeatable: true }
     try {
       const list = () => store.call(listBrokers, { linearizable: true }, options)
-      if ((await this.#insist(list)).brokers.length > 0) this.#withTopics.add(store)
+      if ((await this.#retry(list)).brokers.length > 0) this.#withTopics.add(store)
     } catch (error) {
       if (!hasCode(error, 'unimplemented')) throw error
     }
@@ -264,17 +264,17 @@ export class Mirror {
   }
 
   #read(store: StoreCalls, request: Partial<RangeRequest>): Promise<RangeResponse> {
-    return this.#insist(() => store.range(request, { signal: this.#options.signal }))
+    return this.#retry(() => store.range(request, { signal: this.#options.signal }))
   }
 
   /** Safe to retry, because the mirror is the only writer. */
   async #write(success: readonly RequestOp[]): Promise<void> {
     const { destination, signal } = this.#options
-    await this.#insist(() => destination.txn({ success }, { signal, repeatable: true }))
+    await this.#retry(() => destination.txn({ success }, { signal, repeatable: true }))
   }
 
   /** Retries while the server is unreachable or overloaded. */
-  async #insist<T>(call: () => Promise<T>): Promise<T> {
+  async #retry<T>(call: () => Promise<T>): Promise<T> {
     const { clock, signal, onProgress } = this.#options
     for (let retries = 0; ; retries++) {
       try {

@@ -10,7 +10,7 @@ const namePattern = /^newest-segment-[0-9a-f]{16}$/
 /**
  * An empty file beside a log's folder, named after the newest segment. Without it, a log that has
  * lost that segment looks like a shorter one. It is a lower bound: it lags after a crash, a failed
- * update or a rollback to a release that ignores it, and catches up at the next start.
+ * update or a downgrade to a release that ignores it, and catches up at the next start.
  */
 export class NewestSegment {
   readonly #fileSystem: FileSystem

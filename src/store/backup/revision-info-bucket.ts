@@ -159,12 +159,12 @@ function decodeRow({ value }: BoltRow, after: number, header: Header): RevisionI
   let previous = after
   try {
     const bytes = inflateSync(value, { maxOutputLength: maxRowBytes })
-    if (bytes.length === 0) throw new Error('a row is empty')
+    if (bytes.length === 0) throw new Error('empty row')
     for (let at = 0; at < bytes.length; ) {
-      if (at >= fullRowBytes) throw new Error('a row is too long')
+      if (at >= fullRowBytes) throw new Error('oversized row')
       const start = at + lengthBytes
       at = start > bytes.length ? start : start + bytes.readUInt32BE(at)
-      if (at > bytes.length) throw new Error('a row is truncated')
+      if (at > bytes.length) throw new Error('truncated row')
       const info = RevisionInfo.decode(bytes.subarray(start, at))
       requireValid(info, previous, header)
       previous = info.revision

@@ -31,7 +31,7 @@ export async function diff(
 
 /**
  * Plans the rollback locally before proposing it, to check its size against the free disk space and
- * to keep a hopeless request from stalling the log. The state machine plans it again.
+ * to keep a request that must fail from stalling the log. The state machine plans it again.
  */
 export async function rollback(
   { node, state, reads, proposer }: RollbackParts,

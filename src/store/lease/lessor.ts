@@ -48,7 +48,10 @@ interface Lease extends HeapItem {
  */
 export class Lessor {
   readonly #leases = new Map<bigint, Lease>()
-  /** The number of timely renewals in progress, by lease ID. One may precede its lease's grant. */
+  /**
+   * By lease ID, the number of pending renewals that arrived before the deadline. A renewal can
+   * arrive before its lease's grant is applied.
+   */
   readonly #pendingRenewals = new Map<bigint, number>()
   readonly #expiry: DueBatches<Lease>
   readonly #checkpoints: LeaseCheckpoints

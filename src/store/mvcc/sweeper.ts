@@ -11,14 +11,14 @@ export interface SweepTarget {
   sweep(limit: number): number
 }
 
-/** About half a millisecond's work. */
+/** Changes to remove before yielding. Takes about 0.5 ms. */
 const changesPerTurn = 256
 /** Flush this often to bound the engine's memory use. */
 const turnsPerFlush = 16
 /** Space is reclaimed once removed rows reach this fraction of the total size. */
-const wastePart = 0.25
+const wasteFraction = 0.25
 /** Minimum removed bytes worth reclaiming. */
-const leastWasteBytes = 8 * 1024 * 1024
+const minWasteBytes = 8 * 1024 * 1024
 
 /**
  * Incrementally removes compacted rows in the background and reclaims their disk space when
@@ -85,8 +85,8 @@ export class Sweeper {
   }
 
   async #reclaim(): Promise<void> {
-    const threshold = wastePart * this.#engine.sizes().totalBytes
-    if (this.#wasteBytes < Math.max(threshold, leastWasteBytes)) return
+    const threshold = wasteFraction * this.#engine.sizes().totalBytes
+    if (this.#wasteBytes < Math.max(threshold, minWasteBytes)) return
     this.#throwIfStopped()
     try {
       await this.#engine.reclaim(this.#stop)

@@ -18,7 +18,7 @@ export function Top({ prefix = '' }: { readonly prefix: Bytes | undefined }) {
 }
 
 function Ancestors({ prefix }: { readonly prefix: Bytes }) {
-  // As on the server, a leading slash is no folder of its own.
+  // As on the server, a leading slash is not a separate folder.
   const levels = [...prefix.matchAll(/(?:^\/)?[^/]*\/|[^/]+/g)].map(({ 0: name, index }) => ({
     name,
     path: prefix.slice(0, index + name.length),

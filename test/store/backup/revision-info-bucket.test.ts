@@ -77,9 +77,9 @@ test.each<[string, (rows: BoltRow[]) => BoltRow[]]>([
   ['has backup revision info format 3', replace(0, Buffer.of(0, 0, 0, 0, 0, 0, 0, 3))],
   ['expected 499 revisions', (rows) => rows.toSpliced(2, 1)],
   ['damaged revision info: after revision 1: ', replace(1, Buffer.from('not zlib'))],
-  ['a row is empty', replace(1, deflateSync(Buffer.of()))],
-  ['a row is truncated', replace(1, deflateSync(Buffer.of(0, 0)))],
-  ['a row is truncated', replace(1, deflateSync(Buffer.of(255, 255, 255, 255, 8)))],
+  ['empty row', replace(1, deflateSync(Buffer.of()))],
+  ['truncated row', replace(1, deflateSync(Buffer.of(0, 0)))],
+  ['truncated row', replace(1, deflateSync(Buffer.of(255, 255, 255, 255, 8)))],
 ])('rejects a bucket: %s', async (problem, edit) => {
   await expect(readBack(many, edit)).rejects.toMatchObject({
     code: 'data-corrupt',

@@ -1,8 +1,8 @@
-/** Go's spelling of numbers and durations, which etcd's flags use. */
+/** Go's syntax for numbers and durations, which etcd's flags use. */
 
 const integerPattern =
   /^([+-]?)(0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO]?(?:_?[0-7])+|0|[1-9](?:_?[0-9])*)$/
-/** A 64-bit integer in binary with separators fits. */
+/** Long enough for a 64-bit binary literal with a separator after every digit. */
 const maxIntegerLength = 140
 
 /** Parses `1000`, `+1_000`, `0x3e8`, `0o1750`, `01750` or `0b1111101000`. */

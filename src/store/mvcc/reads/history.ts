@@ -8,7 +8,7 @@ import { isTombstone, mainOf, subOf } from '../rows/rows.js'
 import type { CommittedReader } from './committed-reader.js'
 import { readKey } from './key-reader.js'
 
-/** About a millisecond's work if their previous values are read too. */
+/** Events to read before yielding. Takes about 1 ms, including previous values. */
 const eventsPerTurn = 256
 
 /** All events of one revision, in the order of their sub-revisions. */

@@ -269,10 +269,10 @@ function changeAlarm(context: CommandContext, request: AlarmRequest): AlarmRespo
   const { memberId, alarm: kind } = request
   const isRaised = request.action === AlarmAction.ACTIVATE
   if (isRaised) alarms.raise(stage, Alarm.create({ memberId, kind }))
-  const isMeant = isRaised ? kind !== AlarmType.NONE : alarms.end(stage, { memberId, kind })
+  const isAffected = isRaised ? kind !== AlarmType.NONE : alarms.end(stage, { memberId, kind })
   return AlarmResponse.create({
     header: header(context),
-    alarms: isMeant ? [{ memberId, alarm: kind }] : [],
+    alarms: isAffected ? [{ memberId, alarm: kind }] : [],
   })
 }
 
