@@ -71,7 +71,10 @@ function openCredentials(): Promise<Credentials> {
 /** Sends a gRPC range request. Returns its status, or `closed`. */
 function range(url: string, identity: Identity): Promise<string> {
   return new Promise((resolve) => {
-    const session = connectHttp2(url, { ...identity, ca }).on('error', () => {})
+    // Unlike Node's own, this socket closes when the server rejects it with a TLS 1.3 alert.
+    const createConnection = () =>
+      connectTls({ host: '127.0.0.1', port: Number(new URL(url).port) }, { ...identity, ca })
+    const session = connectHttp2(url, { createConnection }).on('error', () => {})
     const stream = session.request({
       ':method': 'POST',
       ':path': '/etcdserverpb.KV/Range',
@@ -105,10 +108,15 @@ function health(url: string, identity: Identity): Promise<string> {
   })
 }
 
+function openSockets(): number {
+  return process.getActiveResourcesInfo().filter((type) => type === 'TCPSocketWrap').length
+}
+
 test.each(hostKinds)(
   'unusual client certificates cause no errors on the client, metrics and peer ports (%s)',
   { timeout: 120_000 },
   async (kind) => {
+    const earlierSockets = openSockets()
     const peerUrl = `https://127.0.0.1:${await freePort()}`
     await using served = await serveMember(
       '--grpc-server',
@@ -154,6 +162,7 @@ test.each(hostKinds)(
     expect(peerOutcomes).toEqual(new Set(['12', 'closed']))
     expect(served.lines.filter(({ fields }) => fields?.error !== undefined)).toEqual([])
     expect(await range(served.url, usual)).toBe('0')
+    await expect.poll(openSockets).toBeLessThanOrEqual(earlierSockets)
   },
 )
 
