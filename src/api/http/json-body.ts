@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import type { StatusName } from '../../base/errors/error-catalogue.js'
 import { clearTimeout, monotonicMs, setTimeout } from '../../base/time/timers.js'
-import { RequestBody } from '../../net/rpc/body-budget.js'
+import { RequestBody } from '../../net/rpc/request-body.js'
 import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
 import { statusNumbers } from '../grpc/index.js'
 

@@ -1,37 +1,16 @@
 import { FairBudget } from '../../base/budgets/fair-budget.js'
-import type { ClientId } from '../../base/budgets/fair-queue.js'
-import { CancelSource } from '../../base/cancel-signal.js'
-import { hasCode } from '../../base/errors/errors.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { type CallStatus, type Peer, statusCodes } from './call-context.js'
 
 /** The handler of a dropped request has not seen it, so a retry is safe. */
-const droppedStatus: CallStatus = {
+export const droppedStatus: CallStatus = {
   code: statusCodes.resourceExhausted,
   message: 'too many incomplete requests: this one was dropped to free memory; send it again',
-}
-const stoppedStatus: CallStatus = {
-  code: statusCodes.unavailable,
-  message: 'etcdserver: server stopped',
 }
 
 /** How much one connection may be sending at once. More would only delay every message. */
 const connectionBytes = 4 * 1024 * 1024
-/**
- * Messages up to this size do not wait for their connection's larger ones, or at all if their
- * sender is not authenticated.
- */
-const mediumBytes = 65 * 1024
 const checkIntervalMs = 250
-/** A sender that delivers less per check has stalled. */
-const minProgressBytes = 32 * 1024
-/**
- * If a stalled sender's message might get dropped for lack of room, it keeps its reservation for
- * this many checks while it is silent or slow. It may only be short of CPU time.
- */
-const patience = { silentChecks: 8, slowChecks: 40 }
-/** A request that runs longer, such as a campaign, waits for other clients and must not block them. */
-const maxRunningMs = 10_000
 
 export interface BodyBudgetOptions {
   readonly memory: FairBudget
@@ -40,20 +19,22 @@ export interface BodyBudgetOptions {
   readonly maxUnreservedBytes: number
 }
 
-/** The transport's side of a {@link RequestBody}. */
-export interface BodyOwner {
-  readonly peer: Peer
-  /** Undefined if the sender is not authenticated. */
-  readonly client: ClientId | undefined
-  /** The wait is over: call {@link RequestBody.admit} again. Must not throw. */
-  onAdmitted(): void
-  /** The owner must drop its bytes and fail its request. The body is already closed. */
-  onDropped(status: CallStatus): void
+export type BodyState = 'idle' | 'waiting' | 'receiving' | 'stalled' | 'running'
+
+/** What the budget needs of a request's body. */
+export interface BudgetedBody {
+  readonly isAnonymous: boolean
+  readonly unreservedBytes: number
+  /** The part of its current message that has not arrived. */
+  readonly missingBytes: number
+  /** Called periodically on a body that is receiving or running, while others wait. */
+  checkProgress(): void
+  drop(status: CallStatus): void
 }
 
 /** One connection's bodies, oldest first. */
-interface Connection {
-  readonly bodies: Set<RequestBody>
+export interface Connection {
+  readonly bodies: Set<BudgetedBody>
   readonly turns: FairBudget
   unreservedBytes: number
 }
@@ -68,11 +49,11 @@ interface Connection {
  */
 export class BodyBudget {
   readonly options: BodyBudgetOptions
-  readonly anonymous = new Set<RequestBody>()
-  readonly stalled = new Set<RequestBody>()
-  readonly waiting = new Set<RequestBody>()
+  readonly #anonymous = new Set<BudgetedBody>()
+  readonly #stalled = new Set<BudgetedBody>()
+  readonly #waiting = new Set<BudgetedBody>()
   /** Bodies that hold a reservation or their connection's turn. */
-  readonly admitted = new Set<RequestBody>()
+  readonly #admitted = new Set<BudgetedBody>()
   readonly #connections = new Map<Peer, Connection>()
   #unreservedBytes = 0
   #timer: Timer | undefined
@@ -85,7 +66,11 @@ export class BodyBudget {
     return this.options.memory.used + this.#unreservedBytes
   }
 
-  join(body: RequestBody, peer: Peer): Connection {
+  get waitingCount(): number {
+    return this.#waiting.size
+  }
+
+  join(body: BudgetedBody, peer: Peer): Connection {
     let connection = this.#connections.get(peer)
     if (connection === undefined) {
       connection = { bodies: new Set(), turns: new FairBudget(connectionBytes), unreservedBytes: 0 }
@@ -95,19 +80,28 @@ export class BodyBudget {
     return connection
   }
 
-  leave(body: RequestBody, peer: Peer): void {
+  leave(body: BudgetedBody, peer: Peer): void {
     const bodies = this.#connections.get(peer)?.bodies
     bodies?.delete(body)
     if (bodies?.size === 0) this.#connections.delete(peer)
   }
 
-  /** May drop any body, including the caller. */
-  addUnreserved(connection: Connection, bytes: number): void {
+  /** Records that `body` has entered `state`. */
+  track(body: BudgetedBody, state: BodyState): void {
+    setMembership(this.#admitted, body, state === 'receiving' || state === 'running')
+    setMembership(this.#stalled, body, state === 'stalled')
+    setMembership(this.#waiting, body, state === 'waiting')
+    this.#watchProgress()
+  }
+
+  /** Records that the body's unreserved bytes have changed by `bytes`. May drop any body. */
+  addUnreserved(body: BudgetedBody, connection: Connection, bytes: number): void {
+    setMembership(this.#anonymous, body, body.isAnonymous && body.unreservedBytes > 0)
     connection.unreservedBytes += bytes
     this.#unreservedBytes += bytes
     while (bytes > 0 && this.#unreservedBytes > this.options.maxUnreservedBytes) {
       const [victim = this.#newestOfHeaviest()] =
-        this.anonymous.size > 0 ? this.anonymous : this.stalled
+        this.#anonymous.size > 0 ? this.#anonymous : this.#stalled
       if (victim === undefined) return
       victim.drop(droppedStatus)
     }
@@ -116,25 +110,25 @@ export class BodyBudget {
   /** Whether `bytes` more, and the rest of all stalled messages, can arrive without a reservation. */
   hasUnreservedRoom(bytes: number): boolean {
     let total = this.#unreservedBytes + bytes
-    for (const body of this.stalled) total += body.missingBytes
+    for (const body of this.#stalled) total += body.missingBytes
     return total <= this.options.maxUnreservedBytes
   }
 
   /** Looks for stalled senders for as long as any body waits. */
-  watchProgress(): void {
-    if (this.waiting.size === 0) {
+  #watchProgress(): void {
+    if (this.#waiting.size === 0) {
       this.#timer?.cancel()
       this.#timer = undefined
       return
     }
     this.#timer ??= this.options.clock.schedule(checkIntervalMs, () => {
       this.#timer = undefined
-      for (const body of [...this.admitted]) body.checkProgress()
-      this.watchProgress()
+      for (const body of [...this.#admitted]) body.checkProgress()
+      this.#watchProgress()
     })
   }
 
-  #newestOfHeaviest(): RequestBody | undefined {
+  #newestOfHeaviest(): BudgetedBody | undefined {
     let heaviest: Connection | undefined
     for (const connection of this.#connections.values()) {
       if (connection.unreservedBytes > (heaviest?.unreservedBytes ?? 0)) heaviest = connection
@@ -143,174 +137,7 @@ export class BodyBudget {
   }
 }
 
-/** One request's use of a {@link BodyBudget}, a message at a time. Must be closed. */
-export class RequestBody {
-  readonly #budget: BodyBudget
-  readonly #owner: BodyOwner
-  readonly #connection: Connection
-  readonly #closed = new CancelSource()
-  #state: 'idle' | 'waiting' | 'receiving' | 'stalled' | 'running' = 'idle'
-  #bufferedBytes = 0
-  #reservedBytes = 0
-  #turnBytes = 0
-  #unreservedBytes = 0
-  /** The buffered bytes at the last check. */
-  #checkedBytes: number | undefined
-  #silentChecks = 0
-  #slowChecks = 0
-  #messageBytes = 0
-  #startedMs = 0
-
-  constructor(budget: BodyBudget, owner: BodyOwner) {
-    this.#budget = budget
-    this.#owner = owner
-    this.#connection = budget.join(this, owner.peer)
-  }
-
-  get unreservedBytes(): number {
-    return this.#unreservedBytes
-  }
-
-  get missingBytes(): number {
-    return Math.max(0, this.#messageBytes - this.#bufferedBytes)
-  }
-
-  /** Records how many bytes the transport now holds. May drop any body, including this one. */
-  setBuffered(bytes: number): void {
-    if (this.#closed.aborted) return
-    this.#bufferedBytes = bytes
-    this.#account()
-  }
-
-  /**
-   * Whether the next message, of at most `bytes`, may be received, or run if it is complete. If not,
-   * {@link BodyOwner.onAdmitted} or {@link BodyOwner.onDropped} follows.
-   */
-  admit(bytes: number, isComplete: boolean): boolean {
-    const state = this.#state
-    if (this.#closed.aborted || state === 'waiting') return false
-    if (state === 'receiving' || (state === 'stalled' && !isComplete)) return true
-    if (this.#owner.client === undefined && bytes <= mediumBytes) return true
-    this.#release()
-    this.#messageBytes = bytes
-    void this.#reserve(bytes, isComplete || bytes <= mediumBytes ? 0 : bytes)
-    return this.#state === 'receiving'
-  }
-
-  /** The admitted message has left the transport's buffer, and takes `bytes` until it is released. */
-  run(bytes: number): void {
-    if (this.#state !== 'receiving') return
-    this.#state = 'running'
-    this.#startedMs = this.#budget.options.clock.nowMs()
-    this.#endTurn()
-    this.#shrinkTo(Math.min(bytes, this.#reservedBytes))
-  }
-
-  /** Frees the memory of a message that has been handled. */
-  finish(): void {
-    if (this.#state === 'running') this.#release()
-  }
-
-  /** Idempotent. */
-  close(): void {
-    if (this.#closed.aborted) return
-    this.setBuffered(0)
-    this.#closed.abort(undefined)
-    this.#release()
-    this.#budget.leave(this, this.#owner.peer)
-  }
-
-  drop(status: CallStatus): void {
-    this.close()
-    this.#owner.onDropped(status)
-  }
-
-  /** Called periodically while other bodies wait. */
-  checkProgress(): void {
-    const { clock, memory } = this.#budget.options
-    if (this.#state === 'running' && clock.nowMs() - this.#startedMs > maxRunningMs) this.#release()
-    if (this.#state !== 'receiving') return
-    const progressBytes = this.#bufferedBytes - (this.#checkedBytes ?? Number.NEGATIVE_INFINITY)
-    this.#checkedBytes = this.#bufferedBytes
-    // On a slow link, admitting more of the same connection's messages would not help.
-    const isSlow = progressBytes < (memory.waitingCount > 0 ? minProgressBytes : 1)
-    this.#slowChecks = isSlow ? this.#slowChecks + 1 : 0
-    this.#silentChecks = progressBytes === 0 ? this.#silentChecks + 1 : 0
-    const isOverdue =
-      this.#silentChecks >= patience.silentChecks || this.#slowChecks >= patience.slowChecks
-    if (!isSlow || !(isOverdue || this.#budget.hasUnreservedRoom(this.#messageBytes))) return
-    this.#release()
-    this.#state = 'stalled'
-    this.#budget.stalled.add(this)
-    this.#account()
-  }
-
-  #release(): void {
-    const budget = this.#budget
-    this.#state = 'idle'
-    this.#checkedBytes = undefined
-    budget.admitted.delete(this)
-    budget.stalled.delete(this)
-    if (budget.waiting.delete(this)) budget.watchProgress()
-    this.#endTurn()
-    this.#shrinkTo(0)
-  }
-
-  /** Completes synchronously unless it has to wait. */
-  async #reserve(bytes: number, turnBytes: number): Promise<void> {
-    const budget = this.#budget
-    const claimant = { client: this.#owner.client ?? 'anonymous', signal: this.#closed }
-    try {
-      const turn = turnBytes > 0 ? this.#connection.turns.acquire(turnBytes, claimant) : undefined
-      if (turn !== undefined) await this.#wait(turn)
-      this.#turnBytes = turnBytes
-      const room = budget.options.memory.acquire(bytes, claimant)
-      if (room !== undefined) await this.#wait(room)
-      this.#reservedBytes = bytes
-    } catch (error) {
-      const status = hasCode(error, 'server-stopped') ? stoppedStatus : droppedStatus
-      if (!this.#closed.aborted) this.drop(status)
-    }
-    if (this.#closed.aborted) {
-      this.#release()
-      return
-    }
-    const hasWaited = budget.waiting.delete(this)
-    this.#state = 'receiving'
-    budget.admitted.add(this)
-    this.#account()
-    if (!hasWaited) return
-    budget.watchProgress()
-    if (!this.#closed.aborted) this.#owner.onAdmitted()
-  }
-
-  #wait(turn: Promise<void>): Promise<void> {
-    this.#state = 'waiting'
-    this.#budget.waiting.add(this)
-    this.#budget.watchProgress()
-    return turn
-  }
-
-  #account(): void {
-    const coveredBytes = this.#state === 'receiving' ? this.#reservedBytes : 0
-    const bytes = Math.max(0, this.#bufferedBytes - coveredBytes)
-    const addedBytes = bytes - this.#unreservedBytes
-    if (addedBytes === 0) return
-    this.#unreservedBytes = bytes
-    if (bytes === 0) this.#budget.anonymous.delete(this)
-    else if (this.#owner.client === undefined) this.#budget.anonymous.add(this)
-    this.#budget.addUnreserved(this.#connection, addedBytes)
-  }
-
-  #endTurn(): void {
-    const bytes = this.#turnBytes
-    this.#turnBytes = 0
-    if (bytes > 0) this.#connection.turns.release(bytes)
-  }
-
-  #shrinkTo(bytes: number): void {
-    const freedBytes = this.#reservedBytes - bytes
-    this.#reservedBytes = bytes
-    if (freedBytes > 0) this.#budget.options.memory.release(freedBytes)
-  }
+function setMembership<Item>(set: Set<Item>, item: Item, isMember: boolean): void {
+  if (isMember) set.add(item)
+  else set.delete(item)
 }

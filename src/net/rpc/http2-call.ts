@@ -9,7 +9,6 @@ import {
   type RequestHeaders,
   type StreamListener,
 } from '../http2/index.js'
-import { RequestBody } from './body-budget.js'
 import { type CallStatus, errorCodeTrailer, type Peer, statusCodes } from './call-context.js'
 import { parseTimeoutMs } from './grpc-timeout.js'
 import type { RouteTable } from './host.js'
@@ -21,6 +20,7 @@ import {
   messagePrefixBytes,
   supportedEncodings,
 } from './message-reader.js'
+import { RequestBody } from './request-body.js'
 import { type RequestLimits, smallRequestBytes } from './request-limits.js'
 import type { CallTransport, ServerCall } from './server-call.js'
 

@@ -33,7 +33,7 @@ test('a body is not read while it waits, and passes a stalled one', async () => 
   const stalled = openBody(budget)
   await waitFor('the body is held', () => budget.usedBytes > 0)
   const fresh = openBody(budget)
-  await waitFor('the second body waits', () => budget.waiting.size === 1)
+  await waitFor('the second body waits', () => budget.waitingCount === 1)
   fresh.socket.end('"}')
   await clock.advance(100)
   expect(fresh.socket.readableLength).toBe(2)

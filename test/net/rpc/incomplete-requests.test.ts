@@ -57,7 +57,7 @@ test('a large request waits for a stalled one, a small one does not, and all suc
   const small = second.begin(ask)
   second.client.send(data(small, framed('x'), true))
   expect(await second.ending(small)).toMatchObject({ code: 0, messages: ['1'] })
-  expect(budget.waiting.size).toBe(1)
+  expect(budget.waitingCount).toBe(1)
   await clock.advance(600)
   expect(await second.ending(large)).toMatchObject({ code: 0, messages: ['15000'] })
   first.client.send(data(id, tail, true))
