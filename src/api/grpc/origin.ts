@@ -1,6 +1,7 @@
 import { anonymous, type Caller } from '../../base/caller.js'
 import { reasonOf } from '../../base/reason.js'
 import type { Peer } from '../../net/rpc/call-context.js'
+import { certificateNameOf } from '../../net/rpc/client-id.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Sender } from '../../net/rpc/request-limits.js'
 
@@ -23,8 +24,7 @@ export function withOrigin(caller: Caller, sender: Sender): Caller {
 export function connectionCaller(peer: Peer): Caller {
   const known = connectionCallers.get(peer)
   if (known !== undefined) return known
-  const name = peer.certificate?.subject?.CN
-  const certificateName = typeof name === 'string' ? name : undefined
+  const certificateName = certificateNameOf(peer)
   const caller = { ...anonymous, certificateName, address: hostOf(peer.address) }
   connectionCallers.set(peer, caller)
   return caller

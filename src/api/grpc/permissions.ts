@@ -1,5 +1,6 @@
 import { program } from '../../base/caller.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
+import { certificateNameOf } from '../../net/rpc/client-id.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Sender } from '../../net/rpc/request-limits.js'
@@ -82,6 +83,5 @@ function tokenOf(context: Sender): string | undefined {
 export function credentialsOf(context: Sender): Credentials {
   const token = tokenOf(context)
   if (token !== undefined) return { token }
-  const name = context.peer.certificate?.subject?.CN
-  return { token, commonName: typeof name === 'string' ? name : undefined }
+  return { token, commonName: certificateNameOf(context.peer) }
 }

@@ -16,9 +16,16 @@ export function clientOf(peer: Peer, user: string | undefined): ClientId {
   return client
 }
 
-function connectionClient({ certificate, address }: Peer): ClientId {
-  const name = certificate?.subject?.CN
-  if (typeof name === 'string') return `certificate ${name}`
+/** The common name of the client's trusted certificate, unless it has none or several. */
+export function certificateNameOf(peer: Peer): string | undefined {
+  const name = peer.certificate?.subject?.CN
+  return typeof name === 'string' ? name : undefined
+}
+
+function connectionClient(peer: Peer): ClientId {
+  const { address } = peer
+  const name = certificateNameOf(peer)
+  if (name !== undefined) return `certificate ${name}`
   // A Unix socket's client has no address.
   return `connection ${address === 'unknown:0' ? `unix:${++unnamedConnections}` : address}`
 }
