@@ -81,3 +81,12 @@ test('a budget rejects only when its queue is full', async () => {
   expect(budget.waitingCount).toBe(maxWaitingRequests)
   await expect(budget.acquire(1, {})).rejects.toMatchObject({ code: 'too-many-requests' })
 })
+
+test('a budget runs work in turn, and is released when the work fails', async () => {
+  const budget = new FairBudget(1)
+  const failing = budget.run(1, {}, () => Promise.reject(new Error('failed')))
+  const next = budget.run(1, {}, async () => budget.used)
+  expect(budget.waitingCount).toBe(1)
+  await expect(failing).rejects.toThrow('failed')
+  expect([await next, budget.used]).toEqual([1, 0])
+})

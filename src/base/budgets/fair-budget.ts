@@ -11,9 +11,44 @@ export interface Claimant {
   readonly signal?: CancelSignal | undefined
 }
 
-interface Waiter {
+export interface Waiter {
   admit(): void
   reject(error: unknown): void
+}
+
+/**
+ * Waits until the owner of `queue` admits or rejects the claimant. Also rejects with
+ * `too-many-requests` if the queue is full, and with the signal's error, after which a claimant
+ * that was queued calls `onLeft`.
+ */
+export function waitInQueue(
+  queue: FairQueue<Waiter>,
+  cost: number,
+  { client = programClient, signal }: Claimant,
+  onLeft?: () => void,
+): Promise<void> {
+  if (signal?.aborted) return Promise.reject(readCanceledError(signal.reason))
+  if (queue.size >= maxWaitingRequests) {
+    return Promise.reject(new MetastoreError('too-many-requests'))
+  }
+  return new Promise((resolve, reject) => {
+    const leave = (): void => {
+      queue.remove(ticket)
+      reject(readCanceledError(signal?.reason))
+      onLeft?.()
+    }
+    const ticket = queue.push(client, cost, {
+      admit: () => {
+        signal?.removeEventListener('abort', leave)
+        resolve()
+      },
+      reject: (error) => {
+        signal?.removeEventListener('abort', leave)
+        reject(error)
+      },
+    })
+    signal?.addEventListener('abort', leave)
+  })
 }
 
 /**
@@ -45,34 +80,25 @@ export class FairBudget {
    * Takes `amount`, which the caller must {@link release}. Returns a promise only if it has to wait.
    * That rejects with the signal's error, or with `too-many-requests` if the queue is full.
    */
-  acquire(amount: number, { client = programClient, signal }: Claimant): Promise<void> | undefined {
+  acquire(amount: number, claimant: Claimant): Promise<void> | undefined {
     if (this.#waiting.size === 0 && this.#fits(amount)) {
       this.#used += amount
       return undefined
     }
-    if (signal?.aborted) return Promise.reject(readCanceledError(signal.reason))
-    if (this.#waiting.size >= maxWaitingRequests) {
-      return Promise.reject(new MetastoreError('too-many-requests'))
+    const turn = waitInQueue(this.#waiting, amount, claimant, () => this.#admit())
+    this.#admit()
+    return turn
+  }
+
+  /** Holds `amount` while `work` runs, which starts synchronously unless it has to wait. */
+  async run<T>(amount: number, claimant: Claimant, work: () => Promise<T>): Promise<T> {
+    const turn = this.acquire(amount, claimant)
+    if (turn !== undefined) await turn
+    try {
+      return await work()
+    } finally {
+      this.release(amount)
     }
-    return new Promise((resolve, reject) => {
-      const leave = (): void => {
-        this.#waiting.remove(ticket)
-        reject(readCanceledError(signal?.reason))
-        this.#admit()
-      }
-      const ticket = this.#waiting.push(client, amount, {
-        admit: () => {
-          signal?.removeEventListener('abort', leave)
-          resolve()
-        },
-        reject: (error) => {
-          signal?.removeEventListener('abort', leave)
-          reject(error)
-        },
-      })
-      signal?.addEventListener('abort', leave)
-      this.#admit()
-    })
   }
 
   release(amount: number): void {

@@ -221,16 +221,12 @@ class GroupTransport implements Transport {
     if (payload.length >= settings.maxMessageBytes) throw new MetastoreError('request-too-large')
     const slots = this.#requestSlots.get(to) ?? new FairBudget(settings.maxPendingRequests)
     this.#requestSlots.set(to, slots)
-    return this.#untilClosed(signal, async (source) => {
-      const turn = slots.acquire(1, { signal: source })
-      if (turn !== undefined) await turn
-      try {
+    return this.#untilClosed(signal, (source) =>
+      slots.run(1, { signal: source }, () => {
         if (source.aborted) throw source.reason
-        return await new OutgoingRequest(this.#peer(to), groupId, payload, source).response
-      } finally {
-        slots.release(1)
-      }
-    })
+        return new OutgoingRequest(this.#peer(to), groupId, payload, source).response
+      }),
+    )
   }
 
   close(): Promise<void> {

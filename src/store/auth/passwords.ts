@@ -127,19 +127,19 @@ export class BcryptPasswords implements Passwords {
     if (this.#waitingBytes >= maxWaitingBytes && this.#turns.isWaiting(client)) {
       throw new MetastoreError('too-many-requests')
     }
-    const bytes = requestBytes + requestOverheadBytes
+    let bytes = requestBytes + requestOverheadBytes
     this.#waitingBytes += bytes
-    try {
-      await this.#turns.acquire(1, options)
-    } finally {
+    const endWait = (): void => {
       this.#waitingBytes -= bytes
+      bytes = 0
     }
-    try {
-      return await work()
-    } finally {
-      this.#running = undefined
-      this.#turns.release(1)
+    const start = (): Promise<Result> => {
+      endWait()
+      return work().finally(() => {
+        this.#running = undefined
+      })
     }
+    return this.#turns.run(1, options, start).finally(endWait)
   }
 
   #run(task: Task): Promise<string | boolean> {

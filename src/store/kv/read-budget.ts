@@ -1,8 +1,7 @@
 import type { ByteShare } from '../../base/budgets/byte-budget.js'
-import type { Claimant } from '../../base/budgets/fair-budget.js'
+import { type Claimant, type Waiter, waitInQueue } from '../../base/budgets/fair-budget.js'
 import { FairQueue, programClient } from '../../base/budgets/fair-queue.js'
 import { Reservation, type ResponseMemory } from '../../base/budgets/response-memory.js'
-import { readCanceledError } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { isPromise } from '../../base/realm.js'
 import type { Clock } from '../../base/time/clock.js'
@@ -89,7 +88,7 @@ export class ReadBudget {
   /** Whether reads are paused after a large response. */
   #rests = false
   /** Paused reads. Their cost is in bytes. */
-  readonly #waiting = new FairQueue<() => void>()
+  readonly #waiting = new FairQueue<Waiter>()
   /** The shares of responses that the host encodes in this event loop turn. */
   #encoding: ReadShare[] = []
 
@@ -103,19 +102,7 @@ export class ReadBudget {
   /** Await this before a multi-key read. Returns undefined if the read can start immediately. */
   turn(claimant?: Claimant): Promise<void> | undefined {
     if (!this.#rests && this.#waiting.size === 0) return undefined
-    const { client = programClient, signal } = claimant ?? {}
-    if (signal?.aborted) return Promise.reject(readCanceledError(signal.reason))
-    return new Promise((resolve, reject) => {
-      const leave = (): void => {
-        this.#waiting.remove(ticket)
-        reject(readCanceledError(signal?.reason))
-      }
-      const ticket = this.#waiting.push(client, freeReadBytes, () => {
-        signal?.removeEventListener('abort', leave)
-        resolve()
-      })
-      signal?.addEventListener('abort', leave)
-    })
+    return waitInQueue(this.#waiting, freeReadBytes, claimant ?? {})
   }
 
   /** Returns a share for a read that spans several responses. The caller must release it. */
@@ -201,9 +188,9 @@ export class ReadBudget {
   /** Admits one read per event loop turn, until another large read pauses them again. */
   async #admit(): Promise<void> {
     while (!this.#rests) {
-      const begin = this.#waiting.shift()
-      if (begin === undefined) return
-      begin()
+      const waiter = this.#waiting.shift()
+      if (waiter === undefined) return
+      waiter.admit()
       await this.#nextTurn()
     }
   }

@@ -98,26 +98,20 @@ export class Hashes {
     this.#compactions.clear()
   }
 
-  async #run(
+  #run(
     { signal, client }: CallOptions = {},
     start: (pause: Pause) => Promise<StateHash>,
   ): Promise<StateHash> {
-    const turn = this.#slots.acquire(1, { signal, client })
-    if (turn !== undefined) await turn
-    let running: Promise<StateHash> | undefined
-    try {
+    return this.#slots.run(1, { signal, client }, async () => {
       if (this.#closed) throw new MetastoreError('server-stopped')
-      running = start(async () => {
+      const running = start(async () => {
         await this.#parts.nextTurn()
         if (signal?.aborted) throw signal.reason
         if (this.#closed) throw new MetastoreError('server-stopped')
       })
       this.#inFlight.add(running)
-      return await running
-    } finally {
-      if (running !== undefined) this.#inFlight.delete(running)
-      this.#slots.release(1)
-    }
+      return running.finally(() => this.#inFlight.delete(running))
+    })
   }
 
   /**

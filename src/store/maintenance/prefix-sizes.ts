@@ -100,7 +100,7 @@ export class PrefixSizes {
     }
   }
 
-  async #scan(
+  #scan(
     name: string,
     { prefix, order }: GetPrefixSizesRequest,
     claimant: Claimant & { readonly signal: CancelSource },
@@ -111,17 +111,14 @@ export class PrefixSizes {
       await backgroundTurn()
       if (signal.aborted) throw readCanceledError(signal.reason)
     }
-    await this.#slot.acquire(1, claimant)
-    try {
+    return this.#slot.run(1, claimant, async () => {
       const startMs = clock.nowMs()
       const { revision, compactedRevision } = state.keyValues
       const children = await state.keyValues.compare(measurePrefix, { prefix, order, pause })
       const endMs = clock.nowMs()
       const reusableUntilMs = endMs + Math.min(reuseFactor * (endMs - startMs), maxReuseMs)
       return this.#keep(name, { ...children, revision, compactedRevision, reusableUntilMs })
-    } finally {
-      this.#slot.release(1)
-    }
+    })
   }
 
   #keep(name: string, result: Result): Result {

@@ -43,7 +43,7 @@ export class Snapshots {
     }
     try {
       for (;;) {
-        const next = await this.#next(source, options)
+        const next = await this.#encoding.run(1, options, () => source.next())
         if (next.done) return
         watchReader()
         yield next.value
@@ -61,19 +61,6 @@ export class Snapshots {
     const error = new MetastoreError('server-stopped')
     this.#open.rejectWaiting(error)
     this.#encoding.rejectWaiting(error)
-  }
-
-  async #next(
-    source: AsyncGenerator<SnapshotResponse, void>,
-    options: CallOptions,
-  ): Promise<IteratorResult<SnapshotResponse, void>> {
-    const turn = this.#encoding.acquire(1, options)
-    if (turn !== undefined) await turn
-    try {
-      return await source.next()
-    } finally {
-      this.#encoding.release(1)
-    }
   }
 
   async *#encode({ signal }: CallOptions): AsyncGenerator<SnapshotResponse, void> {
