@@ -1,9 +1,9 @@
 import { BackgroundTask } from '../base/background-task.js'
-import { type CancelSignal, withLinkedSource } from '../base/cancel-signal.js'
+import type { CancelSignal } from '../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logging/logger.js'
-import { type Clock, pause } from '../base/time/clock.js'
+import { type Clock, pause, withDeadline } from '../base/time/clock.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { AlarmAction, AlarmType, type HashKVResponse } from '../wire/index.js'
 import type { CorruptionCheckConfiguration } from './configuration/index.js'
@@ -172,11 +172,11 @@ export class CorruptionCheck {
 
   /** Returns the hashes of all members at a revision, or at the current one for 0. */
   #hashes(revision: number, signal?: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
-    return withLinkedSource(signal, (source) => {
-      const giveUp = () => source.abort(new MetastoreError('request-timed-out'))
-      const timer = this.#options.clock.schedule(responseTimeoutMs, giveUp)
-      return this.#askAll(revision, source).finally(() => timer.cancel())
-    })
+    const { clock } = this.#options
+    const timeoutError = () => new MetastoreError('request-timed-out')
+    return withDeadline({ clock, timeoutMs: responseTimeoutMs, signal, timeoutError }, (source) =>
+      this.#askAll(revision, source),
+    )
   }
 
   async #askAll(revision: number, signal: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {

@@ -1,5 +1,5 @@
-import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
-import type { Clock } from '../base/time/clock.js'
+import type { CancelSignal } from '../base/cancel-signal.js'
+import { type Clock, withDeadline } from '../base/time/clock.js'
 import type { TimeReading } from './clock-glitches.js'
 
 /** A member uses its own clock if that is within this distance of the others'. */
@@ -115,20 +115,16 @@ export class ClusterTime {
   /** Resolves once enough peers have responded. The others' responses are still used. */
   #read(): Promise<void> {
     const { clock } = this.#parts
-    const signal = new CancelSource()
     let confirmations = 0
     return new Promise<void>((resolve) => {
-      const timer = clock.schedule(readingTimeoutMs, () => {
-        signal.abort(undefined)
-        resolve()
-      })
-      const readings = this.#peers.map(async (id) => {
-        if (await this.#readPeer(id, signal)) confirmations++
-        // With this member, that is a majority, so an unresponsive peer delays no write.
-        if (confirmations >= this.#voters.length >> 1) resolve()
-      })
-      void Promise.all(readings).then(() => {
-        timer.cancel()
+      void withDeadline({ clock, timeoutMs: readingTimeoutMs }, async (signal) => {
+        signal.addEventListener('abort', () => resolve())
+        const readings = this.#peers.map(async (id) => {
+          if (await this.#readPeer(id, signal)) confirmations++
+          // With this member, that is a majority, so an unresponsive peer delays no write.
+          if (confirmations >= this.#voters.length >> 1) resolve()
+        })
+        await Promise.all(readings)
         resolve()
       })
     }).then(() => {

@@ -47,6 +47,8 @@ export interface Deadline {
   readonly signal?: CancelSignal | undefined
   /** Creates the abort reason on timeout. Without it, the reason is undefined. */
   readonly timeoutError?: () => unknown
+  /** Converts the reason of `signal`. */
+  readonly cancelError?: (reason: unknown) => unknown
 }
 
 /**
@@ -54,15 +56,16 @@ export interface Deadline {
  * therefore stop when the source aborts. Leaves no timer or listener behind.
  */
 export function withDeadline<T>(
-  { clock, timeoutMs, signal, timeoutError }: Deadline,
+  { clock, timeoutMs, signal, timeoutError, cancelError }: Deadline,
   work: (source: CancelSource) => Promise<T>,
 ): Promise<T> {
-  return withLinkedSource(signal, async (source) => {
+  const run = async (source: CancelSource): Promise<T> => {
     const timer = clock.schedule(timeoutMs, () => source.abort(timeoutError?.()))
     try {
       return await work(source)
     } finally {
       timer.cancel()
     }
-  })
+  }
+  return withLinkedSource(signal, run, cancelError)
 }

@@ -1,7 +1,7 @@
-import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { type Clock, pause, type Timer } from '../../base/time/clock.js'
+import { type Clock, pause, type Timer, withDeadline } from '../../base/time/clock.js'
 import { maxTimerMs } from '../../base/time/timers.js'
 import { Retries } from './retries.js'
 import type { StoreCalls } from './store-calls.js'
@@ -162,18 +162,17 @@ export class Session {
 
   /** Times out early, so that a member that hangs leaves time to renew at another one. */
   #renew(stop: CancelSignal): Promise<void> {
-    return withLinkedSource(stop, async (signal) => {
+    const deadline = {
+      clock: this.#clock,
+      timeoutMs: Math.max(this.#ttlMs / 3, minRenewalTimeoutMs),
+      signal: stop,
+      timeoutError: () => new MetastoreError('deadline-exceeded'),
+    }
+    return withDeadline(deadline, async (signal) => {
       const sentAtMs = this.#clock.nowMs()
-      const timer = this.#clock.schedule(Math.max(this.#ttlMs / 3, minRenewalTimeoutMs), () =>
-        signal.abort(new MetastoreError('deadline-exceeded')),
-      )
-      try {
-        const { ttl } = await this.#calls.leaseKeepAlive({ id: this.lease }, { signal })
-        if (ttl <= 0) this.lose('the lease expired or was revoked')
-        else if (!this.isEnded) this.#renewed(sentAtMs, ttl)
-      } finally {
-        timer.cancel()
-      }
+      const { ttl } = await this.#calls.leaseKeepAlive({ id: this.lease }, { signal })
+      if (ttl <= 0) this.lose('the lease expired or was revoked')
+      else if (!this.isEnded) this.#renewed(sentAtMs, ttl)
     })
   }
 }

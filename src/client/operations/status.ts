@@ -1,6 +1,6 @@
 import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import type { Clock } from '../../base/time/clock.js'
+import { type Clock, withDeadline } from '../../base/time/clock.js'
 import {
   type Member,
   MemberListRequest,
@@ -138,19 +138,19 @@ class Survey {
     }
     const connection = this.#connections.get(endpoint) ?? this.#rpc.at(endpoint)
     this.#connections.set(endpoint, connection)
-    const signal = new CancelSource()
-    const timer = this.#clock.schedule(this.#timeoutMs, () =>
-      signal.abort(new MetastoreError('deadline-exceeded')),
+    const timeoutError = () => new MetastoreError('deadline-exceeded')
+    return withDeadline(
+      { clock: this.#clock, timeoutMs: this.#timeoutMs, timeoutError },
+      async (signal) => {
+        try {
+          return await connection.call(method, {}, { signal, repeatable: true, needsLeader: false })
+        } catch (error) {
+          if (!signal.aborted || hasCode(error, 'unreachable', 'tls-failed')) throw error
+          const message = `no response from ${endpoint} within ${this.#timeoutMs} ms`
+          throw new MetastoreError('unreachable', message)
+        }
+      },
     )
-    try {
-      return await connection.call(method, {}, { signal, repeatable: true, needsLeader: false })
-    } catch (error) {
-      if (!signal.aborted || hasCode(error, 'unreachable', 'tls-failed')) throw error
-      const message = `no response from ${endpoint} within ${this.#timeoutMs} ms`
-      throw new MetastoreError('unreachable', message)
-    } finally {
-      timer.cancel()
-    }
   }
 }
 

@@ -1,8 +1,8 @@
-import { CancelSource } from '../../base/cancel-signal.js'
+import type { CancelSource } from '../../base/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Random, randomPositiveId } from '../../base/random.js'
-import type { Clock } from '../../base/time/clock.js'
+import { type Clock, withDeadline } from '../../base/time/clock.js'
 import { nextTurn } from '../../base/time/timers.js'
 import type { SharedAppends } from './shared-appends.js'
 import { withRetries } from './topic-calls.js'
@@ -97,24 +97,22 @@ export class PartitionWriter {
   }
 
   /** Returns the first record's offset, or undefined if the records should go elsewhere. */
-  async #deliver(records: readonly QueuedRecord[]): Promise<number | undefined> {
+  #deliver(records: readonly QueuedRecord[]): Promise<number | undefined> {
     const { clock, timeoutMs, topic, partition } = this.#options
-    const deadline = new CancelSource()
-    const timer = clock.schedule(timeoutMs, () => deadline.abort(undefined))
-    try {
-      return await this.#append(records, deadline).catch((error: unknown) => {
-        if (!hasCode(error, 'sequence-out-of-order')) throw error
-        // The partition has forgotten this producer, so it has not recently stored this batch.
-        this.#restartSequence()
-        return this.#append(records, deadline)
-      })
-    } catch (cause) {
-      if (!deadline.aborted) throw cause
-      const message = `partition ${partition} of topic ${excerpt(topic)} did not acknowledge the record within ${timeoutMs} ms: it may or may not have been appended`
-      throw new MetastoreError('request-timed-out', message, { cause })
-    } finally {
-      timer.cancel()
-    }
+    return withDeadline({ clock, timeoutMs }, async (deadline) => {
+      try {
+        return await this.#append(records, deadline).catch((error: unknown) => {
+          if (!hasCode(error, 'sequence-out-of-order')) throw error
+          // The partition has forgotten this producer, so it has not recently stored this batch.
+          this.#restartSequence()
+          return this.#append(records, deadline)
+        })
+      } catch (cause) {
+        if (!deadline.aborted) throw cause
+        const message = `partition ${partition} of topic ${excerpt(topic)} did not acknowledge the record within ${timeoutMs} ms: it may or may not have been appended`
+        throw new MetastoreError('request-timed-out', message, { cause })
+      }
+    })
   }
 
   async #append(batch: readonly QueuedRecord[], signal: CancelSource): Promise<number | undefined> {

@@ -3,7 +3,7 @@ import { crc32 } from '../../base/encoding/crc32.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { SystemRandom } from '../../base/random.js'
 import { isPromise, isUint8Array } from '../../base/realm.js'
-import type { Timer } from '../../base/time/clock.js'
+import { type Timer, withDeadline } from '../../base/time/clock.js'
 import type { Topic } from '../../wire/index.js'
 import type { ClientContext } from '../context.js'
 import { checkOptions, textBytes } from '../values.js'
@@ -264,10 +264,8 @@ export class Producer<Value> implements AsyncDisposable {
     const ask = () => reads.calls.describe(this.#name, undefined, this.#topic?.topicId)
     const describe = () => reads.request(new CancelSource(), ask)
     if (this.#topic !== undefined) return describe()
-    const deadline = new CancelSource()
-    const timer = clock.schedule(this.#timeoutMs, () => deadline.abort(undefined))
-    return withRetries(clock, deadline, describe, isWorthRetryingAtStart(connection)).finally(() =>
-      timer.cancel(),
+    return withDeadline({ clock, timeoutMs: this.#timeoutMs }, (deadline) =>
+      withRetries(clock, deadline, describe, isWorthRetryingAtStart(connection)),
     )
   }
 

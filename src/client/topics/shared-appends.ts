@@ -1,11 +1,6 @@
-import {
-  abortable,
-  type CancelSignal,
-  withLinkedSource,
-  writeCanceledError,
-} from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal, writeCanceledError } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock } from '../../base/time/clock.js'
+import { type Clock, withDeadline } from '../../base/time/clock.js'
 import type { AppendRequest, AppendResponse, PartitionOffset } from '../../wire/index.js'
 import type { RpcOptions } from '../transport/rpc.js'
 import type { SharedReads } from './shared-reads.js'
@@ -58,14 +53,11 @@ export class SharedAppends {
 
   /** Also resolves if the wait fails, since the append then reports the exact error. */
   #untilLeader({ topic, topicId, partition }: Target, signal: CancelSignal): Promise<void> {
-    return withLinkedSource(signal, async (stop) => {
-      const timer = this.#clock.schedule(leaderWaitMs, () => stop.abort(undefined))
+    return withDeadline({ clock: this.#clock, timeoutMs: leaderWaitMs, signal }, async (stop) => {
       try {
         await this.#reads.untilReadable({ topic, topicId, partition, offset: -1 }, stop)
       } catch {
         if (stop.aborted) throw new MetastoreError('partition-leaderless')
-      } finally {
-        timer.cancel()
       }
     })
   }

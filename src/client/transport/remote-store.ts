@@ -7,7 +7,7 @@ import {
 } from '../../base/cancel-signal.js'
 import { type Credentials, isStaleAuth, isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { type Clock, pause } from '../../base/time/clock.js'
+import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
 import {
   AuthenticateRequest,
   AuthenticateResponse,
@@ -261,25 +261,24 @@ export class RemoteStore implements StoreCalls, Rpc {
   }
 
   /** Returns the response, unless the timeout or the caller's signal comes first. */
-  async #send(
+  #send(
     attempt: Attempt,
     init: object,
     options: RpcOptions,
     errorOfAbort: (reason: unknown) => MetastoreError,
   ): Promise<Buffer> {
-    const source = new CancelSource()
-    const unlink = this.#link(source, options.signal, errorOfAbort)
-    const timer = this.#clock.schedule(this.#timeoutMs + (options.waitMs ?? 0), () =>
-      source.abort(errorOfAbort(new MetastoreError('deadline-exceeded'))),
-    )
-    try {
-      return await this.#retry(attempt, source, options)
-    } catch (error) {
-      throw this.#channel.explain(error, init)
-    } finally {
-      timer.cancel()
-      unlink()
-    }
+    const timeoutMs = this.#timeoutMs + (options.waitMs ?? 0)
+    const timeoutError = () => errorOfAbort(new MetastoreError('deadline-exceeded'))
+    return withDeadline({ clock: this.#clock, timeoutMs, timeoutError }, async (source) => {
+      const unlink = this.#link(source, options.signal, errorOfAbort)
+      try {
+        return await this.#retry(attempt, source, options)
+      } catch (error) {
+        throw this.#channel.explain(error, init)
+      } finally {
+        unlink()
+      }
+    })
   }
 
   /** Retries until the request succeeds or fails with a non-retryable error. */

@@ -7,6 +7,7 @@ import {
   withLinkedSource,
 } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { withDeadline } from '../../base/time/clock.js'
 import { type MemberId, noMember } from '../raft/index.js'
 import type { NodeContext } from './context.js'
 import type { LeaderConditions } from './leadership.js'
@@ -56,33 +57,35 @@ export class LeaderRequests {
     if (this.#closed) throw new MetastoreError('server-stopped')
     if (signal?.aborted) throw readCanceledError(signal.reason)
     const deadlineMs = clock.nowMs() + timeoutMs
-    const run = async (source: CancelSource) => {
-      const request = { payload, source, leaderId: noMember, deadlineMs, wasSent: false }
+    let request: ForwardedRequest | undefined
+    const timeoutError = () =>
+      new MetastoreError(request?.leaderId === noMember ? 'no-leader' : 'request-timed-out')
+    const deadline = { clock, timeoutMs, signal, timeoutError, cancelError: readCanceledError }
+    return withDeadline(deadline, async (source) => {
+      request = { payload, source, leaderId: noMember, deadlineMs, wasSent: false }
+      this.#forwarded.add(source)
       try {
-        return await this.#sendUntilDeadline(request)
+        return await this.#sendToLeaders(request)
       } catch (error) {
         const mayBeApplied = options.isWrite === true && request.wasSent
         throw mayBeApplied && hasCode(error, 'no-leader')
           ? new MetastoreError('leader-failed')
           : error
+      } finally {
+        this.#forwarded.delete(source)
       }
-    }
-    return withLinkedSource(signal, run, readCanceledError)
+    })
   }
 
   /** Handles a local or forwarded request. When all slots are taken, the members take turns. */
-  async handle(from: MemberId, request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const turn = this.#slots.acquire(1, { client: `member ${from}`, signal })
-    if (turn !== undefined) await turn
-    try {
+  handle(from: MemberId, request: Buffer, signal: CancelSignal): Promise<Buffer> {
+    return this.#slots.run(1, { client: `member ${from}`, signal }, () => {
       const handler = this.#handler
       if (handler === undefined || this.#closed || this.#options.raft.status().role !== 'leader') {
         throw new MetastoreError('not-leader')
       }
-      return await handler(request, signal)
-    } finally {
-      this.#slots.release(1)
-    }
+      return handler(request, signal)
+    })
   }
 
   /** Cancels all forwarded requests. Idempotent. */
@@ -90,22 +93,6 @@ export class LeaderRequests {
     this.#closed = true
     for (const source of this.#forwarded) source.abort(new MetastoreError('server-stopped'))
     this.#slots.rejectWaiting(new MetastoreError('not-leader'))
-  }
-
-  async #sendUntilDeadline(request: ForwardedRequest): Promise<Buffer> {
-    const { source, deadlineMs } = request
-    const { clock } = this.#options
-    const timer = clock.schedule(deadlineMs - clock.nowMs(), () => {
-      const isInFlight = request.leaderId !== noMember
-      source.abort(new MetastoreError(isInFlight ? 'request-timed-out' : 'no-leader'))
-    })
-    this.#forwarded.add(source)
-    try {
-      return await this.#sendToLeaders(request)
-    } finally {
-      timer.cancel()
-      this.#forwarded.delete(source)
-    }
   }
 
   /** Retries the request across leader changes until it is handled. */

@@ -1,13 +1,8 @@
-import {
-  abortable,
-  type CancelSignal,
-  CancelSource,
-  withLinkedSource,
-} from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
+import { type Clock, type Timer, withDeadline } from '../../base/time/clock.js'
 import { type PeerMessage, restoredPosition } from '../../consensus/driver/index.js'
 import { Introduction, type TakenPartResponse } from '../../wire/index.js'
 import type { Gate } from './gated-transport.js'
@@ -186,7 +181,12 @@ export class Admission implements Gate {
     const asking =
       this.#asking.get(peer) ??
       this.#exchange(peer)
-        .catch(() => {})
+        .catch((error: unknown) => {
+          this.#options.logger.debug('failed to exchange introductions with a peer', {
+            peerId: toHexId(peer),
+            error,
+          })
+        })
         .finally(() => this.#asking.delete(peer))
     this.#asking.set(peer, asking)
     return asking
@@ -208,10 +208,10 @@ export class Admission implements Gate {
 
   #ask(peer: bigint, own: Introduction): Promise<TakenPartResponse> {
     const { clock, timeoutMs, ask } = this.#options
-    return withLinkedSource(this.#closing, (source) => {
-      const timer = clock.schedule(timeoutMs, () => source.abort(new MetastoreError('no-leader')))
-      return ask(peer, own, source).finally(() => timer.cancel())
-    })
+    const timeoutError = () => new MetastoreError('no-leader')
+    return withDeadline({ clock, timeoutMs, signal: this.#closing, timeoutError }, (signal) =>
+      ask(peer, own, signal),
+    )
   }
 
   async #introductionFor(peer: bigint): Promise<Introduction> {

@@ -1,7 +1,7 @@
 import type { MemberActivities, MemberStatuses } from '../../api/grpc/index.js'
-import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { type Clock, pause } from '../../base/time/clock.js'
+import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
 import type { PeerReceiver, Transport } from '../../consensus/driver/index.js'
 import type { HashOptions } from '../../store/index.js'
 import {
@@ -103,8 +103,7 @@ export class BootstrapCheck implements PeerReceiver {
   ): Promise<BootstrapConflict | undefined> {
     const { clock, timeoutMs = defaultTimeoutMs } = this.#options
     const conflicts: BootstrapConflict[] = []
-    await withLinkedSource(signal, async (requests) => {
-      const timer = clock.schedule(timeoutMs, () => requests.abort(undefined))
+    await withDeadline({ clock, timeoutMs, signal }, async (requests) => {
       const asked = peers.map(async (peer) => {
         const response = await this.#ask(peer, requests)
         if (response === 'does-not-remember') return
@@ -112,7 +111,6 @@ export class BootstrapCheck implements PeerReceiver {
         requests.abort(undefined)
       })
       await Promise.all(asked)
-      timer.cancel()
     })
     if (signal?.aborted) throw signal.reason
     return conflicts[0]

@@ -1,6 +1,6 @@
-import { type CancelSignal, withLinkedSource } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
-import type { Clock } from '../../../base/time/clock.js'
+import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import { type Route, unary } from '../../../net/rpc/method.js'
 import type { CallOptions, Store } from '../../../store/store.js'
 import { GetClusterStatusResponse, MemberStatus } from '../../../wire/index.js'
@@ -46,16 +46,13 @@ export async function clusterStatus(
   if (statuses === undefined) throw new MetastoreError('unimplemented')
   const own = statuses.own()
   const all = await store.members(call)
-  const members = await withLinkedSource(signal, async (source) => {
-    const timer = clock.schedule(statusTimeoutMs, () => source.abort(undefined))
+  const members = await withDeadline({ clock, timeoutMs: statusTimeoutMs, signal }, (source) => {
     const requests = all.map(({ id: memberId }) =>
       memberId === own.memberId
         ? own
         : statuses.ask(memberId, source).catch(() => MemberStatus.create({ memberId })),
     )
-    const members = await Promise.all(requests)
-    timer.cancel()
-    return members
+    return Promise.all(requests)
   })
   return GetClusterStatusResponse.create({ members })
 }

@@ -1,6 +1,6 @@
-import { type CancelSignal, withLinkedSource } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { hasCode } from '../../../base/errors/errors.js'
-import type { Clock } from '../../../base/time/clock.js'
+import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import type { Route } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
 import type {
@@ -33,8 +33,7 @@ export function activityRoute(store: Store, clock: Clock, members: MemberActivit
     const others = (await store.members(call)).filter(({ id }) => id !== nodeId)
     const own = members.activity.report(request)
     const missing: MissingMember[] = []
-    const reports = await withLinkedSource(signal, async (source) => {
-      const timer = clock.schedule(reportTimeoutMs, () => source.abort(undefined))
+    const reports = await withDeadline({ clock, timeoutMs: reportTimeoutMs, signal }, (source) => {
       const asked = others.map(({ id: memberId, name }) =>
         members.askActivity(memberId, request, source).catch((error: unknown) => {
           const reason = hasCode(error, 'unimplemented') ? 'unsupported' : 'unreachable'
@@ -42,10 +41,8 @@ export function activityRoute(store: Store, clock: Clock, members: MemberActivit
           return []
         }),
       )
-      const reports = await Promise.all(asked)
-      timer.cancel()
-      return reports.flat()
+      return Promise.all(asked)
     })
-    return { ...mergeReports([own, ...reports], request), missing }
+    return { ...mergeReports([own, ...reports.flat()], request), missing }
   })
 }
