@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events'
 import { PassThrough, Readable, Writable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
+import { TopicReader } from '../../src/cli/commands/topic-reader.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { waitFor } from '../support/wait-for.js'
 
@@ -64,6 +65,7 @@ test('reads every partition unless one is named', async () => {
   expect(await run('read orders')).toEqual([0, 'a0\na1\na2\nc0\nc1\n'])
   expect(await run('read orders --from 1')).toEqual([0, 'a1\na2\nc1\n'])
   expect((await run('read orders --from 1 --partition 1'))[0]).toBe(1)
+  expect((await run('read orders --from 1 --partition 1 --follow'))[0]).toBe(1)
   const reader = start(server.endpoints, 'read orders --follow --from 2')
   await run('append orders b0 --partition 1')
   await run('append orders b1 b2 --partition 1')
@@ -76,6 +78,28 @@ test('reads every partition unless one is named', async () => {
     1,
     'metastore: partition 1 of topic orders is not lost, so there is no loss to accept\n',
   ])
+})
+
+test('--follow fails if a restore has replaced the records that it printed', async () => {
+  let log = ['a', 'b']
+  const methods = {
+    DescribeTopic: () => ({ topic: { topicId: 7 } }),
+    Wait: () => ({ ready: [0] }),
+    Read: ({ offset = 0 }) => {
+      const records = log.slice(offset).map((text) => Buffer.from(text))
+      const response = { records, nextOffset: log.length, endOffset: log.length, firstOffset: 0 }
+      log = ['a', 'x', 'y']
+      return response
+    },
+  }
+  const store = { call: async ({ path }, request) => methods[path.split('/').at(-1)](request) }
+  let printed = ''
+  const process = { stdout: { write: (text) => (printed += text) } }
+  const reader = new TopicReader({ store, process, topic: 'orders', partition: 0 } as never)
+  await expect(reader.follow(new AbortController().signal)).rejects.toThrow(
+    'partition 0 of topic orders was rewound to before offset 2',
+  )
+  expect(printed).toBe('a\nb\n')
 })
 
 test('a dry run creates nothing', async () => {

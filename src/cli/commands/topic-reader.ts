@@ -1,8 +1,15 @@
 import { setMaxListeners } from 'node:events'
-import { TopicsService } from '../../api/grpc/index.js'
-import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { excerpt } from '../../base/encoding/quoting.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { pause, systemClock } from '../../base/time/clock.js'
-import { pollPartitions, type RemoteStore, SharedReads } from '../../client/index.js'
+import {
+  PartitionReader,
+  pollPartitions,
+  type RecordBatch,
+  type RemoteStore,
+  SharedReads,
+  Slots,
+} from '../../client/index.js'
 import type { Partition, ReadRequest, ReadResponse } from '../../wire/index.js'
 import { dataField, KeyOutput } from '../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../output/printing.js'
@@ -10,6 +17,9 @@ import type { CommandProcess } from '../serve/serve.js'
 
 /** Keeps a wait that ends without cause from becoming a busy loop. */
 const emptyReadDelayMs = 100
+const limits = { maxRecords: 10_000, maxBytes: 1024 * 1024 }
+/** Bounds the memory for batches that wait for standard output. */
+const maxBatches = 32
 
 export interface TopicReaderOptions {
   readonly store: RemoteStore
@@ -23,24 +33,24 @@ export interface TopicReaderOptions {
   readonly isJson?: boolean
 }
 
-interface Cursor {
-  readonly partition: number
-  offset: number
-  /** Where the partition ended at the last read. */
-  endOffset: number
-  /** Whether the partition may still be shorter than `--from`. */
-  mayBeShort: boolean
-}
-
 /** Prints a topic's records for `metastore topic read`, in order within each partition. */
 export class TopicReader {
   readonly #options: TopicReaderOptions
   readonly #stop = new AbortController()
+  readonly #reads: SharedReads
+  /** The next offset of each partition that has been read. */
+  readonly #offsets = new Map<number, number>()
+  readonly #polling = {
+    turns: new Slots(maxBatches),
+    signal: this.#stop.signal,
+    handle: (batch: RecordBatch) => this.#print(batch),
+  }
   /** Set while a JSON array is being printed. */
   #array: KeyOutput | undefined
 
   constructor(options: TopicReaderOptions) {
     this.#options = options
+    this.#reads = SharedReads.of(options.store, systemClock)
     setMaxListeners(0, this.#stop.signal)
   }
 
@@ -60,12 +70,13 @@ export class TopicReader {
   /** Returns the number of lost partitions. */
   async #readPartitions(): Promise<number> {
     const { partition: only, process } = this.#options
-    if (only !== undefined) return this.#readAll(only, 1).then(() => 0)
+    const reader = this.#readerOf(0)
+    if (only !== undefined) return this.#readAll(reader, only, 1).then(() => 0)
     const partitions = offlineLast(await this.#partitions())
     let lost = 0
     for (const each of partitions) {
       try {
-        await this.#readAll(each.partition, partitions.length)
+        await this.#readAll(reader, each.partition, partitions.length)
       } catch (error) {
         if (partitions.length === 1 || !isLost(each)) throw error
         printProblem(process.stderr, messageOf(error))
@@ -78,11 +89,10 @@ export class TopicReader {
   /** Prints records as they arrive, until `signal` aborts or a partition fails. */
   async follow(signal: AbortSignal): Promise<void> {
     const { store, topic, partition: only } = this.#options
-    const cursors = new Map<number, Cursor>()
-    const reads = SharedReads.of(store, systemClock)
     let total = 1
     try {
-      const { topicId } = await reads.calls.describe(topic, signal)
+      const { topicId } = await this.#reads.calls.describe(topic, signal)
+      const reader = this.#readerOf(topicId)
       await pollPartitions({
         store,
         topic,
@@ -94,12 +104,12 @@ export class TopicReader {
           return total
         },
         poll: async (partition, stop) => {
-          const cursor = cursors.get(partition) ?? this.#cursorOf(partition, total)
-          cursors.set(partition, cursor)
-          const { offset: before } = cursor
-          if (await reads.request(stop, () => this.#advance(cursor))) return
-          if (cursor.offset === before) await pause(systemClock, emptyReadDelayMs, stop)
-          await reads.untilReadable({ topic, topicId, partition, offset: cursor.endOffset }, stop)
+          const next = this.#offsets.get(partition)
+          if (next !== undefined) return reader.poll(partition, next, this.#polling)
+          const offset = await this.#readAll(reader, partition, total)
+          if (offset === undefined) return
+          await pause(systemClock, emptyReadDelayMs, stop)
+          await this.#reads.untilReadable({ topic, topicId, partition, offset }, stop)
         },
       })
     } catch (error) {
@@ -109,57 +119,54 @@ export class TopicReader {
     }
   }
 
-  async #readAll(partition: number, total: number): Promise<void> {
-    const cursor = this.#cursorOf(partition, total)
-    while (await this.#advance(cursor));
+  /** Unlike a consumer, the command fails once an outage has outlasted its timeout. */
+  #readerOf(topicId: number): PartitionReader {
+    const topic = { topic: this.#options.topic, topicId }
+    const mayRetry = (error: unknown) => hasCode(error, 'connection-lost')
+    return new PartitionReader(this.#reads, systemClock, topic, { limits, mayRetry })
   }
 
-  #cursorOf(partition: number, total: number): Cursor {
-    const offset = this.#options.from ?? 0
-    return { partition, offset, endOffset: 0, mayBeShort: total > 1 && offset > 0 }
-  }
-
-  /** Prints the next batch. Returns whether the partition has more records. */
-  async #advance(cursor: Cursor): Promise<boolean> {
-    const { from, process } = this.#options
-    const { partition, offset } = cursor
-    if (cursor.mayBeShort) {
-      const { endOffset } = await this.#read({ partition, earliest: true, maxRecords: 1 })
-      cursor.endOffset = endOffset
-      if (endOffset < offset) return false
-      cursor.mayBeShort = false
+  /** If one of several partitions ends before `--from`, prints nothing and returns its end offset. */
+  async #readAll(
+    reader: PartitionReader,
+    partition: number,
+    total: number,
+  ): Promise<number | undefined> {
+    const { from } = this.#options
+    if (total > 1 && from !== undefined && from > 0) {
+      const { endOffset } = await this.#probe({ partition, earliest: true })
+      if (endOffset < from) return endOffset
     }
-    const found = await this.#read({ partition, offset, earliest: from === undefined })
-    this.#print(partition, found)
-    await drained(process.stdout, this.#stop.signal)
-    cursor.offset = found.nextOffset
-    cursor.endOffset = found.endOffset
-    return found.nextOffset < found.endOffset
+    await reader.readToEnd(partition, from, this.#polling)
+    return undefined
   }
 
-  #print(partition: number, { records, nextOffset }: ReadResponse): void {
-    const { isJson, process } = this.#options
-    let offset = nextOffset - records.length
-    for (const record of records) {
-      const json = isJson && { partition, offset: offset++, ...dataField('value', record) }
+  async #print({ partition, offset, records, gap }: RecordBatch): Promise<void> {
+    const { topic, from, isJson, process } = this.#options
+    // The server rejects an offset that has expired or is past the end, but not one that was lost.
+    if (gap && from !== undefined) await this.#probe({ partition, offset: gap.from })
+    if (gap && gap.to <= gap.from) {
+      const message = `partition ${partition} of topic ${excerpt(topic)} was rewound to before offset ${gap.from}, as by a restore: read it again`
+      throw new MetastoreError('offset-out-of-range', message)
+    }
+    for (const [index, record] of records.entries()) {
+      const json = isJson && { partition, offset: offset + index, ...dataField('value', record) }
       if (this.#array !== undefined) this.#array.element(json)
       else printLine(process.stdout, json ? JSON.stringify(json) : record)
     }
     this.#array?.flush()
+    this.#offsets.set(partition, offset + records.length)
+    await drained(process.stdout, this.#stop.signal)
   }
 
-  #read(request: Partial<ReadRequest>): Promise<ReadResponse> {
-    const { store, topic } = this.#options
-    const options = { signal: this.#stop.signal, repeatable: true }
-    return store.call(TopicsService.read, { ...request, topic }, options)
+  #probe(position: Partial<ReadRequest>): Promise<ReadResponse> {
+    const request = { ...position, topic: this.#options.topic, maxRecords: 1 }
+    const { signal } = this.#stop
+    return this.#reads.request(signal, () => this.#reads.calls.read(request, signal))
   }
 
   async #partitions(): Promise<readonly Partition[]> {
-    const { store, topic: name } = this.#options
-    const options = { signal: this.#stop.signal, repeatable: true }
-    const request = { name, linearizable: true }
-    const { topic } = await store.call(TopicsService.describeTopic, request, options)
-    return topic?.partitions ?? []
+    return (await this.#reads.calls.describe(this.#options.topic, this.#stop.signal)).partitions
   }
 }
 

@@ -8,8 +8,7 @@ import type { Slots } from './slots.js'
 import { withRetries } from './topic-calls.js'
 
 /** Bound a consumer's memory, and how long one partition keeps the others waiting. */
-const maxRecords = 1000
-const maxBytes = 256 * 1024
+const consumerLimits = { maxRecords: 1000, maxBytes: 256 * 1024 }
 /** Keeps a wait that ends without cause from becoming a busy loop. */
 const fruitlessReadDelayMs = 250
 /** A larger last record is read again only after an interruption. */
@@ -33,6 +32,13 @@ export interface RecordBatch {
   readonly records: readonly Buffer[]
   /** Precedes the records. */
   readonly gap: RecordGap | undefined
+}
+
+interface ReaderOptions {
+  /** The size of a batch. */
+  readonly limits?: Pick<ReadRequest, 'maxRecords' | 'maxBytes'>
+  /** Defaults to retrying every temporary error. It must accept `connection-lost`. */
+  readonly mayRetry?: (error: unknown) => boolean
 }
 
 interface PollOptions {
@@ -60,8 +66,17 @@ export class PartitionReader {
   readonly #checked = new Set<number>()
   readonly #clock: Clock
   readonly #topic: Pick<ReadRequest, 'topic' | 'topicId'>
+  readonly #limits: NonNullable<ReaderOptions['limits']>
+  readonly #mayRetry: ReaderOptions['mayRetry']
 
-  constructor(reads: SharedReads, clock: Clock, topic: Pick<ReadRequest, 'topic' | 'topicId'>) {
+  constructor(
+    reads: SharedReads,
+    clock: Clock,
+    topic: Pick<ReadRequest, 'topic' | 'topicId'>,
+    { limits = consumerLimits, mayRetry }: ReaderOptions = {},
+  ) {
+    this.#limits = limits
+    this.#mayRetry = mayRetry
     this.#reads = reads
     this.#clock = clock
     this.#topic = topic
@@ -71,11 +86,8 @@ export class PartitionReader {
    * Waits until there is something to read at `from`, and passes it to `handle`. `turns` limits the
    * batches that are read and handled at once. An undefined `from` starts at the oldest record.
    */
-  async poll(
-    partition: number,
-    from: number | undefined,
-    { turns, signal, handle }: PollOptions,
-  ): Promise<void> {
+  async poll(partition: number, from: number | undefined, options: PollOptions): Promise<void> {
+    const { signal } = options
     const isFruitless = await this.#retried(signal, async (retries) => {
       if (retries > 0) this.#checked.delete(partition)
       // A wait cannot tell if a rewound partition has grown back to exactly `from`.
@@ -83,16 +95,23 @@ export class PartitionReader {
       if (!this.#behind.delete(partition)) {
         await this.#untilReadable(partition, isCheckDue ? undefined : from, signal)
       }
-      return turns.run(async () => {
-        const batch = await this.#batchAt(partition, from, signal)
-        const readMs = this.#clock.nowMs()
-        await handle(batch)
-        if (this.#clock.nowMs() - readMs > maxHandlingMs) this.#checked.delete(partition)
-        else this.#checked.add(partition)
-        return !isCheckDue && batch.records.length === 0 && batch.offset === from
-      })
+      const batch = await this.#handleNext(partition, from, options)
+      return !isCheckDue && batch.records.length === 0 && batch.offset === from
     })
     if (isFruitless) await pause(this.#clock, fruitlessReadDelayMs, signal)
+  }
+
+  /** Like {@link poll} until the end of the partition, but neither waits nor retries. */
+  async readToEnd(
+    partition: number,
+    from: number | undefined,
+    options: PollOptions,
+  ): Promise<void> {
+    let next = from
+    do {
+      const { offset, records } = await this.#handleNext(partition, next, options)
+      next = offset + records.length
+    } while (this.#behind.delete(partition))
   }
 
   /** Returns the oldest retained offsets, except those of partitions without a leader. */
@@ -125,6 +144,21 @@ export class PartitionReader {
     return this.#reads.untilReadable(position, signal, { failsOnRetry: position.offset > 0 })
   }
 
+  #handleNext(
+    partition: number,
+    from: number | undefined,
+    { turns, signal, handle }: PollOptions,
+  ): Promise<RecordBatch> {
+    return turns.run(async () => {
+      const batch = await this.#batchAt(partition, from, signal)
+      const readMs = this.#clock.nowMs()
+      await handle(batch)
+      if (this.#clock.nowMs() - readMs > maxHandlingMs) this.#checked.delete(partition)
+      else this.#checked.add(partition)
+      return batch
+    })
+  }
+
   async #batchAt(
     partition: number,
     from: number | undefined,
@@ -152,6 +186,7 @@ export class PartitionReader {
     from: number,
     signal: CancelSignal,
   ): Promise<ReadResponse | undefined> {
+    const { maxRecords } = this.#limits
     const last = this.#last.get(partition)
     const isCheap = last !== undefined && last.length <= maxOverlapBytes
     if (from === 0 || (this.#checked.has(partition) && !isCheap)) {
@@ -193,13 +228,13 @@ export class PartitionReader {
     init: Partial<ReadRequest> & { partition: number },
     signal: CancelSignal,
   ): Promise<ReadResponse> {
-    const request = { ...this.#topic, ...init, maxBytes, earliest: true }
+    const request = { ...this.#topic, ...init, maxBytes: this.#limits.maxBytes, earliest: true }
     const onRetry = () => this.#checked.delete(request.partition)
     return this.#reads.request(signal, () => this.#reads.calls.read(request, signal, { onRetry }))
   }
 
   #retried<T>(signal: CancelSignal, request: (retries: number) => Promise<T>): Promise<T> {
-    return withRetries(this.#clock, signal, request)
+    return withRetries(this.#clock, signal, request, this.#mayRetry)
   }
 }
 
