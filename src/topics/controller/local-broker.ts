@@ -64,21 +64,47 @@ export class LocalBroker {
 
   /** Starts immediately and takes ownership of `groups`. */
   constructor(options: LocalBrokerOptions) {
-    const { memberId, groups, network } = options
+    const { memberId, store, groups, network, clock, logger, counts, capacity, onError } = options
     this.memberId = memberId
     this.groups = groups
     this.#context = options
     this.#network = network
-    this.metadata = new Metadata(options)
-    const shared = { ...options, metadata: this.metadata }
+    const metadata = new Metadata({ store, clock, onError })
+    this.metadata = metadata
+    const ask = this.ask.bind(this)
+    const reaches = this.reaches.bind(this)
     this.health = new HealthMonitor({
-      ...shared,
-      reaches: (id) => this.reaches(id),
-      ask: (...request) => this.ask(...request),
+      memberId,
+      store,
+      groups,
+      metadata,
+      clock,
+      logger,
+      reaches,
+      ask,
     })
-    this.reconciler = new Reconciler({ ...shared, ask: (...request) => this.ask(...request) })
-    this.#heartbeat = new Heartbeat({ ...shared, leaseSeconds: options.brokerTimeoutSeconds })
-    this.#cleaner = startCleaner(shared)
+    this.reconciler = new Reconciler({
+      memberId,
+      store,
+      groups,
+      metadata,
+      capacity,
+      counts,
+      clock,
+      logger,
+      ask,
+      onError,
+    })
+    this.#heartbeat = new Heartbeat({
+      memberId,
+      store,
+      metadata,
+      capacity,
+      clock,
+      onError,
+      leaseSeconds: options.brokerTimeoutSeconds,
+    })
+    this.#cleaner = startCleaner({ groups, metadata, clock, onError })
     const callsOf = (id: bigint) =>
       new BrokerCalls(network.transport(id), (request, signal) => this.#handle(request, signal))
     this.#calls = callsOf(brokerCallsId)

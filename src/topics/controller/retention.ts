@@ -27,7 +27,7 @@ export function readConfig(name: string, value: string): number | undefined {
   throw invalidTopic(`${name} must be a non-negative integer or -1, got ${quote(value)}`)
 }
 
-export interface CleanerOptions extends BrokerContext {
+export interface CleanerOptions extends Pick<BrokerContext, 'groups' | 'clock' | 'onError'> {
   readonly metadata: Metadata
 }
 

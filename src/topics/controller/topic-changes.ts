@@ -53,7 +53,8 @@ const deleteTimeoutMs = 10_000
 /** How long new brokers may take to come online. */
 const onlineTimeoutMs = 5_000
 
-export interface TopicChangesParts extends BrokerContext {
+export interface TopicChangesParts
+  extends Pick<BrokerContext, 'store' | 'clock' | 'counts' | 'capacity'> {
   readonly broker: LocalBroker
   readonly brokers: Brokers
   readonly catalog: Catalog
@@ -66,7 +67,8 @@ export class TopicChanges {
 
   constructor(parts: TopicChangesParts) {
     this.#parts = parts
-    this.#limits = new ReplicaLimits({ ...parts, metadata: parts.broker.metadata })
+    const { store, capacity, broker } = parts
+    this.#limits = new ReplicaLimits({ store, capacity, metadata: broker.metadata })
   }
 
   /**

@@ -6,23 +6,15 @@ import type { Clock } from '../../base/time/clock.js'
 import type { CallOptions, ReplicatedStore } from '../../store/index.js'
 import type {
   AcceptDataLossRequest,
-  AlterTopicConfigRequest,
   AppendRequest,
   AppendResponse,
-  CreatePartitionsRequest,
-  CreateTopicRequest,
-  CreateTopicResponse,
-  DeleteTopicRequest,
-  DeleteTopicResponse,
   DescribeQuorumRequest,
   DescribeTopicRequest,
   DescribeTopicResponse,
-  ElectPreferredLeadersRequest,
   ExportRecordsRequest,
   ExportRecordsResponse,
   ReadRequest,
   ReadResponse,
-  ReassignPartitionsRequest,
   WaitRequest,
   WaitResponse,
 } from '../../wire/index.js'
@@ -59,6 +51,8 @@ export interface TopicsOptions {
   readonly brokerTimeoutSeconds: number
 }
 
+type Handler<Request, Response> = (request: Request, options: CallOptions) => Promise<Response>
+
 /** Components that run once topic metadata exists. */
 interface Work {
   readonly broker: LocalBroker
@@ -72,6 +66,12 @@ interface Work {
 export class Topics {
   readonly brokers: Brokers
   readonly catalog: Catalog
+  readonly create = this.#change((changes) => changes.create)
+  readonly delete = this.#change((changes) => changes.delete)
+  readonly createPartitions = this.#change((changes) => changes.createPartitions)
+  readonly alterConfig = this.#change((changes) => changes.alterConfig)
+  readonly reassign = this.#change((changes) => changes.reassign)
+  readonly electPreferred = this.#change((changes) => changes.electPreferred)
   readonly #options: TopicsOptions
   readonly #warnings: RateLimitedLogger
   readonly #appendOrder = new AppendOrder()
@@ -91,36 +91,6 @@ export class Topics {
     if (store.isPrefixReserved) this.#beginSoon()
   }
 
-  /** See {@link TopicChanges.create}. */
-  async create(request: CreateTopicRequest, options: CallOptions): Promise<CreateTopicResponse> {
-    return (await this.#begin()).changes.create(request, options)
-  }
-
-  /** See {@link TopicChanges.delete}. */
-  async delete(request: DeleteTopicRequest, options: CallOptions): Promise<DeleteTopicResponse> {
-    return (await this.#begin()).changes.delete(request, options)
-  }
-
-  /** See {@link TopicChanges.createPartitions}. */
-  async createPartitions(request: CreatePartitionsRequest, options: CallOptions) {
-    return (await this.#begin()).changes.createPartitions(request, options)
-  }
-
-  /** See {@link TopicChanges.alterConfig}. */
-  async alterConfig(request: AlterTopicConfigRequest, options: CallOptions) {
-    return (await this.#begin()).changes.alterConfig(request, options)
-  }
-
-  /** See {@link TopicChanges.reassign}. */
-  async reassign(request: ReassignPartitionsRequest, options: CallOptions) {
-    return (await this.#begin()).changes.reassign(request, options)
-  }
-
-  /** See {@link TopicChanges.electPreferred}. */
-  async electPreferred(request: ElectPreferredLeadersRequest, options: CallOptions) {
-    return (await this.#begin()).changes.electPreferred(request, options)
-  }
-
   /** Like {@link Catalog.describe}, with each partition's health. */
   async describe(
     request: DescribeTopicRequest,
@@ -135,7 +105,8 @@ export class Topics {
     const wanted = { name, topicId: 0 }
     const { stored } = await this.catalog.get(wanted, 'write', { ...options, linearizable: true })
     const { clock, store } = this.#options
-    const parts = { ...(await this.#begin()), clock }
+    const { broker, partitions } = await this.#begin()
+    const parts = { broker, partitions, clock }
     return { ...(await acceptLoss(stored, partition, parts, options)), header: store.header() }
   }
 
@@ -207,6 +178,16 @@ export class Topics {
     await work?.broker.close()
   }
 
+  /** Exposes a method of {@link TopicChanges}, which exists only once topics are in use. */
+  #change<Request, Response>(
+    methodOf: (changes: TopicChanges) => Handler<Request, Response>,
+  ): Handler<Request, Response> {
+    return async (request, options) => {
+      const { changes } = await this.#begin()
+      return methodOf(changes).call(changes, request, options)
+    }
+  }
+
   /** Like a watch, a running request outlives its token but still requires read permission. */
   #requireStillReadable(topic: string, { caller = program }: CallOptions): void {
     if (caller.bypassesAuth === true) return
@@ -229,18 +210,26 @@ export class Topics {
   }
 
   async #open(): Promise<Work> {
-    const { store, clock, openGroups, openBackup: open } = this.#options
-    const context = {
-      ...this.#options,
-      capacity: replicaCapacity(this.#options.heapBytes, this.#options.maxReplicas),
-      groups: await openGroups(),
+    const { store, network, clock, logger, counts, brokerTimeoutSeconds } = this.#options
+    const { openGroups, openBackup: open, heapBytes, maxReplicas } = this.#options
+    const capacity = replicaCapacity(heapBytes, maxReplicas)
+    const groups = await openGroups()
+    const onError = (what: string, error: unknown) => this.#warn(what, error)
+    const broker = new LocalBroker({
       memberId: store.getRaftStatus().nodeId,
-      onError: (what: string, error: unknown) => this.#warn(what, error),
-    }
-    const broker = new LocalBroker(context)
+      store,
+      groups,
+      network,
+      capacity,
+      counts,
+      clock,
+      logger,
+      brokerTimeoutSeconds,
+      onError,
+    })
     this.#health = broker.health
-    context.counts.isStorageFailing = false
-    context.counts.unhealthy = () => broker.health.summary().totals
+    counts.isStorageFailing = false
+    counts.unhealthy = () => broker.health.summary().totals
     const { catalog, brokers } = this
     const refresh = async (name: string, options: CallOptions): Promise<void> => {
       const found = await catalog.find({ name, topicId: 0 }, true, options)
@@ -249,9 +238,9 @@ export class Topics {
     }
     return {
       broker,
-      backup: open && startMetadataBackup({ ...context, open }),
-      healer: startHealer({ ...context, brokers, metadata: broker.metadata }),
-      changes: new TopicChanges({ ...context, broker, brokers, catalog }),
+      backup: open && startMetadataBackup({ store, clock, counts, onError, open }),
+      healer: startHealer({ store, clock, capacity, onError, brokers, metadata: broker.metadata }),
+      changes: new TopicChanges({ store, clock, counts, capacity, broker, brokers, catalog }),
       partitions: new PartitionCalls({ broker, clock, refresh, memory: store.budget.responses }),
     }
   }

@@ -1,11 +1,22 @@
 import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
 import { FairQueue, type Ticket } from '../../base/budgets/fair-queue.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
 import type { AppendOrigin } from './records/record-batch.js'
 
 /** An append that is waiting to be committed. */
 export class PendingAppend extends PendingRequest<number> {}
+
+/** The origin of an append that is not deduplicated. */
+export const noOrigin: AppendOrigin = { producerId: 0n, sequence: 0 }
+
+/** Size limit that lets an append fit in one peer message. */
+const maxAppendBytes = 8 * 1024 * 1024
+
+export function invalidSize(count: number, sizeBytes: number): Error | undefined {
+  if (count === 0) return new MetastoreError('no-records')
+  return sizeBytes > maxAppendBytes ? new MetastoreError('request-too-large') : undefined
+}
 
 /**
  * Rejects a sequence number that can never be valid. Gaps are detected only on commit, because a
@@ -44,6 +55,7 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
       submit,
     })
     this.#tickets.set(append, ticket)
+    invariant(this.#tickets.size === this.#waiting.size, 'each waiting append has one ticket')
   }
 
   /** Called when there may be room. */
@@ -64,6 +76,7 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
 
   /** `outcome` is the result of `Records.add`. */
   committed(append: PendingAppend, outcome: number | MetastoreError): void {
+    invariant(!this.#tickets.has(append), 'a committed append is no longer waiting for room')
     if (typeof outcome === 'number') append.respond(outcome)
     else append.reject(outcome)
   }

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Random } from '../../base/random.js'
 import { setImmediate } from '../../base/time/timers.js'
@@ -107,7 +107,7 @@ export class PartitionGroups {
 
   constructor(options: PartitionGroupsOptions, storage: PartitionStorage, space: PartitionSpace) {
     const { memberId, random, clock } = options
-    this.#options = { ...options, network: space }
+    this.#options = options
     this.#space = space
     space.stall.listen({
       stalled: (error) => this.#retireAll(error),
@@ -275,7 +275,7 @@ export class PartitionGroups {
     if (replica === undefined || this.#closing !== undefined) return
     const rebuild = this.#rebuilds.get(id)
     if (rebuild === undefined) this.#rebuild({ id, replicas: replica.replicas }, damage)
-    else rebuild.spoil(damage)
+    else rebuild.reportDamage(damage)
   }
 
   /**
@@ -320,8 +320,9 @@ export class PartitionGroups {
   }
 
   #rebuild(group: PartitionGroup, damage: ReplicaDamage): void {
-    const { memberId, network, clock, onFatal } = this.#options
+    const { memberId, clock, onFatal } = this.#options
     const { id, replicas } = group
+    invariant(!this.#rebuilds.has(id), 'a group has one rebuild at a time')
     const replica = this.#replicas.get(id)
     const rebuild = new Rebuild({
       groupId: id,
@@ -332,7 +333,7 @@ export class PartitionGroups {
       storage: this.#storage,
       fileSystem: this.#options.storage?.fileSystem,
       clock,
-      connect: () => network.transport(id),
+      connect: () => this.#space.transport(id),
       startReplica: (stored, sources) => this.#startReplica(group, stored, sources),
       onReplicaStopped: () => this.#replicas.delete(id),
       onPeersChange: () => this.#peers.changed(id),
@@ -349,7 +350,8 @@ export class PartitionGroups {
 
   #startReplica(group: PartitionGroup, stored: StoredReplica, sources?: RebuildSources): Replica {
     const { id, replicas } = group
-    const { memberId, network, clock, dateMs, random } = this.#options
+    const { memberId, clock, dateMs, random } = this.#options
+    invariant(!this.#replicas.has(id), 'a group has one replica on a member')
     const replica = new Replica({
       groupId: id,
       memberId,
@@ -363,7 +365,7 @@ export class PartitionGroups {
       onDamage: (damage) => this.reportDamage(id, damage),
       store: (write) => this.#storage.append(id, write),
       transfers: this.#transfers,
-      transport: network.transport(id),
+      transport: this.#space.transport(id),
       isPresent: (member) => this.#presence.has(member),
       scheduler: this.#scheduler,
       onLeaderChange: (leaderId, term) => {

@@ -47,7 +47,8 @@ export class PartitionLeader {
 
   transfer(to: MemberId, { timeoutMs = defaultTimeoutMs, signal }: WaitOptions): Promise<void> {
     const { conditions } = this
-    return transferLeadership(to, { ...this.#options, conditions, timeoutMs, signal })
+    const { raft, clock, onWork } = this.#options
+    return transferLeadership(to, { raft, clock, onWork, conditions, timeoutMs, signal })
   }
 
   /** See `PartitionGroups.confirmLeadership`. */

@@ -1,7 +1,7 @@
 import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { asBuffer } from '../../base/encoding/bytes.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { PeerMessage, SnapshotRequest, WaitOptions } from '../../consensus/driver/index.js'
 import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
 import { type ReadyHost, ReadyLoop } from '../../consensus/driver/ready-loop.js'
@@ -19,7 +19,7 @@ import {
   type SnapshotMetadata,
   type SoftState,
 } from '../../consensus/raft/index.js'
-import { invalidSequence, PendingAppend, PendingAppends } from './appends.js'
+import { invalidSequence, invalidSize, noOrigin, PendingAppend, PendingAppends } from './appends.js'
 import { Campaigns } from './campaigns.js'
 import { handleReplicaRequest, RecordSender, receiveRecords } from './catch-up.js'
 import { DamageError } from './damage.js'
@@ -45,14 +45,10 @@ import type { PartitionStatus } from './status.js'
 const mebibyte = 1024 * 1024
 const heartbeatTicks = 5
 const electionTicks = 10
-/** Size limit that lets an append fit in one peer message. */
-const maxAppendBytes = 8 * mebibyte
 /** Unflushed record size that triggers a checkpoint. */
 const checkpointBytes = 8 * mebibyte
 /** Appends wait above this flush backlog. */
 const maxNewBytes = 8 * checkpointBytes
-
-const noOrigin: AppendOrigin = { producerId: 0n, sequence: 0 }
 
 /** A partition replica: a Raft group member whose state is the committed records. */
 export class Replica implements ReadyHost {
@@ -108,7 +104,12 @@ export class Replica implements ReadyHost {
     this.#campaigns = new Campaigns({ memberId, raft, isPresent, random, greet })
     this.#leadership = new PartitionLeader({ raft, clock, onWork: () => this.#wake() })
     this.#integrity = new Integrity({
-      ...options,
+      memberId,
+      transport,
+      clock,
+      isPresent,
+      isNew,
+      sources: options.sources,
       raft,
       applied: () => this.#applied,
       resume: (request) => this.#resumeElection(request),
@@ -225,7 +226,9 @@ export class Replica implements ReadyHost {
     const { origin = noOrigin } = options
     const sizeBytes = encodedBytes(records)
     const rejection =
-      this.#rejectionOf(records.length, sizeBytes, options) ?? invalidSequence(origin)
+      invalidSize(records.length, sizeBytes) ??
+      this.#rejectionOf(sizeBytes, options) ??
+      invalidSequence(origin)
     if (rejection !== undefined) return Promise.reject(rejection)
     if (this.#raft.status().role === 'leader') {
       // A retry needs no space, and its producer must learn the outcome.
@@ -412,6 +415,7 @@ export class Replica implements ReadyHost {
   }
 
   snapshotInstalled(snapshot: SnapshotMetadata): void {
+    invariant(snapshot.index > this.#applied.index, 'a snapshot moves a replica forward')
     this.#applied = snapshot
     this.#checkpointIndex = snapshot.index
     this.#replicasChanged()
@@ -433,6 +437,7 @@ export class Replica implements ReadyHost {
   apply(entries: readonly Entry[]): void {
     const { records } = this.#options
     for (const entry of entries) {
+      invariant(entry.index === this.#applied.index + 1, 'a replica applies each entry once')
       if (entry.kind === 'configuration') {
         this.#raft.applyConfigurationChange(entry)
         this.#replicasChanged()
@@ -529,7 +534,7 @@ export class Replica implements ReadyHost {
     const checkpoint = { snapshot, state, replacesLog: false }
     await store({ checkpoint, entries: [], hardState: undefined, mustSync: true })
     this.#loop.guard(() => this.#raft.compact(this.#compactIndex(before, snapshot.index)))
-    if (!this.#stopped && firstOffset > 0) await records.giveBack(firstOffset)
+    if (!this.#stopped && firstOffset > 0) await records.reclaimBefore(firstOffset)
   }
 
   /** Retains enough entries for slightly lagging followers to catch up from the log. */
@@ -557,7 +562,7 @@ export class Replica implements ReadyHost {
     await receiveRecords(records, pieces, () => this.#loop.guard(install))
     const { stored, firstOffset = 0 } = this.#installing ?? {}
     await stored
-    await records.giveBack(firstOffset)
+    await records.reclaimBefore(firstOffset)
   }
 
   #nextRecords(waitMs: number, signal: CancelSignal | undefined): Promise<void> {
@@ -573,9 +578,7 @@ export class Replica implements ReadyHost {
     return this.#options.clock.nowMs() + timeoutMs
   }
 
-  #rejectionOf(count: number, sizeBytes: number, { signal }: WaitOptions): Error | undefined {
-    if (count === 0) return new MetastoreError('no-records')
-    if (sizeBytes > maxAppendBytes) return new MetastoreError('request-too-large')
+  #rejectionOf(sizeBytes: number, { signal }: WaitOptions): Error | undefined {
     if (signal?.aborted) return new MetastoreError('request-canceled')
     if (this.#retired !== undefined) return this.#retired
     return this.#appends.admissionError(sizeBytes)

@@ -2,7 +2,7 @@ import { basename, dirname, join } from 'node:path'
 import type { BackgroundTask } from '../../base/background-task.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import type { SetAsideEvent } from '../../base/disk/set-aside.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Random } from '../../base/random.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
@@ -516,6 +516,7 @@ export class DiskStorage implements PartitionStorage {
 
   /** A replica is listed after the log has it, and before it can vote. */
   #list(id: bigint): Promise<void> {
+    invariant(this.#groups.has(id), 'the inventory lists only replicas that the log has')
     if (!this.#inventory.replicas.has(id)) {
       this.#inventory.set(id, 'intact')
       this.#inventory.update({ log: this.#log.extent })

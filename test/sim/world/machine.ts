@@ -1,3 +1,4 @@
+import { hasCode } from '../../../src/base/errors/errors.js'
 import { isError } from '../../../src/base/realm.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
@@ -49,7 +50,7 @@ export interface MachineEvents {
   readonly onLog: (line: LogLine) => void
   /** Called when the member starts to serve clients. */
   readonly onServing?: (port: ClientPort, process: SimulatedProcess) => void
-  /** Called when the member fails to start, hits a fatal error or fails to close. */
+  /** Called when the member fails to start or close, hits a fatal error or logs an assertion. */
   readonly onFailure?: (error: Error) => void
   /** Called when the process has stopped, for any reason. */
   readonly onExit?: () => void
@@ -155,7 +156,7 @@ export class SimulatedMachine {
       name: this.name,
       process,
       disk: this.disk,
-      logger: recordingLogger((line) => process.alive && this.#events.onLog(line)),
+      logger: recordingLogger((line) => this.#logged(process, line)),
       dateOffsetMs: options.dateOffsetMs,
       nextTurn: nextTurn && (() => nextTurn(process)),
       onPeers: (peers) => {
@@ -188,6 +189,13 @@ export class SimulatedMachine {
     if (replacing === undefined || signal.aborted) return
     this.member = undefined
     await this.#serve(process, replacing, options, signal, true)
+  }
+
+  /** Background tasks log an error and retry, which must not hide a failed assertion. */
+  #logged(process: SimulatedProcess, line: LogLine): void {
+    if (!process.alive) return
+    this.#events.onLog(line)
+    if (hasCode(line.fields.error, 'invariant-violated')) this.#fail(process, line.fields.error)
   }
 
   #fail(process: SimulatedProcess, thrown: unknown): void {

@@ -31,7 +31,7 @@ test.each([2, 3])(
     await transfer.next()
     records.add(encodeRemoval({ from: 0, to, bytes: 0 }))
     await records.flush(() => {})
-    await records.giveBack(to)
+    await records.reclaimBefore(to)
     await expect(transfer.next()).rejects.toMatchObject({ code: 'offset-out-of-range' })
   },
 )
@@ -42,4 +42,21 @@ test('duplicate and rejected appends count towards a checkpoint', async () => {
   expect(records.newBytes).toBeGreaterThan(3000)
   await records.flush(() => {})
   expect([records.newBytes, records.endOffset]).toEqual([0, 1])
+})
+
+test('a transfer whose summary is past its end is rejected as corrupt, and changes nothing', async () => {
+  const source = new Records(new MemoryRecordStore())
+  for (const sequence of [0, 1]) source.add(batch(sequence))
+  const records = new Records(new MemoryRecordStore())
+  const beginning = records.beginTransfer({ offset: 0, endOffset: 1, summary: source.summary })
+  await expect(beginning).rejects.toMatchObject({ code: 'data-corrupt' })
+  expect(records.add(batch(0))).toBe(0)
+})
+
+test('a store that skips offsets violates an invariant at the next flush', async () => {
+  const store = new MemoryRecordStore()
+  const records = new Records(store)
+  records.add(batch(0))
+  store.skipTo(5)
+  await expect(records.flush(() => {})).rejects.toMatchObject({ code: 'invariant-violated' })
 })

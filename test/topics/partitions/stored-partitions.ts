@@ -106,7 +106,7 @@ export class StoredPartitions {
     const checkpoint = { snapshot: { ...first, index }, state, replacesLog: false }
     const write = { checkpoint, entries: [], hardState: undefined, mustSync: true }
     await this.storage.append(group.id, write)
-    await records.giveBack(firstOffset)
+    await records.reclaimBefore(firstOffset)
   }
 
   /** Returns each record's offset and the number in it. */

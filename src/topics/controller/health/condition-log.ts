@@ -5,7 +5,7 @@ import { partitionOf, topicIdOf } from '../metadata/metadata-schema.js'
 
 /** Logs every change in the condition of a local replica. Returns a function that stops it. */
 export function logConditions(
-  options: BrokerContext & { readonly metadata: Metadata },
+  options: Pick<BrokerContext, 'groups' | 'logger'> & { readonly metadata: Metadata },
 ): () => void {
   const { groups, metadata } = options
   const logger = options.logger.with({ caller: 'topics/controller/health/condition-log.ts' })

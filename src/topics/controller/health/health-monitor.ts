@@ -30,7 +30,8 @@ const timeoutMs = 2_000
 const roundsPerScan = 10
 const maxExamples = 5
 
-export interface HealthMonitorOptions extends BrokerContext {
+export interface HealthMonitorOptions
+  extends Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'logger'> {
   readonly metadata: Metadata
   readonly reaches: (id: bigint) => boolean
   readonly ask: (

@@ -13,7 +13,8 @@ const revokeTimeoutMs = 500
 /** Heartbeats per lease TTL, so that one or two can be lost. */
 const beatsPerLease = 3
 
-export interface HeartbeatOptions extends BrokerContext {
+export interface HeartbeatOptions
+  extends Pick<BrokerContext, 'memberId' | 'store' | 'capacity' | 'clock' | 'onError'> {
   readonly metadata: Metadata
   readonly leaseSeconds: number
 }

@@ -30,7 +30,8 @@ export interface BackupDatabase {
   close(): Promise<void>
 }
 
-export interface MetadataBackupOptions extends BrokerContext {
+export interface MetadataBackupOptions
+  extends Pick<BrokerContext, 'store' | 'clock' | 'counts' | 'onError'> {
   readonly open: () => Promise<BackupDatabase>
 }
 

@@ -1,3 +1,4 @@
+import { invariant } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { reservedPrefix } from '../../../base/reserved-prefix.js'
 import type { KeyValue } from '../../../wire/index.js'
@@ -114,6 +115,8 @@ export function withMoves(topic: TopicMetadata, targets: TopicMetadata['moves'])
   for (const [partition, target] of targets) {
     const replicas = topic.partitions[partition] ?? []
     if (!moves.has(partition) && target.join() === replicas.join()) continue
+    invariant(replicas.length > 0, 'only an existing partition moves')
+    invariant(new Set(target).size === target.length, 'a partition moves to distinct brokers')
     moves.set(partition, target)
     const former = hostsOf(topic, partition).filter(
       (id) => !replicas.includes(id) && !target.includes(id),

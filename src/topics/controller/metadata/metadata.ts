@@ -1,7 +1,7 @@
 import { topicKeeper } from '../../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { prefixRange } from '../../../base/encoding/bytes.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { reservedSpan } from '../../../base/reserved-keys.js'
 import { pause } from '../../../base/time/clock.js'
 import { Watch } from '../../../client/concurrency/index.js'
@@ -21,6 +21,8 @@ import {
   replicaCountsOf,
   type TopicMetadata,
 } from './metadata-schema.js'
+
+type MetadataOptions = Pick<BrokerContext, 'store' | 'clock' | 'onError'>
 
 const retryDelayMs = 100
 const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
@@ -62,7 +64,7 @@ export class Metadata {
   readonly #observers = new Set<MetadataObserver>()
   /** Keyed by `<topic>/<partition>`. */
   readonly #leaders = new Map<string, KnownLeader>()
-  readonly #options: BrokerContext
+  readonly #options: MetadataOptions
   readonly #closing = new CancelSource()
   readonly #listeners = new Set<() => void>()
   #revision = 0
@@ -72,7 +74,7 @@ export class Metadata {
   #isReserved = false
 
   /** Starts loading. The cache is empty until {@link until} first resolves. */
-  constructor(options: BrokerContext) {
+  constructor(options: MetadataOptions) {
     this.#options = options
     void this.#follow()
   }
@@ -248,7 +250,10 @@ export class Metadata {
     for (const [id, count] of replicaCountsOf(topic)) {
       const { replicas, preferred } = this.loadOf(id)
       const led = topic.partitions.filter(([first]) => first === id).length
-      this.#loads.set(id, { replicas: replicas + sign * count, preferred: preferred + sign * led })
+      const load = { replicas: replicas + sign * count, preferred: preferred + sign * led }
+      invariant(load.preferred >= 0, "a broker's load is never negative")
+      invariant(load.replicas >= load.preferred, 'a preferred leader is one of the replicas')
+      this.#loads.set(id, load)
     }
     for (const observer of this.#observers) observer.topicChanged(topic)
   }

@@ -1,6 +1,7 @@
 import { BackgroundTask } from '../../../base/background-task.js'
 import { topicKeeper } from '../../../base/caller.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
+import { invariant } from '../../../base/errors/errors.js'
 import { pause } from '../../../base/time/clock.js'
 import type { CallOptions, MemberInfo, ReplicatedStore } from '../../../store/index.js'
 import type { Broker } from '../../../wire/index.js'
@@ -19,7 +20,8 @@ import { ReplicaLimits } from './replica-limits.js'
 
 const intervalMs = 1_000
 
-export interface HealerOptions extends BrokerContext {
+export interface HealerOptions
+  extends Pick<BrokerContext, 'store' | 'clock' | 'capacity' | 'onError'> {
   readonly metadata: Metadata
   readonly brokers: Brokers
 }
@@ -78,7 +80,7 @@ async function heal(healer: HealerOptions, options: CallOptions): Promise<void> 
   const untilOnline = (signal: CancelSignal) =>
     metadata.until(() => added.every((id) => metadata.online.has(id)), signal)
   await within(clock, intervalMs, options.signal, untilOnline)
-  const limits = new ReplicaLimits(healer)
+  const limits = new ReplicaLimits({ store, metadata, capacity: healer.capacity })
   for (const topic of topics) {
     const room = new Map(living.map((id) => [id, limits.roomOn(id)]))
     const healed = healTopic(topic, lost, room, metadata.online)
@@ -153,7 +155,11 @@ function healTopic(
       if (hasMajority || topic.moves.has(partition)) targets.set(partition, after)
     }
     if (!placed.has(partition) && !targets.has(partition)) continue
-    for (const id of after) if (!hosts.includes(id)) room.set(id, (room.get(id) ?? 0) - 1)
+    for (const id of after.filter((each) => !hosts.includes(each))) {
+      const left = (room.get(id) ?? 0) - 1
+      invariant(left >= 0, 'a replacement broker has room for the replica')
+      room.set(id, left)
+    }
   }
   if (placed.size === 0 && targets.size === 0) return undefined
   return withMoves(withReplicas(topic, placed), targets)

@@ -18,7 +18,8 @@ const retryDelayMs = 200
 /** How long to wait for a broker to start its new replicas before retrying. */
 const startTimeoutMs = 5_000
 
-export interface MoverOptions extends BrokerContext {
+export interface MoverOptions
+  extends Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'onError'> {
   readonly metadata: Metadata
   readonly ask: (
     id: bigint,

@@ -1,5 +1,5 @@
 import { quote } from '../../../base/encoding/quoting.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 
 const maxPartitions = 10_000
 const maxNameLength = 249
@@ -54,6 +54,7 @@ export function placePartitions(
   spec: Omit<TopicSpec, 'name'>,
   brokers: readonly Candidate[],
 ): bigint[][] | undefined {
+  invariant(brokers.length >= spec.replicationFactor, 'there is a broker for each replica')
   const order = [...brokers].sort(
     (left, right) => left.preferred - right.preferred || (left.id < right.id ? -1 : 1),
   )
@@ -64,7 +65,12 @@ export function placePartitions(
     ),
   )
   const fits = ({ id, room }: Candidate) => placed.filter((ids) => ids.includes(id)).length <= room
-  return order.every(fits) ? placed : placeUnevenly(spec, order)
+  const placement = order.every(fits) ? placed : placeUnevenly(spec, order)
+  for (const ids of placement ?? []) {
+    const isComplete = new Set(ids).size === spec.replicationFactor
+    invariant(isComplete, 'a partition has its replicas on distinct brokers')
+  }
+  return placement
 }
 
 /** Gives the brokers equal shares as far as their room allows. */

@@ -4,6 +4,7 @@ import { MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'
 import type { RemovalReason } from '../../partitions/index.js'
+import type { BrokerContext } from '../context.js'
 import { GroupsByTopic } from '../metadata/groups-by-topic.js'
 import { wasTopicCreated } from '../metadata/metadata-reads.js'
 import {
@@ -19,6 +20,8 @@ import {
 import { createdAt, modifiedAt, put, txn } from '../metadata/requests.js'
 import { until } from '../until.js'
 import { Mover, type MoverOptions } from './mover.js'
+
+type ReconcilerOptions = MoverOptions & Pick<BrokerContext, 'capacity' | 'counts' | 'logger'>
 
 const retryDelayMs = 200
 /** Minimum interval between passes, which batches changes. */
@@ -44,7 +47,7 @@ interface Start extends Pick<Assignment, 'replicas'> {
  * at startup, so events missed during downtime do not matter, and afterwards only those that changed.
  */
 export class Reconciler {
-  readonly #options: MoverOptions
+  readonly #options: ReconcilerOptions
   readonly #closing = new CancelSource()
   readonly #releases: readonly (() => void)[]
   readonly #listeners = new Set<() => void>()
@@ -78,7 +81,7 @@ export class Reconciler {
   #isRetryDue = false
   #running: Promise<void> | undefined
 
-  constructor(options: MoverOptions) {
+  constructor(options: ReconcilerOptions) {
     const { metadata, groups, memberId } = options
     this.#options = options
     this.#mover = new Mover(options)

@@ -1,6 +1,6 @@
 import { type Caller, topicKeeper } from '../../../base/caller.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import type { CallOptions } from '../../../store/index.js'
 import type { Compare, RequestOp } from '../../../wire/index.js'
@@ -71,6 +71,8 @@ export class ReplicaLimits {
     writer: Caller = topicKeeper,
   ): Promise<number | undefined> {
     const { store, metadata } = this.#parts
+    const isShrunk = topic.partitions.length < (before?.partitions.length ?? 0)
+    invariant(!isShrunk, 'a topic never loses partitions')
     await metadata.until(() => metadata.revision >= topic.modRevision, options.signal)
     const added = addedReplicas(topic, before)
     const findFull = () => [...added].find(([id, count]) => count > this.roomOn(id))

@@ -36,7 +36,7 @@ const leaderIsElsewhere: readonly ErrorCode[] = [
 ]
 
 /** Errors after which the outcome of an append is unknown. */
-const mayBeDone: readonly ErrorCode[] = [
+const outcomeIsUnknown: readonly ErrorCode[] = [
   'no-leader',
   // Returned by a stopping replica, including on topic deletion.
   'server-stopped',
@@ -83,7 +83,7 @@ export class PartitionCalls {
       try {
         return await this.#parts.broker.ask(leader, { append, groupId }, signal)
       } catch (error) {
-        if (!signal.aborted && !hasCode(error, ...mayBeDone)) throw error
+        if (!signal.aborted && !hasCode(error, ...outcomeIsUnknown)) throw error
         mayBeAppended = true
         throw producerId === 0n ? leaderFailed(request) : new MetastoreError('not-leader')
       }
@@ -116,7 +116,8 @@ export class PartitionCalls {
       const leader = this.#leaderOf(wanted, groupIdOf(wanted.topicId, wanted.partition))
       return this.#parts.broker.reaches(leader) ? leader : 0n
     }
-    return waitForRecords({ ...this.#parts, leaderOf }, request, signal)
+    const { broker, clock } = this.#parts
+    return waitForRecords({ broker, clock, leaderOf }, request, signal)
   }
 
   #readsOf(request: ReadRequest, options: CallOptions): BudgetedReads {

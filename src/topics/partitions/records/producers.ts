@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { ByteReader, ByteWriter } from '../../../consensus/wal/format.js'
 import type { AppendOrigin, BatchHeader } from './record-batch.js'
 
@@ -63,6 +63,8 @@ export class Producers {
       const message = `too many producers: ${maxProducers} appended to this partition in the last minute`
       return new MetastoreError('too-many-requests', message)
     }
+    const lastOffset = known?.offsets.at(-1) ?? -1
+    invariant(lastOffset < offset, "a producer's offsets increase with its sequence numbers")
     const offsets = [...(known?.offsets ?? []), offset].slice(-keptOffsets)
     this.#known.delete(id)
     this.#known.set(id, { id, nextSequence: next + 1, dateMs, offsets })
@@ -74,6 +76,11 @@ export class Producers {
     const known = this.#known.get(producerId)
     if (known === undefined || sequence >= known.nextSequence) return undefined
     return known.offsets.at(sequence - known.nextSequence)
+  }
+
+  /** Whether every remembered append starts before `endOffset`. */
+  areBefore(endOffset: number): boolean {
+    return [...this.#known.values()].every(({ offsets }) => Math.max(...offsets) < endOffset)
   }
 
   #makeRoom(dateMs: number): boolean {

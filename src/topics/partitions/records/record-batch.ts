@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 
 const lengthBytes = 4
 /** Record count, timestamp, producer ID and sequence number. */
@@ -24,6 +24,8 @@ export function encodeRecords(
   { producerId, sequence }: AppendOrigin,
   dateMs: number,
 ): Buffer {
+  // An empty batch would be decoded as a removal.
+  invariant(records.length > 0, 'a batch has records')
   const bytes = Buffer.allocUnsafe(encodedBytes(records))
   bytes.writeUInt32LE(records.length, 0)
   bytes.writeDoubleLE(dateMs, 4)
@@ -34,6 +36,7 @@ export function encodeRecords(
     bytes.set(record, at)
     at += record.length
   }
+  invariant(at === bytes.length, 'a batch contains no uninitialized memory')
   return bytes
 }
 
@@ -47,6 +50,7 @@ export interface Removal {
 }
 
 export function encodeRemoval({ from, to, bytes }: Removal): Buffer {
+  invariant(from <= to && bytes >= 0, 'a removal moves the first offset forward')
   const data = Buffer.alloc(headerBytes)
   data.writeDoubleLE(from, 4)
   data.writeDoubleLE(to, 12)
@@ -63,6 +67,7 @@ export function decodeRemoval(data: Buffer): Removal | undefined {
 
 /** Stands for `count` records whose loss was accepted: a batch header without records. */
 export function encodeGap(count: number, dateMs: number): Buffer {
+  invariant(count > 0, 'a gap covers at least one offset')
   const data = Buffer.alloc(headerBytes)
   data.writeUInt32LE(count, 0)
   data.writeDoubleLE(dateMs, 4)

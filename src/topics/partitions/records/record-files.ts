@@ -6,7 +6,7 @@ import {
   measureSpace,
   readingFile,
 } from '../../../base/disk/file-system.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import {
   asDiskError,
   creationFailed,
@@ -16,6 +16,7 @@ import { ByteWriter } from '../../../consensus/wal/format.js'
 import { DamageError, type ReplicaDamage, unreadableReason } from '../damage.js'
 import { isMediaError, retryingRead } from './read-errors.js'
 import {
+  assertContiguous,
   endOffsetOf,
   type RecordBatch,
   type RecordReader,
@@ -103,6 +104,7 @@ export class RecordFiles implements RecordStore {
   }
 
   async append(batches: readonly RecordBatch[]): Promise<void> {
+    assertContiguous(batches, this.#endOffset)
     try {
       if (this.#mayHaveRest) await this.#removeRest()
       if (batches.length === 0) return
@@ -120,6 +122,7 @@ export class RecordFiles implements RecordStore {
   }
 
   skipTo(offset: number): void {
+    invariant(offset >= this.#endOffset, 'a record store skips only forward')
     this.#endOffset = offset
     this.#last = offset
     this.#lastBytes = 0

@@ -1,4 +1,5 @@
 import { firstIndex } from '../../../base/collections.js'
+import { invariant } from '../../../base/errors/errors.js'
 import { countRecords, headerOf, isGap, visitRecords } from './record-batch.js'
 
 /** The records of one log entry and their offsets. */
@@ -15,7 +16,7 @@ export interface RecordStore {
   readonly endOffset: number
   /** A token with which {@link RecordStore.reset} restores exactly the current records. */
   readonly state: Buffer
-  /** Adds batches, and resolves when they are durable. */
+  /** Adds contiguous batches at `endOffset`, and resolves when they are durable. */
   append(batches: readonly RecordBatch[]): Promise<void>
   /** Rolls back to an earlier state, discarding later appends. */
   reset(state: Buffer): void
@@ -43,6 +44,7 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   async append(batches: readonly RecordBatch[]): Promise<void> {
+    assertContiguous(batches, this.#endOffset)
     for (const batch of batches) this.#batches.push(batch)
     const last = batches.at(-1)
     if (last !== undefined) this.#endOffset = endOffsetOf(last)
@@ -54,6 +56,7 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   skipTo(offset: number): void {
+    invariant(offset >= this.#endOffset, 'a record store skips only forward')
     this.#endOffset = offset
   }
 
@@ -68,6 +71,15 @@ export class MemoryRecordStore implements RecordStore {
 
 export function endOffsetOf({ baseOffset, data }: RecordBatch): number {
   return baseOffset + countRecords(data)
+}
+
+/** The precondition of {@link RecordStore.append}. */
+export function assertContiguous(batches: readonly RecordBatch[], endOffset: number): void {
+  let next = endOffset
+  for (const batch of batches) {
+    invariant(batch.baseOffset === next, 'stored batches have contiguous offsets')
+    next = endOffsetOf(batch)
+  }
 }
 
 /** Reads from in-memory batches, stopping at the first missing record. */
@@ -120,13 +132,15 @@ export class LimitedReader implements RecordReader {
   }
 
   add({ baseOffset, data }: RecordBatch): void {
+    const skipped = this.nextOffset - baseOffset
+    invariant(skipped >= 0 && skipped <= countRecords(data), 'a read has contiguous offsets')
     if (isGap(data)) {
       // The records of one read are consecutive, and end at `nextOffset`.
       this.isFull = this.records.length > 0
       if (!this.isFull) this.nextOffset = baseOffset + countRecords(data)
       return
     }
-    visitRecords(data, this.nextOffset - baseOffset, (record) => {
+    visitRecords(data, skipped, (record) => {
       this.#bytesLeft -= record.length
       this.isFull = this.records.length > 0 && this.#bytesLeft < 0
       if (this.isFull) return false
@@ -200,6 +214,7 @@ export class BatchReader implements RecordReader {
   }
 
   add(batch: RecordBatch): void {
+    invariant(batch.baseOffset <= this.nextOffset, 'a copy of batches skips no offset')
     this.batches.push(batch.data)
     this.#bytesLeft -= batch.data.length
     this.nextOffset = endOffsetOf(batch)

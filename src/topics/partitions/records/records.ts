@@ -1,5 +1,5 @@
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { ByteReader, ByteWriter } from '../../../consensus/wal/format.js'
 import { Producers } from './producers.js'
 import { type AppendOrigin, decodeRemoval, headerOf, type Removal } from './record-batch.js'
@@ -112,7 +112,7 @@ export class Records {
     return this.#new[0]?.baseOffset ?? this.#endOffset
   }
 
-  /** The size of removed records not yet reclaimed by {@link flush} and {@link giveBack}. */
+  /** The size of removed records not yet reclaimed by {@link flush} and {@link reclaimBefore}. */
   get removedBytes(): number {
     return this.#removedBytes
   }
@@ -137,9 +137,14 @@ export class Records {
     const header = headerOf(data)
     const baseOffset = this.#producers.add(header, this.#endOffset)
     if (baseOffset !== this.#endOffset) {
+      const isEarlier = typeof baseOffset !== 'number' || baseOffset < this.#endOffset
+      invariant(isEarlier, 'a duplicate append refers to an existing offset')
       this.#ignoredBytes += data.length + entryOverheadBytes
       return baseOffset
     }
+    const last = this.#new.at(-1)
+    const isNext = last === undefined || endOffsetOf(last) === baseOffset
+    invariant(isNext, 'unflushed batches have contiguous offsets')
     this.#endOffset += header.count
     this.#new.push({ baseOffset, data })
     this.#sizeBytes += data.length
@@ -158,6 +163,7 @@ export class Records {
       this.#checkOffset(offset)
     }
     const { records, nextOffset } = reader
+    invariant(nextOffset - records.length >= offset, 'a read returns no record before its offset')
     return { records, nextOffset, endOffset: this.#endOffset, firstOffset: this.#firstOffset }
   }
 
@@ -182,6 +188,8 @@ export class Records {
       this.#keptSinceMs = reader.keptSinceMs
     }
     const { nextOffset: to, bytes } = reader
+    const fits = from !== this.#firstOffset || bytes <= this.#sizeBytes
+    invariant(fits, 'a removal frees no more bytes than the partition has')
     return to > from ? { from, to, bytes } : undefined
   }
 
@@ -198,7 +206,7 @@ export class Records {
   /**
    * Moves all new records to the store. `capture` is called at the cutoff point; records added
    * later stay in memory. Once the records are durable, resolves with its result and the state to
-   * persist. After that, {@link giveBack} may be called with `firstOffset`.
+   * persist. After that, {@link reclaimBefore} may be called with `firstOffset`.
    */
   flush<T>(
     capture: () => T,
@@ -206,24 +214,29 @@ export class Records {
     return this.#change(async () => {
       const captured = capture()
       this.#ignoredBytes = 0
-      const { summary, firstOffset } = this
+      const { summary, firstOffset, endOffset } = this
+      invariant(firstOffset <= endOffset, 'the first offset is not past the end offset')
       await this.#moveToStore()
+      invariant(this.#store.endOffset === endOffset, 'a flush stores the records up to its cutoff')
       return { captured, state: this.#stateWith(summary), firstOffset }
     })
   }
 
   /** Reclaims space before `firstOffset`, which recovery must no longer need. */
-  giveBack(firstOffset: number): Promise<void> {
+  reclaimBefore(firstOffset: number): Promise<void> {
+    invariant(firstOffset <= this.#firstOffset, 'only removed records are reclaimed')
     return this.#change(() => this.#store.removeBefore(firstOffset))
   }
 
   /**
    * Prepares to receive records from the leader, aborting any active transfer. They may start
    * beyond the local end offset if the records in between were removed.
-   * @throws MetastoreError `leader-changed` if this replica is ahead of the transfer
+   * @throws MetastoreError `leader-changed` if this replica is ahead of the transfer;
+   * `data-corrupt` if the summary refers to offsets beyond the transfer
    */
   beginTransfer(transfer: RecordTransfer): Promise<void> {
     return this.#change(async () => {
+      checkSummary(transfer)
       await this.#moveToStore()
       const { endOffset, state } = this.#store
       if (transfer.offset < endOffset) throw new MetastoreError('leader-changed')
@@ -261,7 +274,10 @@ export class Records {
 
   /** Commits the transfer. The caller then persists {@link state}. */
   completeTransfer(): void {
-    if (this.#transfer !== undefined) this.#takeSummary(this.#transfer.summary)
+    const transfer = this.#transfer
+    const hasArrived = transfer !== undefined && this.hasTransferred(transfer)
+    invariant(hasArrived, 'a transfer completes only once all its records have arrived')
+    this.#takeSummary(transfer.summary)
     this.#transfer = undefined
     this.#endOffset = this.#store.endOffset
   }
@@ -310,7 +326,7 @@ export class Records {
 
   /** No-op if another removal was applied first. */
   #remove({ from, to, bytes }: Removal): number {
-    if (from === this.#firstOffset && to <= this.#endOffset) {
+    if (from === this.#firstOffset && from <= to && to <= this.#endOffset) {
       this.#firstOffset = to
       this.#sizeBytes -= bytes
       this.#removedBytes += bytes
@@ -334,6 +350,10 @@ export class Records {
     }
     for (const { data } of batches) this.#newBytes -= data.length + entryOverheadBytes
     this.#new = this.#new.slice(batches.length)
+    const isAccounted = this.#new.length === 0 ? this.#newBytes === 0 : this.#newBytes > 0
+    invariant(isAccounted, 'the unflushed size matches the unflushed batches')
+    const isAdjacent = this.#store.endOffset === this.flushedOffset
+    invariant(isAdjacent, 'the unflushed records start where the stored ones end')
   }
 
   /** Drops removed unflushed batches, and skips the store ahead if it is empty. */
@@ -361,10 +381,10 @@ export class Records {
   }
 
   #takeSummary(summary: Buffer): void {
-    const reader = new ByteReader(summary)
-    this.#firstOffset = reader.uint53()
-    this.#sizeBytes = reader.uint53()
-    this.#producers = Producers.decode(reader.bytes(reader.remaining))
+    const { firstOffset, sizeBytes, producers } = decodeSummary(summary)
+    this.#firstOffset = firstOffset
+    this.#sizeBytes = sizeBytes
+    this.#producers = producers
     this.#keptSinceMs = undefined
   }
 
@@ -376,4 +396,18 @@ export class Records {
     this.#changes = changed.catch(() => {})
     return changed
   }
+}
+
+function decodeSummary(summary: Buffer) {
+  const reader = new ByteReader(summary)
+  const [firstOffset, sizeBytes] = [reader.uint53(), reader.uint53()]
+  return { firstOffset, sizeBytes, producers: Producers.decode(reader.bytes(reader.remaining)) }
+}
+
+/** A summary comes from a peer or a backup, so it is validated before assertions rely on it. */
+function checkSummary({ summary, endOffset }: RecordTransfer): void {
+  const { firstOffset, producers } = decodeSummary(summary)
+  if (firstOffset <= endOffset && producers.areBefore(endOffset)) return
+  const message = `a partition's summary refers to records after its end offset ${endOffset}`
+  throw new MetastoreError('data-corrupt', message)
 }

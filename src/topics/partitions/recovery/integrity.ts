@@ -1,3 +1,4 @@
+import { invariant } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { Transport } from '../../../consensus/driver/index.js'
 import {
@@ -94,7 +95,9 @@ export class Integrity {
   /** Called with the messages that wait for a write. */
   promised(messages: readonly Message[]): void {
     for (const { type, term } of messages) {
-      if (type === 'append-response') this.#acknowledgedTerm = term
+      if (type !== 'append-response') continue
+      invariant(term >= this.#acknowledgedTerm, 'a replica acknowledges no earlier term')
+      this.#acknowledgedTerm = term
     }
   }
 

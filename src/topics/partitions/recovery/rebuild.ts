@@ -1,7 +1,7 @@
 import { CancelSource, withLinkedSource } from '../../../base/cancel-signal.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
-import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { type Clock, pause } from '../../../base/time/clock.js'
 import type { Transport } from '../../../consensus/driver/index.js'
@@ -89,7 +89,7 @@ export class Rebuild {
   /** Ends the current pause. */
   #pause: CancelSource | undefined
   /** The copy in progress must start over. */
-  #isSpoiled = false
+  #hasNewDamage = false
   /** Set once this replica is chosen as the seed: the first term of the new history. */
   #seedTerm: number | undefined
   /** Set while the replica's files are being repaired in place. */
@@ -153,8 +153,8 @@ export class Rebuild {
   }
 
   /** Called with further damage, in the replica that is being repaired or in its new copy. */
-  spoil(damage: ReplicaDamage): void {
-    this.#isSpoiled = true
+  reportDamage(damage: ReplicaDamage): void {
+    this.#hasNewDamage = true
     if (isRecordFile(damage.file)) this.#repair?.add(damage.file)
     else if (this.#repair !== undefined) this.#abandonRepair()
   }
@@ -253,7 +253,7 @@ export class Rebuild {
     })
     if (prepared === undefined) return false
     const { stored, sources } = prepared
-    this.#isSpoiled = false
+    this.#hasNewDamage = false
     const replica = this.#options.startReplica(stored, sources)
     let isRebuilt = sources === undefined
     try {
@@ -291,6 +291,7 @@ export class Rebuild {
 
   async #reset(sources: RebuildSources): Promise<Prepared> {
     const { groupId, memberId, storage } = this.#options
+    invariant(this.#isMarked, 'a replica is marked as damaged before it is emptied')
     const empty = await storage.reset(groupId)
     // The lost state may have held a vote in this term.
     const hardState = { term: sources.term, vote: memberId, commit: 0 }
@@ -301,6 +302,7 @@ export class Rebuild {
   async #salvage(term: number, reports: Reports, transport: Transport): Promise<Prepared> {
     const { groupId: id, memberId, storage, clock } = this.#options
     const replicas = [...new Set([...this.#replicas, memberId])]
+    invariant(this.#isMarked, 'a replica is marked as damaged before it is salvaged')
     const { endOffset, intact } = planRestart(this.#withOwn(reports), replicas)
     const options = { transport, clock, timeoutMs: leaderlessMs, signal: this.#closing }
     const batches = intact && allBatchesOf(intact.id, { term: intact.term }, options)
@@ -329,14 +331,14 @@ export class Rebuild {
     while (replica.appliedTerm < term) {
       if (replica.status().leaderId !== noMember) ledMs = clock.nowMs()
       const isStuck = clock.nowMs() - ledMs >= leaderlessMs
-      if (isStuck || this.#isSpoiled || this.#closing.aborted) return false
+      if (isStuck || this.#hasNewDamage || this.#closing.aborted) return false
       await this.#sleep(minPauseMs)
     }
     await replica.sync()
-    if (this.#isSpoiled) return false
+    if (this.#hasNewDamage) return false
     await storage.markRebuilt(groupId)
-    if (this.#isSpoiled) await storage.markDamaged(groupId, this.#options.damage)
-    if (this.#isSpoiled) return false
+    if (this.#hasNewDamage) await storage.markDamaged(groupId, this.#options.damage)
+    if (this.#hasNewDamage) return false
     replica.rebuilt()
     return true
   }

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { asBuffer } from '../../../base/encoding/bytes.js'
+import { invariant } from '../../../base/errors/errors.js'
 import type { Entry } from '../../../consensus/raft/index.js'
 import { readDamagedFile, sizeOfDamagedFile } from '../records/read-errors.js'
 import { countRecords, encodeGap, headerOf, isGap } from '../records/record-batch.js'
@@ -230,6 +231,7 @@ class Copy {
   async finish(endOffset: number, replayed: Records): Promise<Records> {
     this.#skipTo(endOffset)
     await this.#write()
+    invariant(this.#store.endOffset === endOffset, 'a salvaged replica keeps its end offset')
     const records = new Records(this.#store)
     const summary = summaryWith(replayed.summary, this.#firstOffset, this.#sizeBytes)
     await records.beginTransfer({ offset: endOffset, endOffset, summary })
