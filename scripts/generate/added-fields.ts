@@ -10,18 +10,6 @@ const addedFields: Record<string, readonly string[]> = {
   AddedMember: ['membershipId'],
   AppendRequest: ['topicId'],
   BrokerRequest: ['acceptLoss', 'exportRecords', 'impairments', 'roomBytes', 'wait'],
-  Command: [
-    'alarm',
-    'changeAuth',
-    'changeMembers',
-    'grantToken',
-    'rollback',
-    'setClusterVersion',
-    'setDowngrade',
-    'setQuota',
-    'stamp',
-    'stopCorruptMember',
-  ],
   CommandHeader: [
     'allRights',
     'bypassesQuota',
@@ -43,7 +31,11 @@ const addedFields: Record<string, readonly string[]> = {
   TakenPartResponse: ['introduction'],
 }
 
+/** Every later field of `Command` counts as added, so a new log command needs no entry above. */
+const lastOriginalCommandField = 9
+
 export function isAdded(field: protobuf.Field): boolean {
+  if (field.parent?.name === 'Command') return field.id > lastOriginalCommandField
   return addedFields[field.parent?.name ?? '']?.includes(propertyName(field)) ?? false
 }
 

@@ -1,6 +1,6 @@
 import { type Caller, program } from '../base/caller.js'
 import { asBuffer } from '../base/encoding/bytes.js'
-import { MetastoreError, messageOf } from '../base/errors/errors.js'
+import { invariant, MetastoreError, messageOf } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
 import type { RequestTiming } from '../base/time/request-timing.js'
 import { isOlder } from '../base/version.js'
@@ -25,9 +25,9 @@ import {
   type ReadMethod,
   type ReceivedState,
   snapshotMetadataRow,
+  specOf,
   thisRelease,
 } from './mvcc/index.js'
-import { mayWait } from './mvcc/writes/commands.js'
 import type { OperationCounts } from './operation-counts.js'
 
 /** Data attached to a local proposal. */
@@ -49,6 +49,19 @@ interface PausedEntry {
   readonly reads: (() => void)[]
 }
 
+/** Calls its listeners in the order in which they were added. None is ever replaced. */
+class Hook<First = void, Second = void> {
+  readonly #listeners: ((first: First, second: Second) => void)[] = []
+
+  add(listener: (first: First, second: Second) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  emit(first: First, second: Second): void {
+    for (const listener of this.#listeners) listener(first, second)
+  }
+}
+
 /**
  * The Raft state machine. Applies committed commands to the key-value state and, once the changes
  * are visible, delivers events to watchers and responses to waiting callers.
@@ -59,18 +72,19 @@ export class ReplicatedState implements StateMachine {
   readonly #options: KeyValueStateOptions
   readonly #state: KeyValueState
   #counts: OperationCounts | undefined
-  #complete: (response: CommandResponse) => void = () => {}
-  #publish: (outcome: ApplyOutcome) => void = () => {}
-  #restored: () => void = () => {}
-  #compacted: () => void = () => {}
-  readonly #compactionListeners: ((compaction: Compaction, index: number) => void)[] = []
+  readonly #responses = new Hook<CommandResponse>()
+  readonly #events = new Hook<ApplyOutcome>()
+  readonly #restored = new Hook()
+  readonly #compacted = new Hook()
+  readonly #compactions = new Hook<Compaction, number>()
+  readonly #alarmChanges = new Hook<readonly AlarmMember[]>()
+  readonly #memberChanges = new Hook()
+  readonly #topicChanges = new Hook()
+  readonly #durable = new Hook<number>()
   #compactedRevision: number
-  #alarmListener: (alarms: readonly AlarmMember[]) => void = () => {}
-  #membersListener: () => void = () => {}
   #membersChanged = false
   #pausedEntry: PausedEntry | undefined
-  #topicsListener: () => void = () => {}
-  /** The alarms last reported to the listener. */
+  /** The alarms last reported to the listeners. */
   #alarms: readonly unknown[] = []
 
   private constructor(
@@ -127,62 +141,64 @@ export class ReplicatedState implements StateMachine {
     return this.#pausedEntry
   }
 
-  /** Reports all subsequently applied commands to `counts`. */
+  /** Reports all subsequently applied commands to `counts`. Call at most once. */
   countIn(counts: OperationCounts): void {
+    invariant(this.#counts === undefined, 'applied commands are already being counted')
     this.#counts = counts
   }
 
   /**
-   * Sets the listener that is called with each response before it is delivered to a local caller.
+   * Adds a listener that is called with each response before it is delivered to a local caller.
    */
   onResponses(complete: (response: CommandResponse) => void): void {
-    this.#complete = complete
+    this.#responses.add(complete)
   }
 
-  /** Sets the listener that receives each revision's events when they become visible. */
+  /** Adds a listener that receives each revision's events when they become visible. */
   onEvents(publish: (outcome: ApplyOutcome) => void): void {
-    this.#publish = publish
+    this.#events.add(publish)
   }
 
   /**
-   * Sets the listener that is called after a snapshot replaces the state. No events are emitted for
+   * Adds a listener that is called after a snapshot replaces the state. No events are emitted for
    * those changes.
    */
   onRestored(restored: () => void): void {
-    this.#restored = restored
+    this.#restored.add(restored)
   }
 
   /**
-   * Sets the listener that is called immediately, and whenever there may be compacted rows to
+   * Adds a listener that is called immediately, and whenever there may be compacted rows to
    * remove: after a compaction, a snapshot, or a read that pinned such rows.
    */
   onCompacted(listener: () => void): void {
-    this.#compacted = listener
+    this.#compacted.add(listener)
     listener()
   }
 
   /** Adds a listener that receives each compaction and its log index when it becomes visible. */
   onCompaction(listener: (compaction: Compaction, index: number) => void): void {
-    this.#compactionListeners.push(listener)
+    this.#compactions.add(listener)
   }
 
   /**
-   * Sets the listener that receives the active alarms: immediately if there are any, and on every
+   * Adds a listener that receives the active alarms: immediately if there are any, and on every
    * change.
    */
   onAlarms(listener: (alarms: readonly AlarmMember[]) => void): void {
-    this.#alarmListener = listener
     this.#notifyAlarms()
+    this.#alarmChanges.add(listener)
+    if (this.#alarms.length > 0) listener(this.#state.alarms.list())
   }
 
-  /** Sets the listener that is called when member records change. */
+  /** Adds a listener that is called when member records change. */
   onMembers(listener: () => void): void {
-    this.#membersListener = listener
+    this.#memberChanges.add(listener)
   }
 
-  /** Sets the listener that is called when topic metadata may have changed. */
+  /** Adds a listener that is called when topic metadata may have changed. */
   onTopics(listener: () => void): void {
-    this.#topicsListener = listener
+    this.#topicChanges.add(listener)
   }
 
   get appliedIndex(): number {
@@ -198,7 +214,8 @@ export class ReplicatedState implements StateMachine {
   }
 
   onDurable(listener: (index: number) => void): void {
-    this.#engine.onDurable(listener)
+    this.#durable.add(listener)
+    this.#engine.onDurable((index) => this.#durable.emit(index))
   }
 
   get revision(): number {
@@ -216,12 +233,13 @@ export class ReplicatedState implements StateMachine {
     this.#counts?.applying()
     for (const entry of entries) {
       const command = commandOf(entry)
+      const spec = command && specOf(command)
       // A lease's time is running, so the response to its grant must not wait for a long entry.
-      if (hasGrant && command !== undefined && mayWait(command)) {
+      if (hasGrant && spec?.applyInSteps !== undefined) {
         this.#finish(applied.splice(0))
         hasGrant = false
       }
-      hasGrant ||= command?.leaseGrant !== undefined
+      hasGrant ||= spec?.startsLease === true
       const isAwaited = entry.attachment !== undefined
       const outcome = this.#state.apply(entry.index, entry.term, command, isAwaited)
       done++
@@ -232,7 +250,7 @@ export class ReplicatedState implements StateMachine {
       applied.push({ entry, outcome })
       // Permission changes take effect immediately, so earlier changes must become visible now: a
       // later entry may yield to readers before it completes.
-      if (command?.changeAuth !== undefined) this.#finish(applied.splice(0))
+      if (spec?.commitsAtOnce === true) this.#finish(applied.splice(0))
     }
     this.#finish(applied)
   }
@@ -263,10 +281,9 @@ export class ReplicatedState implements StateMachine {
     entry: AppliedEntry,
   ): void {
     this.#counts?.applied(command, outcome, timingOf(entry))
-    if ((command?.changeMembers ?? command?.publishMember) !== undefined) {
-      this.#membersChanged = true
-    }
-    if (command?.header?.keepsTopics === true) this.#topicsListener()
+    if (command === undefined) return
+    if (specOf(command).changesMembers === true) this.#membersChanged = true
+    if (command.header?.keepsTopics === true) this.#topicChanges.emit()
   }
 
   /**
@@ -277,40 +294,38 @@ export class ReplicatedState implements StateMachine {
     this.#state.commit()
     this.#counts?.visible()
     for (const { outcome } of applied) {
-      if (outcome !== undefined && outcome.eventCount > 0) this.#publish(outcome)
+      if (outcome !== undefined && outcome.eventCount > 0) this.#events.emit(outcome)
     }
     for (const { entry, outcome } of applied) {
       if (outcome === undefined) continue
       const { response, compaction } = outcome
-      if (compaction !== undefined) {
-        for (const listener of this.#compactionListeners) listener(compaction, entry.index)
-      }
+      if (compaction !== undefined) this.#compactions.emit(compaction, entry.index)
       if (response instanceof MetastoreError) {
         entry.reject(response)
         continue
       }
-      if (entry.attachment !== undefined) this.#complete(response)
+      if (entry.attachment !== undefined) this.#responses.emit(response)
       entry.respond(response)
     }
     this.#notifyAlarms()
     if (this.#membersChanged) {
       this.#membersChanged = false
-      this.#membersListener()
+      this.#memberChanges.emit()
     }
     if (this.#state.compactedRevision === this.#compactedRevision) return
     this.#compactedRevision = this.#state.compactedRevision
-    this.#compacted()
+    this.#compacted.emit()
   }
 
   #readEnded(): void {
-    if (this.#state.canSweep) this.#compacted()
+    if (this.#state.canSweep) this.#compacted.emit()
   }
 
   #notifyAlarms(): void {
     const { alarms } = this.#state
     if (alarms.all === this.#alarms || alarms.all.length + this.#alarms.length === 0) return
     this.#alarms = alarms.all
-    this.#alarmListener(alarms.list())
+    this.#alarmChanges.emit(alarms.list())
   }
 
   validate(payload: Buffer): string | undefined {
@@ -321,7 +336,7 @@ export class ReplicatedState implements StateMachine {
       return messageOf(error)
     }
     if (kindOf(command) === undefined) return 'command is unknown to this version of metastore'
-    if (command.changeMembers !== undefined) {
+    if (specOf(command).needsConfigurationChange === true) {
       return 'member records cannot change without a Raft configuration change'
     }
     const required = command.header?.requiredVersion ?? ''
@@ -363,11 +378,11 @@ export class ReplicatedState implements StateMachine {
     return this.#engine.replaceBy(replacement, () => {
       this.#state.install(received)
       this.#compactedRevision = this.#state.compactedRevision
-      this.#restored()
-      this.#compacted()
+      this.#restored.emit()
+      this.#compacted.emit()
       this.#notifyAlarms()
-      this.#membersListener()
-      this.#topicsListener()
+      this.#memberChanges.emit()
+      this.#topicChanges.emit()
     })
   }
 }

@@ -3,7 +3,7 @@ import { type ClockGlitch, type Command, CommandHeader, Stamp } from '../wire/in
 import { GlitchDetector, glitchToleranceMs, type TimeReading } from './clock-glitches.js'
 import type { ClusterTime } from './cluster-time.js'
 import type { MemberVersions } from './membership/members.js'
-import type { RevisionAtTime, Timeline } from './mvcc/index.js'
+import { type RevisionAtTime, specOf, type Timeline } from './mvcc/index.js'
 import { clockGlitchVersion, historyVersion } from './mvcc/release.js'
 import type { ReplicatedState } from './replicated-state.js'
 
@@ -28,11 +28,6 @@ export interface StampsParts {
   readonly onClockGlitch?: ((firstRevision: number) => void) | undefined
 }
 
-/** Whether the command can create a revision. */
-export function needsStamp({ put, txn, deleteRange, leaseRevoke, rollback }: Command): boolean {
-  return (put ?? txn ?? deleteRange ?? leaseRevoke ?? rollback) !== undefined
-}
-
 /** Adds the time, author, address and reason to commands, once every member can record them. */
 export class Stamps {
   readonly #parts: StampsParts
@@ -53,6 +48,12 @@ export class Stamps {
 
   get isEnabled(): boolean {
     return this.isRecording || this.#parts.versions.allSupport(historyVersion)
+  }
+
+  /** The first stamp prevents a downgrade to versions before 0.3.0, even if its command is denied. */
+  appliesTo(command: Command): boolean {
+    if (specOf(command).revision === undefined || !this.isEnabled) return false
+    return this.isRecording || this.#parts.state.keyValues.auth.wouldAdmit(command)
   }
 
   /** Returns undefined if {@link add} can be called right away. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { brokerLeaseHolder, essentialTopicKeeper, topicKeeper } from '../../src/base/caller.js'
-import { firstVersion, quotaBypassVersion, thisRelease } from '../../src/store/mvcc/release.js'
+import { firstVersion, quotaBypassVersion, thisRelease } from '../../src/store/mvcc/index.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { idOf, StoreCluster } from './store-cluster.js'
 

@@ -3,7 +3,13 @@ import type { AppliedEntry } from '../../src/consensus/driver/index.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { OperationCounts } from '../../src/store/operation-counts.js'
 import { ReplicatedState } from '../../src/store/replicated-state.js'
-import { Command, type RequestOp, TxnRequest } from '../../src/wire/index.js'
+import {
+  AlarmAction,
+  AlarmType,
+  Command,
+  type RequestOp,
+  TxnRequest,
+} from '../../src/wire/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { putOp, rangeOp } from '../support/requests.js'
 
@@ -22,6 +28,31 @@ test('reads waiting for an entry fail if that entry fails', async () => {
   await expect(applying).rejects.toThrow('broken')
   await expect(reading).rejects.toThrow('broken')
   await expect(state.betweenEntries(() => 'read')).rejects.toThrow('broken')
+})
+
+test('a second listener does not replace the first', async () => {
+  const state = await ReplicatedState.open(new MemoryEngine())
+  const heard: string[] = []
+  const alarm = Command.create({
+    alarm: { action: AlarmAction.ACTIVATE, memberId: 1n, alarm: AlarmType.NOSPACE },
+  })
+  for (const name of ['a', 'b']) {
+    state.onEvents(() => heard.push(`${name} events`))
+    state.onResponses(() => heard.push(`${name} response`))
+    state.onAlarms(() => heard.push(`${name} alarms`))
+  }
+  const entry = txnEntry([putOp('a', '')])
+  await state.apply([
+    entry,
+    { ...entry, index: 2, payload: Command.encode(alarm), attachment: undefined },
+  ])
+  state.onAlarms(() => heard.push('c alarms'))
+  expect(heard.join(', ')).toBe(
+    'a events, b events, a response, b response, a alarms, b alarms, c alarms',
+  )
+  const counts = new OperationCounts(new SimulatedClock())
+  state.countIn(counts)
+  expect(() => state.countIn(counts)).toThrow('already being counted')
 })
 
 test('a write whose response is too large is still applied', async () => {

@@ -3,7 +3,7 @@ import { isOlder } from '../../base/version.js'
 import { CommandHeader, LeaseCheckpointRequest, LeaseRevokeRequest } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { type Lease, namedGrantsVersion } from '../mvcc/index.js'
-import { internalHeader } from '../proposer.js'
+import { internalHeader } from '../proposal-rules/headers.js'
 
 const namedGrantsHeader = CommandHeader.create({
   ...internalHeader,

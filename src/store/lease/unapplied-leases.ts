@@ -1,5 +1,6 @@
 import type { RaftNode } from '../../consensus/driver/index.js'
 import { Command } from '../../wire/index.js'
+import { leasesChangedBy } from '../mvcc/index.js'
 
 type Log = Pick<RaftNode, 'status' | 'committedAfter'>
 
@@ -35,9 +36,4 @@ export class UnappliedLeases {
     }
     return this.#changes.has(id)
   }
-}
-
-function leasesChangedBy({ leaseGrant, leaseRevoke, leaseCheckpoint }: Command): bigint[] {
-  const lease = leaseGrant ?? leaseRevoke
-  return lease === undefined ? (leaseCheckpoint?.checkpoints.map(({ id }) => id) ?? []) : [lease.id]
 }

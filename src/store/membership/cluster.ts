@@ -23,7 +23,7 @@ import {
   type ResponseHeader,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import { internalHeader } from '../proposer.js'
+import { internalHeader } from '../proposal-rules/headers.js'
 import type { CallOptions, Cluster } from '../store.js'
 import { followLeadership } from './leadership.js'
 import {

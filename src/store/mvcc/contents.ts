@@ -1,9 +1,7 @@
 import { type Alarm, KeyValue, type RevisionInfo } from '../../wire/index.js'
 import type { Engine, EngineView, Row, RowRange } from '../engine/engine.js'
-import { AlarmTable } from './alarm-table.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
 import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
-import { encodeLease, type Lease } from './lease-table.js'
 import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally } from './reads/change-census.js'
 import type { CommittedReader } from './reads/committed-reader.js'
@@ -30,6 +28,8 @@ import { TableCensus, type TableSizes } from './rows/table-census.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import type { Pause } from './steps.js'
 import { indexChange, leaseOf } from './stored-state.js'
+import { AlarmTable } from './tables/alarm-table.js'
+import { encodeLease, type Lease } from './tables/lease-table.js'
 import { Stage } from './writes/stage.js'
 
 /** A change to a key. For a deletion, `keyValue` contains only the key. */

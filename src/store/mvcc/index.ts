@@ -1,6 +1,9 @@
 export type { AuthContents, AuthListener, AuthTable } from './auth/auth-table.js'
 export { permissionsForRange, type RequiredPermission } from './auth/required-permissions.js'
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'
+export { costOf, kindOf, leasesChangedBy, specOf, thisRelease } from './commands/command-rules.js'
+export type { CommandKind, CommandResponse } from './commands/command-spec.js'
+export type { ApplyOutcome, Compaction } from './commands/outcome.js'
 export {
   type CapturedContents,
   type Change,
@@ -11,8 +14,6 @@ export type { Footprint } from './footprint.js'
 export type { StateHash } from './hash.js'
 export { type KeyRange, KeySet, keysOf, singleKey } from './key-set.js'
 export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'
-export type { Lease } from './lease-table.js'
-export { isRemovedMember, recordedMember } from './member-record.js'
 export type { PrefixOwner } from './prefix-reservation.js'
 export { readDiff } from './reads/differences.js'
 export { deletionEvent } from './reads/history.js'
@@ -21,22 +22,18 @@ export { measurePrefix } from './reads/prefix-sizes.js'
 export type { RangePiece, RangePieces, RangeResult } from './reads/range.js'
 export { Rejection } from './rejection.js'
 export {
-  type CommandKind,
   clusterVersion,
   downgradeTarget,
   firstVersion,
-  kindOf,
   namedGrantsVersion,
   quotaBypassVersion,
   type Release,
-  thisRelease,
   userPrefixVersion,
 } from './release.js'
 export type { RevisionAtTime, Timeline, UncertainTime } from './revision-info/timeline.js'
 export { snapshotMetadataRow } from './rows/rows.js'
 export type { IndexFolder } from './saved-index.js'
 export { encodeRows, type ReceivedState } from './snapshot.js'
-export { costOf } from './space.js'
 export type { Pause } from './steps.js'
 export {
   type StoredVersions,
@@ -45,5 +42,6 @@ export {
   versionRows,
 } from './stored-versions.js'
 export { Sweeper } from './sweeper.js'
-export type { ApplyOutcome, CommandResponse, Compaction } from './writes/commands.js'
+export type { Lease } from './tables/lease-table.js'
+export { isRemovedMember, recordedMember } from './tables/member-record.js'
 export { planRollback } from './writes/rollback-plan.js'

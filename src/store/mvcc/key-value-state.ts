@@ -11,13 +11,14 @@ import {
   type TxnResponse,
 } from '../../wire/index.js'
 import type { Engine, EngineReplacement } from '../engine/index.js'
-import { AlarmTable } from './alarm-table.js'
 import { AuthTable } from './auth/auth-table.js'
+import { rejectionOf, requestOf, specOf, thisRelease } from './commands/command-rules.js'
+import type { CommandContext, CommandResult } from './commands/command-spec.js'
+import { type ApplyOutcome, type Compaction, Outcome } from './commands/outcome.js'
 import { type CapturedContents, captureContents } from './contents.js'
 import { type Footprint, footprintOf } from './footprint.js'
 import { hashAt, hashOfAll, hashOfCompaction, type StateHash } from './hash.js'
 import { KeyIndex } from './key-index/key-index.js'
-import { LeaseTable } from './lease-table.js'
 import { PrefixReservation } from './prefix-reservation.js'
 import { CommittedReader } from './reads/committed-reader.js'
 import {
@@ -38,9 +39,8 @@ import {
   rangeOfKey,
 } from './reads/range.js'
 import { Rejection } from './rejection.js'
-import { historyVersion, type Release, requireVersion, thisRelease } from './release.js'
+import { historyVersion, type Release, requireVersion } from './release.js'
 import { InfoTable } from './revision-info/info-table.js'
-import { revisionKindOf } from './revision-info/revision-kind.js'
 import type { Timeline } from './revision-info/timeline.js'
 import { RowCache } from './rows/row-cache.js'
 import {
@@ -67,17 +67,8 @@ import { type Pause, runSteps, type Steps } from './steps.js'
 import { type Progress, readStoredState, recoverChanges, type StoredState } from './stored-state.js'
 import { estimateRowBytes, sweepStep } from './sweep-step.js'
 import type { SweepTarget } from './sweeper.js'
-import {
-  type ApplyOutcome,
-  applyAtOnce,
-  applyCommand,
-  type CommandContext,
-  type CommandResult,
-  type Compaction,
-  mayWait,
-  Outcome,
-  rejectionOf,
-} from './writes/commands.js'
+import { AlarmTable } from './tables/alarm-table.js'
+import { LeaseTable } from './tables/lease-table.js'
 import { Stage } from './writes/stage.js'
 import { executeTxn } from './writes/txn.js'
 import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
@@ -273,8 +264,13 @@ export class KeyValueState implements History, SweepTarget {
       this.#reservation.admit(command)
       const rejection = rejectionOf(context, command)
       if (rejection !== undefined) throw rejection
-      if (mayWait(command)) return runSteps(this.#applyInSteps(term, context, command))
-      return this.#applied(term, context, command, applyAtOnce(context, command))
+      const { apply, applyInSteps } = specOf(command)
+      const request = requestOf(command)
+      if (apply !== undefined)
+        return this.#applied(term, context, command, apply(context, request, command))
+      return runSteps(
+        this.#applyInSteps(term, context, command, applyInSteps(context, request, command)),
+      )
     } catch (error) {
       return this.#rejected(index, term, error)
     }
@@ -467,7 +463,7 @@ export class KeyValueState implements History, SweepTarget {
     return this.#savedIndex.save(pause, () => index === this.#index && shouldContinue())
   }
 
-  /** Sets the listener for finished reads, after which {@link canSweep} may have become true. */
+  /** Adds a listener for finished reads, after which {@link canSweep} may have become true. */
   onReadEnd(listener: () => void): void {
     this.#reads.onEnd(listener)
   }
@@ -530,9 +526,14 @@ export class KeyValueState implements History, SweepTarget {
     this.#stage.set(requiredVersionRow, Buffer.from(version))
   }
 
-  *#applyInSteps(term: number, context: CommandContext, command: Command): Steps<ApplyOutcome> {
+  *#applyInSteps(
+    term: number,
+    context: CommandContext,
+    command: Command,
+    steps: Steps<CommandResult>,
+  ): Steps<ApplyOutcome> {
     try {
-      return this.#applied(term, context, command, yield* applyCommand(context, command))
+      return this.#applied(term, context, command, yield* steps)
     } catch (error) {
       return this.#rejected(context.index, term, error)
     }
@@ -556,7 +557,9 @@ export class KeyValueState implements History, SweepTarget {
   ): ApplyOutcome {
     const { revision } = write
     if (revision > readable.revision) {
-      this.#infos.add(revision, write.eventCount, revisionKindOf(command), command.stamp)
+      const kind = specOf(command).revision?.kind(command)
+      invariant(kind !== undefined, 'a command created a revision that its row does not declare')
+      this.#infos.add(revision, write.eventCount, kind, command.stamp)
     }
     const previousRevision = readable.compactedRevision
     this.#staged = {

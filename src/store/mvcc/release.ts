@@ -1,10 +1,8 @@
 import { MetastoreError } from '../../base/errors/errors.js'
-import { etcdApiVersion, isOlder, metastoreVersion } from '../../base/version.js'
-import type { Command } from '../../wire/index.js'
+import { isOlder } from '../../base/version.js'
 import type { Engine } from '../engine/engine.js'
+import type { CommandKind } from './commands/command-spec.js'
 import { clusterVersionRow, downgradeRow } from './rows/rows.js'
-
-export type CommandKind = Exclude<keyof Command, 'header' | 'stamp'>
 
 /**
  * Version information for mixed-version clusters. `version` is the metastore version, which
@@ -35,41 +33,6 @@ export const historyVersion = '0.3.0'
 
 /** The first version that records clock glitches, after which revision times can decrease. */
 export const clockGlitchVersion = '0.4.0'
-
-/**
- * Register each new kind of command here with the version that introduces it. A command is proposed
- * only once every member runs at least that version.
- */
-export const thisRelease: Release = {
-  version: metastoreVersion,
-  apiVersion: etcdApiVersion,
-  introducedIn: {
-    put: firstVersion,
-    deleteRange: firstVersion,
-    txn: firstVersion,
-    compaction: firstVersion,
-    leaseGrant: firstVersion,
-    leaseRevoke: firstVersion,
-    leaseCheckpoint: firstVersion,
-    publishMember: firstVersion,
-    setClusterVersion: firstVersion,
-    alarm: firstVersion,
-    setDowngrade: firstVersion,
-    setQuota: firstVersion,
-    changeAuth: firstVersion,
-    grantToken: firstVersion,
-    changeMembers: firstVersion,
-    stopCorruptMember: firstVersion,
-    rollback: historyVersion,
-  },
-}
-
-const kinds = Object.keys(thisRelease.introducedIn) as CommandKind[]
-
-/** Returns undefined for a command that this release does not recognize. */
-export function kindOf(command: Command): CommandKind | undefined {
-  return kinds.find((kind) => command[kind] !== undefined)
-}
 
 /** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */
 export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined {

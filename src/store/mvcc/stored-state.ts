@@ -2,7 +2,6 @@ import { Alarm, KeyValue, SetQuota } from '../../wire/index.js'
 import type { Engine, Row } from '../engine/engine.js'
 import { type AuthContents, readAuth } from './auth/auth-table.js'
 import type { KeyIndex } from './key-index/key-index.js'
-import { decodeLease, type Lease } from './lease-table.js'
 import { firstVersion, type Release, requireVersion } from './release.js'
 import { readStoredInfo, type StoredInfo } from './revision-info/info-table.js'
 import { readChanges } from './rows/change-sequence.js'
@@ -20,6 +19,7 @@ import {
   requiredVersionRow,
   subOf,
 } from './rows/rows.js'
+import { decodeLease, type Lease } from './tables/lease-table.js'
 
 /** The applied index, the revisions and the quota after an entry. Readers see them once the entry is committed. */
 export interface Progress extends Meta {

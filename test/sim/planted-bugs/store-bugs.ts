@@ -4,12 +4,12 @@ import { SnapshotStore } from '../../../src/consensus/driver/snapshots/snapshot-
 import type { SnapshotMetadata } from '../../../src/consensus/raft/index.js'
 import { DueBatches } from '../../../src/store/lease/due-batches.js'
 import { LeaseCheckpoints, type TimedLease } from '../../../src/store/lease/lease-checkpoints.js'
+import type { ApplyOutcome } from '../../../src/store/mvcc/commands/outcome.js'
 import { AttachedKeys } from '../../../src/store/mvcc/key-index/attached-keys.js'
 import { KeyRecords } from '../../../src/store/mvcc/key-index/key-records.js'
 import { Tombstones } from '../../../src/store/mvcc/key-index/tombstones.js'
 import { KeyValueState } from '../../../src/store/mvcc/key-value-state.js'
 import type { RevisionEvents } from '../../../src/store/mvcc/reads/history.js'
-import type { ApplyOutcome } from '../../../src/store/mvcc/writes/commands.js'
 import { SyncedWatchers } from '../../../src/store/watch/synced-watchers.js'
 import { HubStream } from '../../../src/store/watch/watch-stream.js'
 import {

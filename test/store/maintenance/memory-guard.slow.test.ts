@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { budgetOf, needsCompaction } from '../../../src/store/maintenance/memory-budget.js'
-import { firstVersion, thisRelease } from '../../../src/store/mvcc/release.js'
+import { firstVersion, thisRelease } from '../../../src/store/mvcc/index.js'
 import { AlarmAction, AlarmType } from '../../../src/wire/index.js'
 import { StoreCluster } from '../store-cluster.js'
 

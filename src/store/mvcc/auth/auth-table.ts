@@ -15,6 +15,7 @@ import {
   UserAddOptions,
 } from '../../../wire/index.js'
 import type { EngineView } from '../../engine/engine.js'
+import { permissionsForCommand, specOf } from '../commands/command-rules.js'
 import type { AttachedKeys } from '../key-index/attached-keys.js'
 import { type KeyRange, KeySet, keysOf } from '../key-set.js'
 import { Rejection } from '../rejection.js'
@@ -22,11 +23,7 @@ import { readTable } from '../rows/row-reader.js'
 import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
 import { isReversed, PermissionTree } from './permission-tree.js'
-import {
-  type LeasePermission,
-  permissionsForCommand,
-  type RequiredPermission,
-} from './required-permissions.js'
+import type { LeasePermission, RequiredPermission } from './required-permissions.js'
 
 /** Name of the administrative user and role. */
 const root = 'root'
@@ -171,6 +168,17 @@ export class AuthTable {
     }
   }
 
+  /** Estimates whether {@link admit} will accept a command. This member may lag, and leases are not checked. */
+  wouldAdmit(command: Command): boolean {
+    try {
+      this.admit(command, { skipsLeases: true })
+      return true
+    } catch (error) {
+      if (error instanceof Rejection) return false
+      throw error
+    }
+  }
+
   /**
    * @throws MetastoreError `user-name-empty`, `permission-denied`, `auth-revision-old` or the token
    * error, unless the caller has all of these permissions
@@ -193,7 +201,7 @@ export class AuthTable {
    * by {@link admit}: earlier releases apply such commands, and every member must reach the same result from the same log.
    */
   deniesReversedRange(user: string, command: Partial<Command>): boolean {
-    if (command.txn === undefined && command.deleteRange === undefined) return false
+    if (specOf(command).checksReversedRanges !== true) return false
     if (this.#userPermissions(user)?.isRoot !== false) return false
     return permissionsForCommand(command).some(
       (required) => !isOnLease(required) && this.#deniesReversed(user, required),

@@ -1,6 +1,5 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type {
-  Command,
   Compare,
   DeleteRangeRequest,
   PutRequest,
@@ -22,31 +21,6 @@ export interface LeasePermission {
   readonly leaseAccess: 'read' | 'write'
 }
 
-/**
- * The permissions that a command requires. Unlisted kinds throw, so a new command cannot bypass
- * authorization.
- */
-export function permissionsForCommand(
-  command: Partial<Command>,
-): (RequiredPermission | LeasePermission)[] {
-  const { put, deleteRange, txn, leaseRevoke } = command
-  if (put !== undefined) return permissionsForPut(put)
-  if (deleteRange !== undefined) return permissionsForDeleteRange(deleteRange)
-  if (txn !== undefined) return permissionsForTxn(txn)
-  if (leaseRevoke !== undefined) return ['user', { lease: leaseRevoke.id, leaseAccess: 'write' }]
-  if (command.rollback !== undefined) {
-    return [{ access: 'write', keys: keysOf(command.rollback.key, command.rollback.rangeEnd) }]
-  }
-  if (command.leaseGrant !== undefined) return ['user']
-  const { compaction, alarm, setDowngrade, changeAuth } = command
-  const administration = compaction ?? alarm ?? setDowngrade ?? changeAuth
-  if (administration !== undefined) return ['root']
-  throw new MetastoreError(
-    'invariant-violated',
-    'no required permissions are defined for this command',
-  )
-}
-
 export function permissionsForRange({
   key,
   rangeEnd,
@@ -62,7 +36,7 @@ export function permissionsForReads(txn: TxnRequest): RequiredPermission[] {
 }
 
 /** Covers both branches and all nested transactions. */
-function permissionsForTxn({
+export function permissionsForTxn({
   compare,
   success,
   failure,
@@ -84,7 +58,7 @@ function permissionsForOperation(operation: RequestOp): (RequiredPermission | Le
 }
 
 /** Attaching a key to a lease requires write access to all keys already attached to it. */
-function permissionsForPut({
+export function permissionsForPut({
   key,
   lease,
   prevKv,
@@ -96,7 +70,7 @@ function permissionsForPut({
   return permissions
 }
 
-function permissionsForDeleteRange({
+export function permissionsForDeleteRange({
   key,
   rangeEnd,
   prevKv,

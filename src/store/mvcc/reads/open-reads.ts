@@ -1,7 +1,7 @@
 /** Tracks in-flight reads so that the history they need is retained. */
 export class OpenReads {
   readonly #reads = new Set<{ readonly revision: number }>()
-  #onEnd: () => void = () => {}
+  readonly #endListeners: (() => void)[] = []
 
   /** The lowest revision being read, or Infinity. */
   get oldestRevision(): number {
@@ -15,12 +15,13 @@ export class OpenReads {
     const read = { revision }
     this.#reads.add(read)
     return () => {
-      if (this.#reads.delete(read)) this.#onEnd()
+      if (!this.#reads.delete(read)) return
+      for (const listener of this.#endListeners) listener()
     }
   }
 
-  /** Sets the listener that is called when a read finishes. */
+  /** Adds a listener that is called when a read finishes. */
   onEnd(listener: () => void): void {
-    this.#onEnd = listener
+    this.#endListeners.push(listener)
   }
 }

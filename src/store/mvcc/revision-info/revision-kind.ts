@@ -1,13 +1,13 @@
 import { type Command, RevisionKind } from '../../../wire/index.js'
 
-/** The RevisionKind of the revision that a command creates. */
-export function revisionKindOf({ header, leaseRevoke, rollback, stamp }: Command): number {
-  if (rollback !== undefined) return RevisionKind.ROLLBACK
-  if (leaseRevoke !== undefined) {
-    const isExpiry = header?.expiredGrant !== undefined
-    return isExpiry ? RevisionKind.LEASE_EXPIRY : RevisionKind.LEASE_REVOKE
-  }
+/** The RevisionKind of a put, a deletion or a transaction. */
+export function kindOfWrite({ header, stamp }: Command): number {
   if (header?.keepsTopics) return RevisionKind.INTERNAL
   // A member also uses all permissions to clean up after a client's failed lock request.
   return header?.allRights && !stamp?.address ? RevisionKind.PROGRAM : RevisionKind.CLIENT
+}
+
+/** The RevisionKind of a lease revocation. */
+export function kindOfRevocation({ header }: Command): number {
+  return header?.expiredGrant === undefined ? RevisionKind.LEASE_REVOKE : RevisionKind.LEASE_EXPIRY
 }

@@ -1,30 +1,30 @@
 import { isReservedKey, reservedSpan } from '../../../base/reserved-keys.js'
-import type { Command, DeleteRangeRequest, RequestOp } from '../../../wire/index.js'
+import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../wire/index.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import { spanOf } from '../reads/key-reader.js'
 
-/**
- * Whether a command puts or deletes keys under `__metastore/`. A range deletion counts only if such
- * keys exist in its range. A lease revocation never counts: that is how a broker goes offline.
- */
-export function changesReservedKeys(index: KeyIndex, command: Command): boolean {
-  const { put, deleteRange, txn } = command
-  if (put !== undefined) return isReservedKey(put.key)
-  if (deleteRange !== undefined) return deletesReservedKeys(index, deleteRange)
-  return txn !== undefined && (changesAny(index, txn.success) || changesAny(index, txn.failure))
+export function putsReservedKey(_index: KeyIndex, { key }: PutRequest): boolean {
+  return isReservedKey(key)
 }
 
 /** Checks both branches of a transaction and all nested transactions. */
+export function txnChangesReservedKeys(index: KeyIndex, { success, failure }: TxnRequest): boolean {
+  return changesAny(index, success) || changesAny(index, failure)
+}
+
 function changesAny(index: KeyIndex, operations: readonly RequestOp[]): boolean {
   return operations.some(({ requestPut, requestDeleteRange, requestTxn }) => {
     if (requestPut !== undefined) return isReservedKey(requestPut.key)
     if (requestDeleteRange !== undefined) return deletesReservedKeys(index, requestDeleteRange)
-    if (requestTxn === undefined) return false
-    return changesAny(index, requestTxn.success) || changesAny(index, requestTxn.failure)
+    return requestTxn !== undefined && txnChangesReservedKeys(index, requestTxn)
   })
 }
 
-function deletesReservedKeys(index: KeyIndex, { key, rangeEnd }: DeleteRangeRequest): boolean {
+/** A range deletion counts only if reserved keys exist in its range. */
+export function deletesReservedKeys(
+  index: KeyIndex,
+  { key, rangeEnd }: DeleteRangeRequest,
+): boolean {
   if (rangeEnd.length === 0) return isReservedKey(key) && index.has(key)
   const { start, end } = spanOf(key, rangeEnd)
   const from = Buffer.compare(start, reservedSpan.start) < 0 ? reservedSpan.start : start

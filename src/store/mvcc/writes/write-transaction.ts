@@ -10,7 +10,6 @@ import {
 } from '../../../wire/index.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
 import { type KeyRange, KeySet, singleKey } from '../key-set.js'
-import type { LeaseTable } from '../lease-table.js'
 import {
   bytesPerTurn,
   findVersion,
@@ -24,6 +23,7 @@ import { Rejection } from '../rejection.js'
 import type { RowCache } from '../rows/row-cache.js'
 import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
 import type { Pause, Steps } from '../steps.js'
+import type { LeaseTable } from '../tables/lease-table.js'
 import type { Stage } from './stage.js'
 
 /** Maximum size of the keys and values in a write's response. */

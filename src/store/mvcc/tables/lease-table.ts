@@ -1,4 +1,4 @@
-import { Rejection } from './rejection.js'
+import { Rejection } from '../rejection.js'
 
 export interface Lease {
   readonly id: bigint

@@ -1,7 +1,7 @@
-import { type ChangeMembers, PublishMember } from '../../wire/index.js'
-import type { Engine } from '../engine/engine.js'
-import { memberRow, removedMemberRow } from './rows/rows.js'
-import type { Stage } from './writes/stage.js'
+import { type ChangeMembers, PublishMember } from '../../../wire/index.js'
+import type { Engine } from '../../engine/engine.js'
+import { memberRow, removedMemberRow } from '../rows/rows.js'
+import type { Stage } from '../writes/stage.js'
 
 /**
  * The member's locally applied record. Undefined for an initial member that has not published yet.
@@ -21,17 +21,17 @@ export function isRemovedMember(engine: Pick<Engine, 'get'>, memberId: bigint): 
 }
 
 /**
- * Ignores removed members and keeps the recorded peer URLs, which only {@link changeMembers} can
+ * Ignores removed members and keeps the recorded peer URLs, which only {@link recordMembership} can
  * change.
  */
-export function publishMember(stage: Stage, published: PublishMember): void {
+export function recordAttributes(stage: Stage, published: PublishMember): void {
   const { memberId } = published
   if (isRemovedMember(stage, memberId)) return
   const { peerUrls, replacedId } = recordedMember(stage, memberId) ?? published
   stage.set(memberRow(memberId), PublishMember.encode({ ...published, peerUrls, replacedId }))
 }
 
-export function changeMembers(stage: Stage, { members }: ChangeMembers): void {
+export function recordMembership(stage: Stage, { members }: ChangeMembers): void {
   for (const { memberId, peerUrls, removed, replacedId } of members) {
     if (removed) {
       stage.delete(memberRow(memberId))

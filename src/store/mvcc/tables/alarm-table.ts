@@ -1,6 +1,6 @@
-import { Alarm, type AlarmMember, AlarmType } from '../../wire/index.js'
-import { alarmRow } from './rows/rows.js'
-import type { Stage } from './writes/stage.js'
+import { Alarm, type AlarmMember, AlarmType } from '../../../wire/index.js'
+import { alarmRow } from '../rows/rows.js'
+import type { Stage } from '../writes/stage.js'
 
 /** All active alarms. Only applied entries change them, so they are the same on all members. */
 export class AlarmTable {

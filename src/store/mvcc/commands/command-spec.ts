@@ -1,0 +1,97 @@
+import type { ChangeAuth, Command, ResponseHeader, SetQuota } from '../../../wire/index.js'
+import type { LeasePermission, RequiredPermission } from '../auth/required-permissions.js'
+import type { KeyIndex } from '../key-index/key-index.js'
+import type { Readable } from '../reads/range.js'
+import type { Steps } from '../steps.js'
+import type { AlarmTable } from '../tables/alarm-table.js'
+import type { LeaseTable } from '../tables/lease-table.js'
+import type { Stage } from '../writes/stage.js'
+import type { WriteTransaction } from '../writes/write-transaction.js'
+
+/** The request fields of `Command` in `log.proto`. */
+export type CommandKind = Exclude<keyof Command, 'header' | 'stamp'>
+
+/** One row of the command table. Everything in it that runs on apply must be deterministic. */
+export type CommandSpec<Request> = CommandTraits<Request> &
+  (
+    | { readonly apply: Handler<Request, CommandResult>; readonly applyInSteps?: undefined }
+    /** For a command that may wait for the disk or yield. It costs a generator. */
+    | { readonly applyInSteps: Handler<Request, Steps<CommandResult>>; readonly apply?: undefined }
+  )
+
+/** @throws Rejection, leaving everything unchanged except what a transaction has staged */
+type Handler<Request, Result> = (
+  context: CommandContext,
+  request: Request,
+  command: Command,
+) => Result
+
+interface CommandTraits<Request> {
+  /** The first release that applies the command. It is not proposed while a member is older. */
+  readonly since: string
+  /** What a user needs while auth is enabled. `internal`: only a member proposes the command. */
+  readonly permissions:
+    | 'internal'
+    | ((request: Request) => readonly (RequiredPermission | LeasePermission)[])
+  /** Whether the CORRUPT alarm rejects the command. */
+  readonly changesData: boolean
+  /**
+   * An upper bound on the quota usage that the command adds. The quota, the NOSPACE alarm and a full
+   * disk never reject a command that costs 0.
+   */
+  readonly cost: (request: Request) => number
+  /** Undefined unless the command can create a revision. Only such commands are stamped. */
+  readonly revision: RevisionTraits<Request> | undefined
+  /** The leases that it grants, revokes or checkpoints. Their renewals wait until it is applied. */
+  readonly changedLeases?: (request: Request) => readonly bigint[]
+  /** A lease's time runs once it is applied, so its response must not wait for a long entry. */
+  readonly startsLease?: boolean
+  /** It changes member records, so their listeners are notified. */
+  readonly changesMembers?: boolean
+  /** It is valid only inside a Raft configuration change. */
+  readonly needsConfigurationChange?: boolean
+  /** It takes effect before it is committed, so it is committed before the next entry is applied. */
+  readonly commitsAtOnce?: boolean
+  /** Unless a client sent it, it queues as the member's own write instead of the program's. */
+  readonly isHousekeeping?: boolean
+  /** The proposer denies it if it has a reversed range that etcd denies the user. */
+  readonly checksReversedRanges?: boolean
+}
+
+interface RevisionTraits<Request> {
+  /** The `RevisionKind` to record. */
+  readonly kind: (command: Command) => number
+  /** Whether the command is subject to the rules for keys under `__metastore/`. */
+  readonly changesReservedKeys: (index: KeyIndex, request: Request) => boolean
+}
+
+/** The state machine sets only the revision in a response's header. */
+export interface CommandResponse {
+  header: ResponseHeader | undefined
+}
+
+export interface CommandContext {
+  readonly stage: Stage
+  readonly leases: LeaseTable
+  readonly alarms: AlarmTable
+  readonly auth: {
+    change(stage: Stage, request: ChangeAuth): void
+    grantToken(user: string, token: string): void
+  }
+  /** The log entry that contains the command. */
+  readonly index: number
+  readonly write: WriteTransaction
+  readonly readable: Readable
+  /** A size of 0 means no limit. */
+  readonly quota: SetQuota
+  /** The oldest version that can read the state after this command. Identical on all members. */
+  readonly requiredVersion: string
+}
+
+export interface CommandResult {
+  readonly response: CommandResponse
+  /** Set if the command was a compaction. */
+  readonly compactedRevision?: number
+  /** Only if the command set it. */
+  readonly quota?: SetQuota
+}

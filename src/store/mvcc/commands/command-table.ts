@@ -1,0 +1,200 @@
+import { type Command, RevisionKind } from '../../../wire/index.js'
+import {
+  permissionsForDeleteRange,
+  permissionsForPut,
+  permissionsForTxn,
+} from '../auth/required-permissions.js'
+import { keysOf } from '../key-set.js'
+import { firstVersion, historyVersion } from '../release.js'
+import { kindOfRevocation, kindOfWrite } from '../revision-info/revision-kind.js'
+import { costOfPut, costOfTxn, leaseBytes } from '../space.js'
+import {
+  deletesReservedKeys,
+  putsReservedKey,
+  txnChangesReservedKeys,
+} from '../writes/reserved-keys.js'
+import type { CommandKind, CommandSpec } from './command-spec.js'
+import {
+  applyAlarm,
+  applyChangeAuth,
+  applyChangeMembers,
+  applyCompaction,
+  applyDeleteRange,
+  applyGrantToken,
+  applyLeaseCheckpoint,
+  applyLeaseGrant,
+  applyLeaseRevoke,
+  applyPublishMember,
+  applyPut,
+  applyRollback,
+  applySetClusterVersion,
+  applySetDowngrade,
+  applySetQuota,
+  applyStopCorruptMember,
+  applyTxn,
+} from './handlers.js'
+
+type CommandTable = { readonly [Kind in CommandKind]: CommandSpec<NonNullable<Command[Kind]>> }
+
+const free = (): number => 0
+const root = (): readonly ['root'] => ['root']
+
+/**
+ * Describes each log command; {@link CommandSpec} explains the columns. A command is looked up by
+ * trying the rows in order, so the frequent ones come first.
+ */
+export const commandTable: CommandTable = {
+  put: {
+    since: firstVersion,
+    permissions: permissionsForPut,
+    changesData: true,
+    cost: costOfPut,
+    revision: { kind: kindOfWrite, changesReservedKeys: putsReservedKey },
+    apply: applyPut,
+  },
+  deleteRange: {
+    since: firstVersion,
+    permissions: permissionsForDeleteRange,
+    changesData: true,
+    cost: free,
+    revision: { kind: kindOfWrite, changesReservedKeys: deletesReservedKeys },
+    checksReversedRanges: true,
+    applyInSteps: applyDeleteRange,
+  },
+  txn: {
+    since: firstVersion,
+    permissions: permissionsForTxn,
+    changesData: true,
+    cost: costOfTxn,
+    revision: { kind: kindOfWrite, changesReservedKeys: txnChangesReservedKeys },
+    checksReversedRanges: true,
+    applyInSteps: applyTxn,
+  },
+  compaction: {
+    since: firstVersion,
+    permissions: root,
+    changesData: true,
+    cost: free,
+    revision: undefined,
+    apply: applyCompaction,
+  },
+  leaseGrant: {
+    since: firstVersion,
+    permissions: () => ['user'],
+    changesData: true,
+    cost: () => leaseBytes,
+    revision: undefined,
+    changedLeases: ({ id }) => [id],
+    startsLease: true,
+    apply: applyLeaseGrant,
+  },
+  leaseRevoke: {
+    since: firstVersion,
+    permissions: ({ id }) => ['user', { lease: id, leaseAccess: 'write' }],
+    changesData: true,
+    cost: free,
+    // It may delete reserved keys: that is how a broker goes offline.
+    revision: { kind: kindOfRevocation, changesReservedKeys: () => false },
+    changedLeases: ({ id }) => [id],
+    applyInSteps: applyLeaseRevoke,
+  },
+  leaseCheckpoint: {
+    since: firstVersion,
+    permissions: 'internal',
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    changedLeases: ({ checkpoints }) => checkpoints.map(({ id }) => id),
+    apply: applyLeaseCheckpoint,
+  },
+  publishMember: {
+    since: firstVersion,
+    permissions: 'internal',
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    changesMembers: true,
+    isHousekeeping: true,
+    apply: applyPublishMember,
+  },
+  setClusterVersion: {
+    since: firstVersion,
+    permissions: 'internal',
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    isHousekeeping: true,
+    apply: applySetClusterVersion,
+  },
+  alarm: {
+    since: firstVersion,
+    permissions: root,
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    isHousekeeping: true,
+    apply: applyAlarm,
+  },
+  setDowngrade: {
+    since: firstVersion,
+    permissions: root,
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    apply: applySetDowngrade,
+  },
+  setQuota: {
+    since: firstVersion,
+    permissions: 'internal',
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    isHousekeeping: true,
+    apply: applySetQuota,
+  },
+  changeAuth: {
+    since: firstVersion,
+    permissions: root,
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    commitsAtOnce: true,
+    apply: applyChangeAuth,
+  },
+  grantToken: {
+    since: firstVersion,
+    permissions: 'internal',
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    apply: applyGrantToken,
+  },
+  changeMembers: {
+    since: firstVersion,
+    permissions: 'internal',
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    changesMembers: true,
+    needsConfigurationChange: true,
+    apply: applyChangeMembers,
+  },
+  stopCorruptMember: {
+    since: firstVersion,
+    permissions: 'internal',
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    isHousekeeping: true,
+    apply: applyStopCorruptMember,
+  },
+  rollback: {
+    since: historyVersion,
+    permissions: ({ key, rangeEnd }) => [{ access: 'write', keys: keysOf(key, rangeEnd) }],
+    changesData: true,
+    // The handler checks the cost of its plan, and the plan skips topic metadata.
+    cost: free,
+    revision: { kind: () => RevisionKind.ROLLBACK, changesReservedKeys: () => false },
+    applyInSteps: applyRollback,
+  },
+}

@@ -1,0 +1,28 @@
+import type { MetastoreError } from '../../base/errors/errors.js'
+import type { Command } from '../../wire/index.js'
+import type { MemberVersions } from '../membership/members.js'
+import type { ReplicatedState } from '../replicated-state.js'
+import { type Disk, storageErrorOf } from './disk-space.js'
+import { flagReservedPrefix } from './reserved-prefix.js'
+
+export interface AdmissionParts extends Disk {
+  readonly versions: Pick<MemberVersions, 'rejectionOf'>
+  readonly state: Pick<ReplicatedState, 'keyValues'>
+}
+
+/**
+ * Completes a command's header with the flags and the version that it requires. `growthBytes` is the
+ * data that it adds, if the command itself does not show that.
+ * @returns the reason why the command must not be proposed, if there is one
+ */
+export function admit(
+  parts: AdmissionParts,
+  command: Command,
+  growthBytes: number | undefined,
+): MetastoreError | undefined {
+  const storageError = storageErrorOf(parts, command, growthBytes)
+  if (storageError !== undefined) return storageError
+  // The flag raises the required version, so it comes before the version check.
+  flagReservedPrefix(parts.state.keyValues, command)
+  return parts.versions.rejectionOf(command)
+}
