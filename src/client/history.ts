@@ -40,6 +40,7 @@ export interface RevisionInfo {
     | 'internal'
 }
 
+/** One change to a key, with the info of its revision. A deletion has no value. */
 export type HistoryEntry<Value> = RevisionInfo &
   (
     | { readonly type: 'put'; readonly key: string; readonly value: Value }

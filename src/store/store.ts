@@ -270,6 +270,11 @@ export interface MembersOptions extends CallOptions {
  * defaults. Methods reject with a MetastoreError.
  */
 export interface Store {
+  /**
+   * Reads one key, or the keys from `key` up to but excluding `rangeEnd`. The read is linearizable
+   * unless `serializable` is set, and returns the current state unless `revision` is set.
+   * @throws MetastoreError `key-not-provided`, `invalid-sort-option`, `compacted`, `future-revision`
+   */
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
    * Streams a range in chunks of up to 1 MiB, all at the same revision. The last chunk carries the
@@ -289,11 +294,28 @@ export interface Store {
    * anything that the caller cannot read.
    */
   leased(limit: number, options?: CallOptions): Promise<LeasedResponse>
+  /**
+   * Sets a key's value in a new revision, and resolves once a quorum has stored the write and this
+   * member has applied it. The key is attached to `lease`, or detached if that is 0, unless
+   * `ignoreLease` is set.
+   * @throws MetastoreError `key-not-provided`, `lease-not-found`, `request-too-large`, `no-space`;
+   * `key-not-found` if `ignoreValue` or `ignoreLease` is set and the key does not exist
+   */
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse>
+  /**
+   * Deletes one key, or the keys from `key` up to but excluding `rangeEnd`, in one revision. Creates
+   * no revision if there are none.
+   * @throws MetastoreError `key-not-provided`
+   */
   deleteRange(
     request: Partial<DeleteRangeRequest>,
     options?: CallOptions,
   ): Promise<DeleteRangeResponse>
+  /**
+   * Atomically runs the `success` operations if every comparison holds, and the `failure` operations
+   * otherwise. All of its writes share one revision.
+   * @throws MetastoreError `too-many-operations`, `duplicate-key`, and the errors of its operations
+   */
   txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse>
   /**
    * With `physical`, resolves once this member has removed the compacted data and reclaimed its
