@@ -90,3 +90,9 @@ export function writeIdentity(folder: string, name: string, { cert, key }: Ident
   writeFileSync(files.key, key)
   return files
 }
+
+export const defaultProtocol = {
+  minVersion: 'TLSv1.2',
+  maxVersion: 'TLSv1.3',
+  ciphers: undefined,
+} as const

@@ -38,12 +38,6 @@ export interface TlsProtocol {
   readonly ciphers: string | undefined
 }
 
-export const defaultProtocol: TlsProtocol = {
-  minVersion: 'TLSv1.2',
-  maxVersion: 'TLSv1.3',
-  ciphers: undefined,
-}
-
 /** The contents of the files. Each reload creates a new object. */
 export interface LoadedCredentials {
   /** For incoming connections. */

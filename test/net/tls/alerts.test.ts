@@ -6,9 +6,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { RateLimitedLogger, silentLogger } from '../../../src/base/logging/logger.js'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { ClientConnection } from '../../../src/net/rpc/client-connection.js'
-import { defaultProtocol } from '../../../src/net/tls/credentials.js'
 import { Credentials, TlsServer } from '../../../src/net/tls/index.js'
-import { Authority, daysFromNow, selfSigned, writeIdentity } from '../../support/certificates.js'
+import {
+  Authority,
+  daysFromNow,
+  defaultProtocol,
+  selfSigned,
+  writeIdentity,
+} from '../../support/certificates.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
 // The CA file starts with another CA of the same name, which must not change any outcome.

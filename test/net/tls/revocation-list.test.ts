@@ -2,13 +2,13 @@ import { truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logging/logger.js'
-import { Credentials, defaultProtocol } from '../../../src/net/tls/credentials.js'
+import { Credentials } from '../../../src/net/tls/credentials.js'
 import {
   maxRevocationListBytes,
   maxRevokedCertificates,
   readRevocationList,
 } from '../../../src/net/tls/revocation-list.js'
-import { revocationPem, selfSigned } from '../../support/certificates.js'
+import { defaultProtocol, revocationPem, selfSigned } from '../../support/certificates.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 
 /** A DER element, as hex. */

@@ -7,9 +7,14 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { ClientConnection } from '../../../src/net/rpc/client-connection.js'
-import { defaultProtocol } from '../../../src/net/tls/credentials.js'
 import { Credentials, connectionOptions } from '../../../src/net/tls/index.js'
-import { Authority, daysFromNow, selfSigned, writeIdentity } from '../../support/certificates.js'
+import {
+  Authority,
+  daysFromNow,
+  defaultProtocol,
+  selfSigned,
+  writeIdentity,
+} from '../../support/certificates.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
 const authority = new Authority()

@@ -5,7 +5,6 @@ import { expect, test } from 'vitest'
 import { RateLimitedLogger, silentLogger } from '../../../src/base/logging/logger.js'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { commonNameOf } from '../../../src/net/tls/certificate-fields.js'
-import { defaultProtocol } from '../../../src/net/tls/credentials.js'
 import {
   Credentials,
   connectionOptions,
@@ -13,7 +12,13 @@ import {
   TlsServer,
 } from '../../../src/net/tls/index.js'
 import type { Identity } from '../../../src/net/tls/issue-certificate.js'
-import { Authority, daysFromNow, selfSigned, writeIdentity } from '../../support/certificates.js'
+import {
+  Authority,
+  daysFromNow,
+  defaultProtocol,
+  selfSigned,
+  writeIdentity,
+} from '../../support/certificates.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const root = new Authority('root')
