@@ -40,7 +40,7 @@ async function reach(channel: Channel, signal: AbortSignal): Promise<Link> {
     } catch (error) {
       // A login can lose its connection, or leave a frozen member.
       const isLost = hasCode(error, 'unreachable', 'connection-lost')
-      if (!isLost || channel.isHopeless(error, startMs)) throw error
+      if (!isLost || channel.shouldGiveUp(error, startMs)) throw error
     }
     await pause(systemClock, channel.retryDelayMs(failures), signal)
   }

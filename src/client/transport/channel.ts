@@ -112,7 +112,7 @@ export class Channel {
   }
 
   /** Whether to give up on an operation started at `startMs` because no server was ever reached. */
-  isHopeless(error: unknown, startMs: number): boolean {
+  shouldGiveUp(error: unknown, startMs: number): boolean {
     const { clock, firstContactTimeoutMs, waitsForLookup } = this.#options
     const sinceMs = waitsForLookup ? Math.max(startMs, this.#dialer.resolvedAtMs) : startMs
     const isLate = clock.nowMs() - sinceMs >= firstContactTimeoutMs

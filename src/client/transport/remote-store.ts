@@ -205,7 +205,7 @@ export class RemoteStore implements StoreCalls, Rpc {
           const isLate = this.#clock.nowMs() - startMs >= this.#timeoutMs
           if (hasResponded || isLate || !this.#canBeSentAgain(error, link === undefined))
             throw error
-          if (this.#channel.isHopeless(error, startMs)) throw error
+          if (this.#channel.shouldGiveUp(error, startMs)) throw error
         }
         await pause(this.#clock, this.#channel.retryDelayMs(failures), source)
       }
@@ -302,7 +302,7 @@ export class RemoteStore implements StoreCalls, Rpc {
         if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
         // Without a link, it was the login that failed, and the request was never sent.
         if (!this.#canBeSentAgain(error, repeatable || link === undefined)) throw error
-        if (this.#channel.isHopeless(error, startMs)) throw error
+        if (this.#channel.shouldGiveUp(error, startMs)) throw error
         unreachable = hasCode(error, 'unreachable', 'learner-refuses') ? error : undefined
       }
       onRetry?.()

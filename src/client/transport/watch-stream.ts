@@ -154,7 +154,7 @@ export class WatchStream implements WatchHost {
   #onFailure(error: unknown): void {
     const isFinal = !this.#isTemporary(error)
     for (const [watch, startMs] of [...this.#watches]) {
-      if (isFinal || this.#options.channel.isHopeless(error, startMs)) this.#fail(watch, error)
+      if (isFinal || this.#options.channel.shouldGiveUp(error, startMs)) this.#fail(watch, error)
       else watch.interrupted()
     }
   }
