@@ -43,7 +43,8 @@ export async function forceNewCluster(
     ),
   ]
   const last = recovered.entries.at(-1) ?? recovered.previous
-  const term = recovered.hardState.term + 1
+  // A crash while a snapshot is installed can leave the stored term behind the log.
+  const term = Math.max(recovered.hardState.term, last.term) + 1
   const entries = changes.map((each, at): Entry => {
     return { index: last.index + 1 + at, term, kind: 'configuration', data: encodeChange(each) }
   })

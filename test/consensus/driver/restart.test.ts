@@ -5,9 +5,13 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { systemFileSystem } from '../../../src/base/disk/file-system.js'
 import { SystemRandom, seededRandom } from '../../../src/base/random.js'
 import { systemClock } from '../../../src/base/time/clock.js'
+import { forceNewCluster } from '../../../src/consensus/driver/force-new-cluster.js'
 import { envelopeOf, RaftNode } from '../../../src/consensus/driver/index.js'
+import { configurationOf } from '../../../src/consensus/raft/index.js'
 import { RecordingStateMachine, type StoredRows } from '../../sim/recording-state-machine.js'
 import { waitFor } from '../../support/wait-for.js'
+import { openLog } from '../wal/wal-fixture.js'
+import { MemoryFiles } from './memory-files.js'
 
 let directory = ''
 
@@ -105,6 +109,17 @@ test('startup falls back to the previous snapshot and the log, and fails naming 
   await again.node.close()
   await damage(join(snapshots, older))
   await expect(open('in-memory', stored)).rejects.toThrow(newer)
+})
+
+test('a forced new cluster starts in a term after that of an interrupted snapshot install', async () => {
+  const files = new MemoryFiles()
+  const installedSnapshot = { index: 9, term: 5, configuration: configurationOf([7n, 8n]) }
+  await (await openLog(files)).log.close()
+  const { log, recovered } = await openLog(files, { applied: 9, installedSnapshot })
+  const removalOf = () => Buffer.from('removal')
+  const forced = await forceNewCluster(log, recovered, { memberId: 7n, removalOf })
+  await log.close()
+  expect(forced.entries.map(({ index, term }) => [index, term])).toEqual([[10, 6]])
 })
 
 async function damage(path: string): Promise<void> {
