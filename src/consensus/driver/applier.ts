@@ -76,6 +76,9 @@ export class Applier {
   /** Resumes after a snapshot install. The applier must be idle. */
   reset(applied: LogPosition): void {
     invariant(this.isIdle, 'the applier is idle when the state is replaced')
+    invariant(applied.index > this.#last.index, 'a snapshot is ahead of the state it replaces')
+    const reached = this.#options.stateMachine.appliedIndex === applied.index
+    invariant(reached, 'the state machine has installed the snapshot')
     this.#last = applied
   }
 
@@ -130,10 +133,12 @@ export class Applier {
   }
 
   #withProposals(entries: readonly Entry[]): AppliedEntry[] {
-    let expected = this.#last.index
+    let { index: expected, term } = this.#last
     return entries.map((entry) => {
       expected++
       invariant(entry.index === expected, 'entries are applied in order without gaps')
+      invariant(entry.term >= term, 'the terms of applied entries never decrease')
+      term = entry.term
       const { attachment } = entry
       const proposal =
         attachment instanceof PendingProposal ? attachment : this.#options.proposalOf(entry)

@@ -1,4 +1,5 @@
 import { isNoSpace } from '../../base/disk/io-errors.js'
+import { invariant } from '../../base/errors/errors.js'
 import type { LogPosition, SnapshotMetadata, StoredLog } from '../raft/index.js'
 import type { LogStorage } from '../wal/log-storage.js'
 import { isSingleMember } from './applier.js'
@@ -102,8 +103,10 @@ export class LogCompactor {
   }
 
   #startSnapshot(applied: LogPosition): void {
+    invariant(this.#saving === undefined, 'one snapshot is written at a time')
     this.#appendedAtSnapshot = this.#options.log.appendedBytes
     const capture = this.#options.stateMachine.capture()
+    invariant(capture.index === applied.index, 'a snapshot is labelled with the index of its state')
     const { configuration } = this.#options.raft
     this.#saving = this.#save(capture, { ...applied, configuration })
       .catch((error) => {

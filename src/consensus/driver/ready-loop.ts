@@ -1,8 +1,9 @@
-import { hasCode, type MetastoreError } from '../../base/errors/errors.js'
+import { hasCode, invariant, type MetastoreError } from '../../base/errors/errors.js'
 import {
   type Entry,
   entriesLost,
   type LogPosition,
+  type LogStatus,
   type MemberId,
   type Message,
   noMember,
@@ -70,6 +71,8 @@ export class ReadyLoop {
   readonly #transport: Transport | undefined
   readonly #scheduler: ReadyScheduler
   #leaderId = noMember
+  #writesStarted = 0
+  #lastWriteCompleted = 0
   #scheduled = false
   #running = false
   /** While a snapshot is being installed, no Ready is taken. */
@@ -158,6 +161,7 @@ export class ReadyLoop {
   }
 
   #process(ready: Ready): void {
+    assertReady(ready, this.#raft.logStatus)
     const { softState, messages, snapshot } = ready
     if (softState !== undefined) this.#changeRole(softState)
     if (messages.length > 0) this.#transport?.send(this.#host.sendSnapshotsAmong(messages))
@@ -181,6 +185,7 @@ export class ReadyLoop {
       this.#persistAndApply(ready)
       this.run()
     }
+    invariant(!this.#installing, 'one snapshot is installed at a time')
     this.#installing = true
     const installing = this.#host.installSnapshot(snapshot)
     if (installing === undefined) finish()
@@ -207,7 +212,10 @@ export class ReadyLoop {
     const { snapshot, hardState, entries, messagesAfterPersist } = ready
     const last = entries.at(-1) ?? snapshot
     if (last === undefined && hardState === undefined && messagesAfterPersist.length === 0) return
+    const write = ++this.#writesStarted
     const finish = () => {
+      invariant(write > this.#lastWriteCompleted, 'writes complete in the order they were started')
+      this.#lastWriteCompleted = write
       this.#persisted(last, messagesAfterPersist)
       if (snapshot !== undefined) this.#host.logReplaced?.()
     }
@@ -226,6 +234,27 @@ export class ReadyLoop {
     }
     if (others.length > 0) this.#transport?.send(others)
     this.run()
+  }
+}
+
+/** Checks what the loop relies on, independently of the core that produced it. */
+function assertReady(ready: Ready, log: LogStatus): void {
+  const { snapshot, entries, committedEntries, messages } = ready
+  const lastWritten = entries.at(-1) ?? snapshot
+  const lastCommitted = committedEntries.at(-1)
+  invariant(log.applied <= log.commit, 'only committed entries have been applied')
+  if (lastWritten !== undefined) {
+    invariant(lastWritten.index === log.lastIndex, 'a write reaches the end of the log')
+  }
+  if (lastCommitted !== undefined) {
+    invariant(snapshot === undefined, 'no entries are applied together with a snapshot')
+    invariant(lastCommitted.index <= log.commit, 'only committed entries are applied')
+    invariant(lastCommitted.index <= log.stable, 'only durable entries are applied')
+  }
+  for (const { type } of messages) {
+    const isPromise =
+      type === 'append-response' || type === 'vote-response' || type === 'vote-request'
+    invariant(!isPromise, 'votes and acknowledgements wait for the write')
   }
 }
 

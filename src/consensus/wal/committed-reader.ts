@@ -1,4 +1,5 @@
 import { readingFile } from '../../base/disk/file-system.js'
+import { invariant } from '../../base/errors/errors.js'
 import type { Entry, HardState, LogPosition } from '../raft/index.js'
 import {
   ByteReader,
@@ -132,7 +133,10 @@ class FinalEntries implements RecordVisitor {
     const count = Math.min(this.#commit, applied) - previous.index
     const entries = this.#held.splice(0, Math.max(0, count))
     const last = entries.at(-1)
-    if (last !== undefined) this.#previous = { index: last.index, term: last.term }
+    if (last === undefined) return { previous, entries }
+    invariant(last.index === previous.index + entries.length, 'entries read back are contiguous')
+    invariant(last.index <= applied, 'only applied entries are read back')
+    this.#previous = { index: last.index, term: last.term }
     return { previous, entries }
   }
 

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { ByteWriter } from './format.js'
 import type { LogStart, SegmentWriter } from './segment-writer.js'
 
@@ -77,6 +77,7 @@ export class GroupCommit<Item> {
     this.#closing ??= (async () => {
       await this.#writing
       await background()
+      invariant(this.#waiting.length === 0, 'every write has settled when the log closes')
       await this.#segments.close(this.#failure === undefined ? writeLast : undefined)
     })()
     return this.#closing
@@ -89,6 +90,8 @@ export class GroupCommit<Item> {
       const batch = this.#waiting
       this.#waiting = batch.splice(count)
       try {
+        invariant(count > 0 && count === batch.length, 'a batch has one or more waiting items')
+        invariant(this.#failure === undefined, 'nothing is written after a failed write')
         const bytes = frame === undefined ? 0 : await this.#segments.write(frame, before)
         const extra = this.#options.beforeAcknowledging?.()
         if (extra !== undefined) await extra

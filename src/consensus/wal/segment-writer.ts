@@ -1,6 +1,7 @@
 import { dirname } from 'node:path'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import { isNoSpace } from '../../base/disk/io-errors.js'
+import { invariant } from '../../base/errors/errors.js'
 import type { Random } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
 import { asDiskError } from './disk-io.js'
@@ -152,7 +153,10 @@ export class SegmentWriter {
       const start = () => this.#startSegment(before, sizeBytes)
       await start().catch((error: unknown) => this.#retry(error, start))
     }
-    endFrame(frame, this.#current.header.salt, this.#position, this.#position)
+    const position = this.#position
+    endFrame(frame, this.#current.header.salt, position, position)
+    invariant(frame.length === sizeBytes, 'a frame has the size that recovery computes for it')
+    invariant(sizeBytes <= this.remainingBytes, 'a frame fits in its segment')
     const { clock, onSynced } = this.#options
     const startedMs = clock?.nowMs() ?? 0
     try {
@@ -163,6 +167,7 @@ export class SegmentWriter {
       await this.#retry(error, () => this.#writeFrame(frame))
     }
     if (clock !== undefined) onSynced?.(clock.nowMs() - startedMs)
+    invariant(this.#position === position, 'writes do not overlap')
     this.#position += sizeBytes
     this.lastWriteUnconfirmed = true
     const { segmentBytes } = this.#current.header
@@ -185,6 +190,7 @@ export class SegmentWriter {
       } catch (error) {
         throw asDiskError(`removing ${oldest.path}`, error)
       }
+      invariant(this.#sealed[0] === oldest, 'removals do not overlap')
       this.#sealed.shift()
     }
   }

@@ -27,6 +27,7 @@ import type { TornTail } from './log-storage.js'
 import { corruptAt, openLogDirectory, replaySegments } from './recovery.js'
 import type { Segment } from './segment.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
+import { WriteOrder } from './write-order.js'
 
 /** Placeholder for the group ID in segment headers. */
 const sharedGroupId = 0n
@@ -215,16 +216,14 @@ export class SharedLog {
   append(groupId: bigint, write: GroupWrite): Promise<void> {
     const { rejection } = this.#commit
     if (rejection !== undefined) return Promise.reject(rejection)
-    const known = this.#groups.get(groupId)
-    invariant(
-      known !== undefined || write.checkpoint !== undefined,
-      'a log begins with a checkpoint',
-    )
-    const group = known ?? new GroupState()
-    this.#groups.set(groupId, group)
-    if (write.hardState !== undefined) group.hardState = write.hardState
+    const { checkpoint, entries, hardState, mustSync } = write
+    const group = this.#groups.get(groupId) ?? this.#addGroup(groupId, checkpoint)
+    if (checkpoint?.replacesLog) group.order.replace(checkpoint.snapshot, mustSync)
+    else if (checkpoint !== undefined) group.order.checkpoint(checkpoint.snapshot.index, mustSync)
+    group.order.append(entries, hardState, mustSync)
+    if (hardState !== undefined) group.hardState = hardState
     // The caller may rely on its earlier appends being durable.
-    if (!write.mustSync) return this.#lastWritten
+    if (!mustSync) return this.#lastWritten
     this.#next.add(groupId, group, write)
     return this.#written()
   }
@@ -246,6 +245,14 @@ export class SharedLog {
     )
   }
 
+  #addGroup(groupId: bigint, checkpoint: GroupCheckpoint | undefined): GroupState {
+    invariant(groupId !== sharedGroupId, 'no group has the ID of the log itself')
+    invariant(checkpoint !== undefined, 'a log begins with a checkpoint')
+    const group = new GroupState(new WriteOrder(checkpoint.snapshot, initialHardState))
+    this.#groups.set(groupId, group)
+    return group
+  }
+
   /** Submits the next batch on its first write. All its appends share one promise. */
   #written(): Promise<void> {
     if (!this.#next.isSubmitted) {
@@ -258,6 +265,7 @@ export class SharedLog {
 
   #takeBatch(): EncodedBatch {
     const batch = this.#next
+    invariant(batch.isSubmitted, 'only a batch that has waiters is written')
     this.#next = new Batch(this.#spare)
     this.#spare = batch.frame
     const onDurable = () => {
@@ -350,8 +358,11 @@ class GroupState {
   /** Oldest first. */
   #marks: Mark[] = []
 
+  constructor(readonly order: WriteOrder) {}
+
   static of({ checkpoint, hardState, entries }: RecoveredGroup, oldestSegment: number): GroupState {
-    const state = new GroupState()
+    const state = new GroupState(new WriteOrder(entries.at(-1) ?? checkpoint.snapshot, hardState))
+    state.order.checkpoint(checkpoint.snapshot.index, true)
     state.checkpoint = checkpoint
     state.hardState = hardState
     const [first] = entries
@@ -519,6 +530,9 @@ class ReplayedGroup {
     const first = this.#entries[0]?.index
     if (checkpoint === undefined) return undefined
     if (first !== undefined && first !== checkpoint.snapshot.index + 1) return undefined
+    const lastIndex = this.#entries.at(-1)?.index ?? checkpoint.snapshot.index
+    const isContiguous = lastIndex === checkpoint.snapshot.index + this.#entries.length
+    invariant(isContiguous, 'replayed entries are contiguous')
     // Copy, so that the entries do not pin the large read buffers.
     const entries = this.#entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data) }))
     return { checkpoint, hardState: this.#hardState, entries }

@@ -31,6 +31,7 @@ import {
 } from './recovery.js'
 import { type LogOwner, type Segment, segmentPath } from './segment.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
+import { WriteOrder } from './write-order.js'
 
 /** Limits batch size to bound write latency. */
 const maxBatchBytes = 4 * 1024 * 1024
@@ -42,6 +43,7 @@ export class WriteAheadLog implements LogStorage {
   readonly #segments: SegmentWriter
   readonly #commit: GroupCommit<LogWrite>
   readonly #unappliedBytes: number
+  readonly #order: WriteOrder
   readonly #frame = new ByteWriter()
   /** The log state including all encoded writes. */
   #state: LogStart
@@ -57,6 +59,7 @@ export class WriteAheadLog implements LogStorage {
   ) {
     this.#segments = segments
     this.#state = state
+    this.#order = new WriteOrder(state.previous, state.hardState)
     this.#unappliedBytes = unappliedBytes
     this.#commit = new GroupCommit(segments, {
       encode: (waiting) => this.#encode(waiting),
@@ -72,6 +75,10 @@ export class WriteAheadLog implements LogStorage {
   }
 
   append(write: LogWrite): Promise<void> {
+    const { snapshot, entries, hardState, configuration, mustSync } = write
+    if (snapshot !== undefined) this.#order.replace(snapshot, mustSync)
+    this.#order.append(entries, hardState, mustSync)
+    invariant(mustSync || configuration === undefined, 'a configuration is synced')
     return this.#commit.add(write)
   }
 
@@ -226,6 +233,7 @@ async function continueLog(
     throw corruptAt(last.path, position, reason + causeOfGap(options, segments))
   }
   const { entries, previous } = replay
+  invariant(previous.index + entries.length === replay.lastIndex, 'replayed entries are contiguous')
   const { currentHardState: hardState, currentConfiguration: configuration } = replay
   const state = { previous: replay.lastPosition, hardState, configuration }
   const writer = await SegmentWriter.continue(options, read)

@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { configurationOf } from '../../../src/consensus/raft/index.js'
+import type { LogWrite } from '../../../src/consensus/wal/log-storage.js'
+import { WriteOrder } from '../../../src/consensus/wal/write-order.js'
 import { MemoryFiles } from '../driver/memory-files.js'
 import { directory, entries, entry, openLog, plain, segmentName, write } from './wal-fixture.js'
 
@@ -103,7 +105,7 @@ test('appends made during a write are batched into the next one', async () => {
 test('a commit-only update is deferred until the next entries or close', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
-  await log.append(write({ entries: entries(1, 2), hardState }))
+  await log.append(write({ entries: entries(1, 3), hardState }))
   files.trace.length = 0
   const moved = { ...hardState, commit: 3 }
   await log.append(write({ hardState: moved, mustSync: false }))
@@ -145,8 +147,9 @@ test('an oversized write gets a larger segment', async () => {
 test('compaction removes whole segments, oldest first, and the log can be opened without them', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
-  for (let index = 1; index <= 40; index++) {
-    await log.append(write({ entries: entries(index, index, 2, 400), hardState }))
+  await log.append(write({ entries: entries(1, 2, 2, 400), hardState }))
+  for (let index = 3; index <= 40; index++) {
+    await log.append(write({ entries: entries(index, index, 2, 400) }))
   }
   const before = (await files.list(directory)).length
   files.trace.length = 0
@@ -188,11 +191,35 @@ test('a log opens after compacting a segment whose entries were overwritten', as
   )
 })
 
+test.each<[string, Partial<LogWrite>]>([
+  ['leaves no gap', { entries: entries(6, 6, 3) }],
+  ['are contiguous', { entries: [entry(5, 3), entry(7, 3)] }],
+  ['replaces no committed entry', { entries: entries(2, 2, 3) }],
+  ['terms of written entries never decrease', { entries: entries(5, 5, 1) }],
+  ['entries are synced', { entries: entries(5, 5, 3), mustSync: false }],
+  ['term never decreases', { hardState: { ...hardState, term: 2 } }],
+  ['vote stands for its term', { hardState: { ...hardState, vote: 8n } }],
+  ['new term or vote is synced', { hardState: { ...hardState, term: 4 }, mustSync: false }],
+  ['commit index never decreases', { hardState: { ...hardState, commit: 1 } }],
+  ['commit index is within the log', { hardState: { ...hardState, commit: 5 } }],
+])('an invalid write fails an assertion before it is stored: %s', async (rule, invalid) => {
+  const files = new MemoryFiles()
+  const first = await openLog(files)
+  await first.log.append(write({ entries: entries(1, 4, 2), hardState }))
+  await first.log.close()
+  const { log } = await openLog(files)
+  expect(() => log.append(write(invalid))).toThrow(rule)
+  await log.close()
+  const { recovered } = await openLog(files)
+  expect([recovered.entries.length, recovered.hardState]).toEqual([4, hardState])
+})
+
 test('a log with a gap in its indexes is rejected', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: entries(1, 2) }))
-  await log.append(write({ entries: entries(4, 4) }))
+  const unchecked = vi.spyOn(WriteOrder.prototype, 'append').mockImplementation(() => {})
+  await log.append(write({ entries: entries(4, 4) })).finally(() => unchecked.mockRestore())
   await log.close()
   await expect(openLog(files)).rejects.toThrow(
     /000001\.log at offset \d+: found entry 4, expected entry 3/,
