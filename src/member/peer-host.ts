@@ -171,7 +171,7 @@ export class PeerHost {
       status: () => history.getRaftStatus(),
       voters: async () =>
         (await history.members()).flatMap((each) => (each.isLearner ? [] : [each.id])),
-      hasTakenPart: (id) => history.hasTakenPart(id),
+      hasParticipated: (id) => history.hasParticipated(id),
       wasRemoved: (id) => history.wasRemoved(id),
     })
   }

@@ -331,10 +331,10 @@ export class ReplicatedStore implements Store {
    * Whether a member has been active in the cluster before, according to the applied state and the
    * rest of the log.
    */
-  hasTakenPart(memberId: bigint): boolean {
+  hasParticipated(memberId: bigint): boolean {
     const { engine, node } = this.#parts
     const { version = '' } = recordedMember(engine, memberId) ?? {}
-    return version !== '' || node.hasTakenPart(memberId)
+    return version !== '' || node.hasParticipated(memberId)
   }
 
   /** Whether the keys under `__metastore/` are topic metadata, in the state that reads see now. */

@@ -34,7 +34,7 @@ function checkOf(network: InMemoryNetwork, id: bigint, given: Given = {}): Boots
 class KnownMembers implements MemberHistory {
   constructor(private readonly known: readonly bigint[]) {}
 
-  hasTakenPart(id: bigint): boolean {
+  hasParticipated(id: bigint): boolean {
     return this.known.includes(id)
   }
 

@@ -54,9 +54,9 @@ function isEtcdMethod(path: string): boolean {
   return !/^\/(?:metastore\.v1|grpc\.reflection)\./.test(path)
 }
 
-/** Whether there is no leader, so that writes and linearizable reads fail. A store without Raft needs none. */
+/** Whether there is no leader, so that writes and linearizable reads fail. */
 export function lacksLeader(raft: ReturnType<Store['getRaftStatus']>): boolean {
-  return raft.leaderId === 0n && raft.state !== 'standalone'
+  return raft.leaderId === 0n
 }
 
 /** Consecutive leaderless election timeouts before streams that require a leader are aborted. */

@@ -4,7 +4,6 @@ type RaftStatus = ReturnType<Store['getRaftStatus']>
 
 const stateNames: Readonly<Partial<Record<RaftStatus['state'], string>>> = {
   leader: 'StateLeader',
-  standalone: 'StateLeader',
   candidate: 'StateCandidate',
   'pre-candidate': 'StatePreCandidate',
 }

@@ -235,7 +235,7 @@ export class RaftNode {
    * Whether another member is known to have stored or proposed entries. Considers only the
    * follower's progress (on the leader) and the unapplied proposals in the log.
    */
-  hasTakenPart(id: MemberId): boolean {
+  hasParticipated(id: MemberId): boolean {
     const raft = this.#raft
     if (raft.progress().some((other) => other.id === id && other.match > 0)) return true
     return raft.entriesAfter(raft.logStatus.applied).some(({ kind, data }) => {
@@ -247,12 +247,6 @@ export class RaftNode {
   get proposalCounts(): { readonly pending: number; readonly failed: number } {
     const { count, failedCount } = this.#components.proposals
     return { pending: count, failed: failedCount }
-  }
-
-  /** Number of pending proposals and reads. */
-  get pendingCount(): number {
-    const { proposals, reads, commitReads } = this.#components
-    return proposals.count + reads.count + commitReads.count
   }
 
   /**
@@ -373,7 +367,7 @@ export interface RaftStatus {
   readonly term: number
   /** 0n if no leader is known. */
   readonly leaderId: MemberId
-  /** `standalone` for a store without Raft; `unknown` for a node that has stopped. */
+  /** `unknown` for a node that has stopped. `standalone` is never returned. */
   readonly state: Role | 'standalone' | 'unknown'
   readonly applied: number
   readonly commit: number

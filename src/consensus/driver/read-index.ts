@@ -36,11 +36,6 @@ export class LinearizableReads {
     this.#options = options
   }
 
-  /** Number of pending reads. */
-  get count(): number {
-    return this.#pending.count
-  }
-
   get hasWaiting(): boolean {
     return this.#waiting.length > 0
   }

@@ -51,7 +51,7 @@ export interface AdmissionData {
   readonly status: () => { readonly term: number; readonly applied: number }
   readonly voters: () => Promise<readonly bigint[]>
   /** Whether the log shows that the member has run in this cluster. */
-  readonly hasTakenPart: (memberId: bigint) => boolean
+  readonly hasParticipated: (memberId: bigint) => boolean
   readonly wasRemoved: (memberId: bigint) => boolean
 }
 
@@ -224,7 +224,7 @@ export class Admission implements Gate {
       restoredRevision: own.restoredRevision,
       upgraded: own.upgraded,
       yourDirectoryId: directoryOf(own, peer) ?? 0n,
-      youTookPart: data.hasTakenPart(peer),
+      youTookPart: data.hasParticipated(peer),
       voters,
       appliedIndex: data.status().applied,
     }
@@ -259,7 +259,7 @@ export class Admission implements Gate {
     if (relation === 'foreign') await this.#foundForeign(id)
     else this.#foreign.delete(id)
     await this.#update((own) => {
-      const learned = learnFrom(own, id, peer, data.hasTakenPart(id))
+      const learned = learnFrom(own, id, peer, data.hasParticipated(id))
       return this.#isReplaced ? learned : admit(learned, this.#options, this.#supporters)
     })
     // Peers wait to hear that this member is admitted, and keep what it knows of the others.

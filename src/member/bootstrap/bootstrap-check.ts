@@ -43,7 +43,7 @@ export interface BootstrapCheckOptions {
 /** The local store, which records the members that have participated in the cluster. */
 export interface MemberHistory {
   /** Whether the member has run in this cluster before. */
-  hasTakenPart(memberId: bigint): boolean
+  hasParticipated(memberId: bigint): boolean
   comparableHash(revision: number, options: HashOptions): Promise<HashKVResponse>
 }
 
@@ -202,7 +202,7 @@ export class BootstrapCheck implements PeerReceiver {
       if (signal.aborted) throw signal.reason
       await pause(clock, retryIntervalMs, signal)
     }
-    const remembers = admission.remembers(from) || this.#history?.hasTakenPart(from) === true
+    const remembers = admission.remembers(from) || this.#history?.hasParticipated(from) === true
     return TakenPartResponse.encode({ takenPart: remembers, introduction: undefined })
   }
 

@@ -19,7 +19,7 @@ describe('Health.Check', () => {
     expect(await check()).toBe(ServingStatus.SERVING)
     loseLeader(member)
     expect(await check()).toBe(ServingStatus.NOT_SERVING)
-    member.store.raft = { ...member.store.raft, state: 'standalone' }
+    member.store.raft = { ...member.store.raft, leaderId: 12n, state: 'follower' }
     expect(await check()).toBe(ServingStatus.SERVING)
     member.store.raft = { ...member.store.raft, leaderId: 12n, state: 'unknown' }
     expect(await check()).toBe(ServingStatus.NOT_SERVING)

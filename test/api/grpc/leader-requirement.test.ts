@@ -53,14 +53,11 @@ describe('a request with hasleader: true', () => {
     expect(member.store.calls).toEqual([])
   })
 
-  test('is served if there is a leader or the store has no Raft', async () => {
+  test('is served if there is a leader', async () => {
     await using member = await serveMember()
-    for (const state of ['leader', 'standalone'] as const) {
-      if (state === 'standalone') member.store.raft = { ...member.store.raft, leaderId: 0n, state }
-      const stream = member.client.open(KvService.range, requiringLeader())
-      stream.send(RangeRequest.create())
-      expect((await stream.at(0)).count).toBe(7)
-    }
+    const stream = member.client.open(KvService.range, requiringLeader())
+    stream.send(RangeRequest.create())
+    expect((await stream.at(0)).count).toBe(7)
   })
 
   test('does not require a leader if the header has another value', async () => {

@@ -199,12 +199,6 @@ describe('Maintenance.Status', () => {
       isLearner: true,
     })
   })
-
-  test('does not report a missing leader for a store without Raft', async () => {
-    await using member = await serveMember()
-    member.store.raft = { ...member.store.raft, leaderId: 0n, state: 'standalone' }
-    expect(await member.client.call(MaintenanceService.status, {})).toMatchObject({ errors: [] })
-  })
 })
 
 describe('Admin.GetRaftStatus', () => {

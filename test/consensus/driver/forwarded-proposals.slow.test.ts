@@ -22,7 +22,7 @@ test('a proposal on any member resolves once it is applied locally', async () =>
   const expected = texts.map((text, at) => `${text} by ${(at % 3) + 1}`)
   expect(await group.clock.complete(Promise.all(answers), 100)).toEqual(expected)
   expect((await group.settled()).sort()).toEqual(texts.sort())
-  for (const { node } of group.members.values()) expect(node.pendingCount).toBe(0)
+  for (const { node } of group.members.values()) expect(node.proposalCounts.pending).toBe(0)
   await group.close()
 })
 
@@ -132,7 +132,7 @@ test('without a quorum, proposals fail on every member within their timeout', as
   codes.push(codeOf(group.clock, propose(group, survivor?.id ?? 0n, 'later')))
   expect(await Promise.all(codes)).toEqual(['leader-failed', 'leader-failed', 'no-leader'])
   expect(group.clock.nowMs() - began).toBeLessThanOrEqual(3000 + 7200)
-  for (const { node } of group.members.values()) expect(node.pendingCount).toBe(0)
+  for (const { node } of group.members.values()) expect(node.proposalCounts.pending).toBe(0)
   await group.close()
 })
 

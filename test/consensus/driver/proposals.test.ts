@@ -19,7 +19,7 @@ test("a proposal resolves with the state machine's response", async () => {
   }
   expect(await clock.complete(node.propose(envelopeOf(payload), attachment))).toBe('done')
   expect(seen).toEqual([attachment, 2, 1])
-  expect(node.pendingCount).toBe(0)
+  expect(node.proposalCounts.pending).toBe(0)
 })
 
 test('an applied proposal retained in the log releases its abort signal', async () => {
@@ -36,7 +36,7 @@ test("a proposal rejects with the state machine's error", async () => {
   await expect(clock.complete(node.propose(envelopeOf(payload), undefined))).rejects.toThrow(
     'not so',
   )
-  expect(node.pendingCount).toBe(0)
+  expect(node.proposalCounts.pending).toBe(0)
 })
 
 test('a proposal resolves only after its entry is on disk', async () => {
@@ -65,7 +65,7 @@ test('without a leader, a proposal fails within its timeout and leaves nothing b
   const begin = clock.nowMs()
   expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('no-leader')
   expect(clock.nowMs() - begin).toBeLessThanOrEqual(5200)
-  expect(node.pendingCount).toBe(0)
+  expect(node.proposalCounts.pending).toBe(0)
 })
 
 test('a proposal waits for a leader that is elected in time', async () => {
@@ -106,7 +106,7 @@ test('a proposal that is not applied fails within its timeout', async () => {
   expect(clock.nowMs() - begin).toBeLessThanOrEqual(700)
   expect(await byDefault).toBe('request-timed-out')
   expect(clock.nowMs() - begin).toBeLessThanOrEqual(7200)
-  expect(node.pendingCount).toBe(0)
+  expect(node.proposalCounts.pending).toBe(0)
 })
 
 test('waiting for other writes counts against the timeout only while none is applied', async () => {
@@ -148,7 +148,7 @@ test('aborting rejects a proposal immediately, and leaves no listener on the sig
   await clock.advance(10)
   controller.abort()
   expect(await codeOf(clock, pending)).toBe('request-canceled')
-  expect(node.pendingCount).toBe(0)
+  expect(node.proposalCounts.pending).toBe(0)
   expect(getEventListeners(signal, 'abort')).toEqual([])
   expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined, { signal }))).toBe(
     'request-canceled',
@@ -186,7 +186,7 @@ test('closing rejects all pending proposals and reads', async () => {
   expect(await clock.complete(answers)).toMatchObject([stopped, stopped])
   await clock.complete(closing)
   expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('server-stopped')
-  expect(node.pendingCount).toBe(0)
+  expect(node.proposalCounts.pending).toBe(0)
 })
 
 test('a proposal on a deposed leader fails within its timeout', async () => {
@@ -207,7 +207,7 @@ test('a proposal on a deposed leader fails within its timeout', async () => {
   expect(node.status()).toMatchObject({ term: 9, leaderId: 8n })
   expect(await codeOf(clock, pending)).toBe('leader-failed')
   expect(clock.nowMs()).toBeLessThanOrEqual(7200)
-  expect(node.pendingCount).toBe(0)
+  expect(node.proposalCounts.pending).toBe(0)
 })
 
 test('new proposals wait while the apply backlog exceeds 5,000 entries', async () => {
@@ -285,7 +285,7 @@ test('abandoned proposals count against the limit while the disk hangs', async (
     return codeOf(clock, pending)
   }
   for (let round = 0; round < 10; round++) expect(await leave()).toBe('request-timed-out')
-  expect(node.pendingCount).toBe(0)
+  expect(node.proposalCounts.pending).toBe(0)
   const { lastIndex } = node
   expect(await leave()).toBe('request-timed-out')
   expect(node.lastIndex).toBe(lastIndex)

@@ -300,7 +300,7 @@ test('a leader tracks which members have stored entries', async () => {
   const leader = await group.leader()
   await group.clock.complete(leader.node.propose(envelopeOf(Buffer.from('entry')), undefined))
   await group.settled()
-  const known = (id: bigint) => leader.node.hasTakenPart(id)
+  const known = (id: bigint) => leader.node.hasParticipated(id)
   expect(group.followers().map(({ id }) => known(id))).toEqual([true, true])
   expect(known(9n)).toBe(false)
   await group.close()
@@ -324,6 +324,6 @@ test('a restarted member determines from its log which members have made proposa
   await proposed
 
   const { node } = await group.open(leader.id)
-  expect([proposer.id, other.id].map((id) => node.hasTakenPart(id))).toEqual([true, false])
+  expect([proposer.id, other.id].map((id) => node.hasParticipated(id))).toEqual([true, false])
   await group.close()
 })

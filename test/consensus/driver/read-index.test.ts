@@ -1,9 +1,10 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { CancelSource } from '../../../src/base/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { seededRandom } from '../../../src/base/random.js'
 import type { PeerMessage } from '../../../src/consensus/driver/index.js'
 import { envelopeOf } from '../../../src/consensus/driver/index.js'
+import { PendingRequests } from '../../../src/consensus/driver/pending-requests.js'
 import { reachableFrom } from '../../support/reachable-from.js'
 import { codeOf, never, startLeader, startNode } from '../../support/test-node.js'
 import { RaftGroup, startWithRepeatedMessages } from './raft-group.js'
@@ -11,6 +12,16 @@ import { recording } from './transports.js'
 
 const electionTimeoutMs = 1000
 const payload = Buffer.from('a payload')
+
+/** Returns a function that counts the requests which any node still holds. */
+function trackPendingRequests(): () => number {
+  const add = vi.spyOn(PendingRequests.prototype, 'add')
+  onTestFinished(() => add.mockRestore())
+  return () => {
+    const holders = new Set(add.mock.contexts as { readonly count: number }[])
+    return [...holders].reduce((sum, { count }) => sum + count, 0)
+  }
+}
 
 test('a read on any member sees all previously acknowledged writes', async () => {
   const group = await RaftGroup.start()
@@ -67,8 +78,9 @@ test('a lost request is retried within an election timeout', async () => {
 })
 
 test('a late response to an earlier request does not confirm a later read', async () => {
+  const pendingCount = trackPendingRequests()
   const group = await RaftGroup.start()
-  const { id, node } = await group.leader()
+  const { id } = await group.leader()
   const [reader] = group.followers()
   const at = reader?.id ?? 0n
   const sent: PeerMessage[] = []
@@ -89,11 +101,12 @@ test('a late response to an earlier request does not confirm a later read', asyn
   await group.clock.advance(50)
   stray.send(old)
   expect(await read).toBe('request-timed-out')
-  expect(node.pendingCount).toBe(0)
+  expect(pendingCount()).toBe(0)
   await group.close()
 })
 
 test('without a quorum, reads fail on every member within their timeout', async () => {
+  const pendingCount = trackPendingRequests()
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
   const [survivor, other] = group.followers()
@@ -105,7 +118,7 @@ test('without a quorum, reads fail on every member within their timeout', async 
   })
   expect(await Promise.all(reads)).toEqual(['request-timed-out', 'request-timed-out'])
   expect(group.clock.nowMs() - began).toBeLessThanOrEqual(4100)
-  for (const { node } of group.members.values()) expect(node.pendingCount).toBe(0)
+  expect(pendingCount()).toBe(0)
   await group.close()
 })
 
@@ -156,13 +169,14 @@ test('under random faults, a read never misses an acknowledged write', async () 
 })
 
 test('concurrent reads share a round and see acknowledged writes', async () => {
+  const pendingCount = trackPendingRequests()
   const { node, clock, machine } = await startLeader({}, true)
   const proposal = node.propose(envelopeOf(payload), undefined)
   const reads = Array.from({ length: 100 }, () => node.readIndex())
   await clock.complete(proposal)
   await clock.complete(Promise.all(reads))
   expect(machine.texts).toEqual(['a payload'])
-  expect(node.pendingCount).toBe(0)
+  expect(pendingCount()).toBe(0)
 })
 
 test('a read waits until committed entries are applied', async () => {
@@ -184,13 +198,14 @@ test('a read waits until committed entries are applied', async () => {
 })
 
 test('a read fails on timeout, abort or missing leader', async () => {
+  const pendingCount = trackPendingRequests()
   const { node, clock } = await startNode({ initialVoters: [7n, 8n] })
   const controller = new AbortController()
   const aborted = codeOf(clock, node.readIndex({ signal: controller.signal }))
   controller.abort()
   expect(await aborted).toBe('context-canceled')
   expect(await codeOf(clock, node.readIndex({ timeoutMs: 300 }))).toBe('request-timed-out')
-  expect(node.pendingCount).toBe(0)
+  expect(pendingCount()).toBe(0)
 })
 
 test('aborted reads are released while apply is stalled', async () => {

@@ -16,7 +16,7 @@ export class DiskLoss {
     await world.wait(world.random.below(world.scenario.faultPhaseMs / 2))
     // A member that has not taken part yet cannot vouch for the lost one, which leaves no quorum.
     const hasJoined = ({ id }: { id: bigint }) =>
-      world.members.some(({ serving }) => serving?.store.hasTakenPart(id))
+      world.members.some(({ serving }) => serving?.store.hasParticipated(id))
     while (!world.members.every(hasJoined)) await world.wait(lookIntervalMs)
     const lost = world.anyMember()
     const lostId = lost.id

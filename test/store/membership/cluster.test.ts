@@ -162,7 +162,7 @@ test('attributes published by a removed member are ignored', async () => {
   const [removed = 0n] = cluster.others(leader)
   await cluster.wait(leader.cluster.removeMember({ id: removed }))
   await cluster.wait(leader.publish(about(removed)))
-  expect(leader.hasTakenPart(removed)).toBe(false)
+  expect(leader.hasParticipated(removed)).toBe(false)
   expect((await leader.members()).map(({ id }) => id)).not.toContain(removed)
 })
 
