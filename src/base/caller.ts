@@ -44,10 +44,10 @@ export const anonymous: Caller = {
 export const program: Caller = { ...anonymous, bypassesAuth: true }
 
 /** The internal caller that maintains topic metadata. */
-export const topicKeeper: Caller = { ...program, keepsTopics: true }
+export const topicController: Caller = { ...program, keepsTopics: true }
 
 /** Writes the metadata that reads and retention of existing topics depend on. */
-export const essentialTopicKeeper: Caller = { ...topicKeeper, bypassesQuota: true }
+export const essentialTopicController: Caller = { ...topicController, bypassesQuota: true }
 
 /** Grants the lease that marks a broker as online. */
 export const brokerLeaseHolder: Caller = { ...program, bypassesQuota: true }

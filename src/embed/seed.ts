@@ -1,4 +1,4 @@
-import { topicKeeper } from '../base/caller.js'
+import { topicController } from '../base/caller.js'
 import { quote } from '../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
 import { isUint8Array } from '../base/realm.js'
@@ -33,7 +33,7 @@ const watchersTimeoutMs = 1000
 const watchersPollMs = 1
 
 /** Allows deleting topic and broker metadata too. */
-const asTopicKeeper = { caller: topicKeeper }
+const asTopicController = { caller: topicController }
 const firstKey = Buffer.of(0)
 /** Range end that selects all keys from the start key onward. */
 const noEnd = Buffer.of(0)
@@ -157,10 +157,10 @@ async function deleteKeys(store: Store): Promise<number> {
     const { kvs } = await store.range({ key: from, rangeEnd: noEnd, limit, keysOnly: true })
     const next = kvs[deleteBatchSize]?.key
     if (next === undefined) break
-    await store.deleteRange({ key: from, rangeEnd: next }, asTopicKeeper)
+    await store.deleteRange({ key: from, rangeEnd: next }, asTopicController)
     from = next
   }
-  const { header } = await store.deleteRange({ key: from, rangeEnd: noEnd }, asTopicKeeper)
+  const { header } = await store.deleteRange({ key: from, rangeEnd: noEnd }, asTopicController)
   return header?.revision ?? 0
 }
 

@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest'
-import { brokerLeaseHolder, essentialTopicKeeper, topicKeeper } from '../../src/base/caller.js'
+import {
+  brokerLeaseHolder,
+  essentialTopicController,
+  topicController,
+} from '../../src/base/caller.js'
 import { firstVersion, quotaBypassVersion, thisRelease } from '../../src/store/mvcc/index.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { idOf, StoreCluster } from './store-cluster.js'
 
 const key = Buffer.from('__metastore/leaders/orders/0')
-const essential = { caller: essentialTopicKeeper }
+const essential = { caller: essentialTopicController }
 const noSpace = { code: 'no-space' }
 
 /** The third member runs `version`, so that writes are not stamped. Requests go to the first. */
@@ -44,7 +48,7 @@ test('only essential writes pass the NOSPACE alarm, and only then raise the mini
   const expectOthersRejected = async () => {
     await expect(cluster.wait(store.put({ key: Buffer.from('k') }))).rejects.toMatchObject(noSpace)
     await expect(cluster.wait(store.leaseGrant({ ttl: 60 }))).rejects.toMatchObject(noSpace)
-    const put = store.put({ key }, { caller: topicKeeper })
+    const put = store.put({ key }, { caller: topicController })
     await expect(cluster.wait(put)).rejects.toMatchObject(noSpace)
   }
   await cluster.wait(store.put({ key }, essential))

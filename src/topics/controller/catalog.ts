@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../base/caller.js'
+import { topicController } from '../../base/caller.js'
 import { prefixEnd, prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { CallOptions, ReplicatedStore } from '../../store/index.js'
@@ -117,7 +117,7 @@ export class Catalog {
   ): Promise<Pick<FoundTopic, 'header' | 'topic'>> {
     const { header, responses } = await readMetadata(this.#store, brokerRanges(true), {
       ...options,
-      caller: topicKeeper,
+      caller: topicController,
     })
     const [registered = [], online = []] = responses.map((each) => each.responseRange?.kvs)
     return { header, topic: describeTopic(stored, [], readBrokers(registered, online)) }
@@ -148,11 +148,11 @@ export class Catalog {
     options?: CallOptions,
   ): Promise<FoundTopic | undefined> {
     const serializable = !linearizable
-    const asKeeper = { ...options, caller: topicKeeper }
+    const asController = { ...options, caller: topicController }
     if (name === '') {
       const created = { minCreateRevision: topicId, maxCreateRevision: topicId }
       const request = range(folders.topics, { ...created, serializable }).requestRange ?? {}
-      const [kv] = (await rangeMetadata(this.#store, request, asKeeper)).kvs
+      const [kv] = (await rangeMetadata(this.#store, request, asController)).kvs
       return kv && this.find({ name: nameIn(kv.key), topicId }, linearizable, options)
     }
     const requestRange = RangeRequest.create({ key: topicKey(name), serializable })
@@ -163,7 +163,7 @@ export class Catalog {
         range(leadersOf(name), { serializable }),
         ...brokerRanges(serializable),
       ],
-      asKeeper,
+      asController,
     )
     const [[kv] = [], leaders = [], registered = [], online = []] = responses.map(
       (each) => each.responseRange?.kvs,

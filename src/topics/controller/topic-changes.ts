@@ -1,4 +1,4 @@
-import { essentialTopicKeeper, topicKeeper } from '../../base/caller.js'
+import { essentialTopicController, topicController } from '../../base/caller.js'
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
@@ -168,7 +168,7 @@ export class TopicChanges {
       else config.set(name, number)
     }
     const altered = { ...stored, config }
-    const modRevision = await this.#limits.write(altered, stored, options, essentialTopicKeeper)
+    const modRevision = await this.#limits.write(altered, stored, options, essentialTopicController)
     if (modRevision === undefined) return this.alterConfig(request, options)
     const { header, topic } = await this.#parts.catalog.get(
       { name: stored.name, topicId: stored.id },
@@ -385,7 +385,7 @@ export class TopicChanges {
     const key = topicKey(name)
     const { succeeded, header } = await this.#parts.store.txn(
       txn([modifiedAt(key, modRevision)], [remove(key), removeAll(leadersOf(name))]),
-      { ...options, caller: topicKeeper },
+      { ...options, caller: topicController },
     )
     if (!succeeded) return undefined
     const { counts } = this.#parts

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { topicKeeper } from '../../../src/base/caller.js'
+import { topicController } from '../../../src/base/caller.js'
 import type { MetastoreError } from '../../../src/base/errors/errors.js'
 import {
   brokerKey,
@@ -106,7 +106,7 @@ function assignToForeignBroker(cluster: SimulatedTopic, name: string, count: num
     config: new Map(),
   })
   const request = txn([], [put(brokerKey(9n), encodeBroker('old')), put(topicKey(name), topic)])
-  return cluster.at(1n).store.txn(request, { caller: topicKeeper })
+  return cluster.at(1n).store.txn(request, { caller: topicController })
 }
 
 test('a member with more replicas than its heap holds runs the oldest topics', async () => {

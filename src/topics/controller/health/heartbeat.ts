@@ -1,4 +1,4 @@
-import { brokerLeaseHolder, essentialTopicKeeper } from '../../../base/caller.js'
+import { brokerLeaseHolder, essentialTopicController } from '../../../base/caller.js'
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { pause, withDeadline } from '../../../base/time/clock.js'
@@ -72,7 +72,7 @@ export class Heartbeat {
       operations.push(put(limitKey(memberId), limit))
     }
     await store.txn(txn([exists(brokerKey(memberId))], operations), {
-      caller: essentialTopicKeeper,
+      caller: essentialTopicController,
       signal: this.#closing,
     })
     const isKnown = () => metadata.online.has(memberId) || !metadata.brokers.has(memberId)

@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../../base/caller.js'
+import { topicController } from '../../../base/caller.js'
 import { prefixRange } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
@@ -73,8 +73,8 @@ export class Brokers {
     options?: CallOptions,
   ): Promise<UnregisterBrokerResponse> {
     const id = this.#idIn(request)
-    const asKeeper = { ...options, caller: topicKeeper }
-    const topics = await rangeMetadata(this.#store, prefixRange(folders.topics), asKeeper)
+    const asController = { ...options, caller: topicController }
+    const topics = await rangeMetadata(this.#store, prefixRange(folders.topics), asController)
     if (!this.#store.isPrefixReserved) {
       return UnregisterBrokerResponse.create({ header: topics.header })
     }
@@ -88,7 +88,7 @@ export class Brokers {
         [allModifiedUpTo(folders.topics, topics.header?.revision ?? 0)],
         [remove(brokerKey(id)), remove(onlineKey(id)), remove(limitKey(id))],
       ),
-      asKeeper,
+      asController,
     )
     // Retry if a topic was created or changed concurrently.
     return succeeded
@@ -103,7 +103,7 @@ export class Brokers {
     const ranges = brokerRanges(!linearizable)
     const { header, responses } = await readMetadata(this.#store, ranges, {
       ...options,
-      caller: topicKeeper,
+      caller: topicController,
     })
     const [registered = [], online = []] = responses.map((each) => each.responseRange?.kvs)
     return ListBrokersResponse.create({ header, brokers: readBrokers(registered, online) })
@@ -112,7 +112,7 @@ export class Brokers {
   async #add(id: bigint, name: string, options?: CallOptions): Promise<ResponseHeader | undefined> {
     const key = brokerKey(id)
     const request = txn([createdAt(key, 0)], [put(key, encodeBroker(name))])
-    return (await this.#store.txn(request, { ...options, caller: topicKeeper })).header
+    return (await this.#store.txn(request, { ...options, caller: topicController })).header
   }
 
   #idIn({ brokerId }: { readonly brokerId: bigint }): bigint {

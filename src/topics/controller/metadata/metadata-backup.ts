@@ -1,5 +1,5 @@
 import { BackgroundTask } from '../../../base/background-task.js'
-import { topicKeeper } from '../../../base/caller.js'
+import { topicController } from '../../../base/caller.js'
 import {
   type CancelSignal,
   type CancelSource,
@@ -102,7 +102,7 @@ async function follow(
   revision: number,
 ): Promise<void> {
   const request = { ...metadataRange, startRevision: revision + 1 }
-  const watch = new Watch(store, request, { signal, caller: topicKeeper })
+  const watch = new Watch(store, request, { signal, caller: topicController })
   try {
     for (;;) {
       const events = await watch.next()

@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../../base/caller.js'
+import { topicController } from '../../../base/caller.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { prefixRange } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
@@ -52,7 +52,7 @@ export async function wasTopicCreated(
     serializable: true,
   }
   try {
-    return (await rangeMetadata(store, request, { signal, caller: topicKeeper })).kvs.length > 0
+    return (await rangeMetadata(store, request, { signal, caller: topicController })).kvs.length > 0
   } catch (error) {
     if (hasCode(error, 'compacted')) return false
     throw error

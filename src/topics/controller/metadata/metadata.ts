@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../../base/caller.js'
+import { topicController } from '../../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { prefixRange } from '../../../base/encoding/bytes.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
@@ -143,7 +143,7 @@ export class Metadata {
     const { header, kvs } = await rangeMetadata(
       this.#options.store,
       { ...prefixRange(folder), keysOnly: true },
-      { ...options, caller: topicKeeper },
+      { ...options, caller: topicController },
     )
     const written = kvs.reduce((last, { modRevision }) => Math.max(last, modRevision), 0)
     const isCurrent = () =>
@@ -184,7 +184,7 @@ export class Metadata {
   async #watch(): Promise<void> {
     const { store } = this.#options
     if (store.isPrefixReserved !== this.#isReserved) return
-    const options = { signal: this.#closing, caller: topicKeeper }
+    const options = { signal: this.#closing, caller: topicController }
     const request = { ...metadataRange, startRevision: this.#revision + 1 }
     const watch = new Watch(store, request, options)
     try {

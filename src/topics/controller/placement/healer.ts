@@ -1,5 +1,5 @@
 import { BackgroundTask } from '../../../base/background-task.js'
-import { topicKeeper } from '../../../base/caller.js'
+import { topicController } from '../../../base/caller.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { invariant } from '../../../base/errors/errors.js'
 import { pause } from '../../../base/time/clock.js'
@@ -43,7 +43,7 @@ export function startHealer(options: HealerOptions): BackgroundTask {
     while (!signal.aborted) {
       await pause(clock, intervalMs, signal)
       if (signal.aborted || store.getRaftStatus().state !== 'leader') continue
-      await heal(options, { signal, caller: topicKeeper }).catch((error: unknown) => {
+      await heal(options, { signal, caller: topicController }).catch((error: unknown) => {
         if (!signal.aborted) onError('replacing a broker', error)
       })
     }

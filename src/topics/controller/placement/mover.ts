@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../../base/caller.js'
+import { topicController } from '../../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { pause } from '../../../base/time/clock.js'
@@ -93,7 +93,7 @@ export class Mover {
   async #moveAll(moves: readonly Move[], attempt: Attempt): Promise<void> {
     const { store } = this.#options
     const { topic, signal } = attempt
-    const options = { caller: topicKeeper, signal }
+    const options = { caller: topicController, signal }
     // Acting on metadata from before this term could promote replicas that are being deleted.
     const { kvs } = await store.range({ key: topicKey(topic.name), keysOnly: true }, options)
     if (kvs[0]?.modRevision !== topic.modRevision) return

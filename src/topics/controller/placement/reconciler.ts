@@ -1,4 +1,4 @@
-import { essentialTopicKeeper } from '../../../base/caller.js'
+import { essentialTopicController } from '../../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
@@ -369,7 +369,7 @@ export class Reconciler {
     const isInDoubt = known !== undefined && known.term >= term
     const confirmed = isInDoubt ? groups.confirmLeadership(id, { signal }) : Promise.resolve()
     confirmed
-      .then(() => store.txn(request, { caller: essentialTopicKeeper, signal }))
+      .then(() => store.txn(request, { caller: essentialTopicController, signal }))
       .finally(() => this.#recording.delete(id))
       .then(
         () => {

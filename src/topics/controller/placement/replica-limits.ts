@@ -1,4 +1,4 @@
-import { type Caller, topicKeeper } from '../../../base/caller.js'
+import { type Caller, topicController } from '../../../base/caller.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
@@ -68,7 +68,7 @@ export class ReplicaLimits {
     topic: TopicMetadata,
     before: TopicMetadata | undefined,
     options: CallOptions,
-    writer: Caller = topicKeeper,
+    writer: Caller = topicController,
   ): Promise<number | undefined> {
     const { store, metadata } = this.#parts
     const isShrunk = topic.partitions.length < (before?.partitions.length ?? 0)
