@@ -1,5 +1,6 @@
 // The public `messages` namespace. A name that has been released can never be removed, so add only what programs need.
 export { type BlockPart, type KeyChange, KeyValueBlock } from './wire/deprecated/key-value-block.js'
+export { PeerSnapshotPiece } from './wire/deprecated/snapshot-piece.js'
 export {
   LeaderQuestion,
   PeerAnswer,
@@ -8,8 +9,7 @@ export {
   PeerSnapshotHead,
   PeerSnapshotReceipt,
   ProcessQuestion,
-} from './wire/deprecated/peer-messages.js'
-export { PeerSnapshotPiece } from './wire/deprecated/snapshot-piece.js'
+} from './wire/generated/deprecated-messages.js'
 export {
   AddedMember,
   Alarm,

@@ -1,10 +1,12 @@
+import { fileURLToPath } from 'node:url'
 import { descriptorsFile } from './descriptors-file.js'
 import { fieldsFile } from './fields-file.js'
 import { messageFile } from './message-file.js'
 import { fullName } from './names.js'
-import { loadProtoFiles, type ProtoFile } from './proto-files.js'
+import { loadProtoFile, loadProtoFiles, type ProtoFile } from './proto-files.js'
 import { servicesFile } from './services-file.js'
 
+const deprecatedProto = fileURLToPath(new URL('deprecated-messages.proto', import.meta.url))
 const messageDirectory = 'src/wire/generated'
 const descriptorDirectory = 'src/api/http/generated'
 
@@ -24,6 +26,8 @@ export function generate(protoDirectory: string): Map<string, string> {
   for (const file of protoFiles) {
     texts.set(`${messageDirectory}/${file.moduleName}.ts`, messageFile(file))
   }
+  const deprecated = loadProtoFile(protoDirectory, deprecatedProto)
+  texts.set(`${messageDirectory}/deprecated-messages.ts`, messageFile(deprecated))
   texts.set(`${messageDirectory}/request-fields.ts`, fieldsFile(protoFiles))
   texts.set(`${descriptorDirectory}/descriptors.ts`, descriptorsFile(protoFiles))
   for (const directory of serviceDirectories) {

@@ -15,13 +15,20 @@ import { writeFunction } from './write-code.js'
 /** Generates a message's interface, codec, and read and write functions. */
 export function messageLines(type: protobuf.Type, locations: TypeLocations): string[] {
   return [
+    ...deprecationLines(type),
     ...interfaceLines(type),
     '',
+    ...deprecationLines(type),
     ...codecLines(type),
     '',
     ...readFunction(type, locations),
     ...writeFunction(type, locations),
   ]
+}
+
+function deprecationLines(type: protobuf.Type): string[] {
+  if (type.getOption('deprecated') !== true) return []
+  return ['/** @deprecated An internal message of 0.1.0 that the server no longer uses. */']
 }
 
 function interfaceLines(type: protobuf.Type): string[] {

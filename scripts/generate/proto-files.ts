@@ -19,12 +19,22 @@ export function loadProtoFiles(directory: string): ProtoFile[] {
     .filter((path) => path.endsWith('.proto'))
     .map((path) => join(directory, path))
     .sort()
+  const root = load(directory, paths)
+  return paths.map((path) => readFile(root, directory, path))
+}
+
+/** Loads a file from elsewhere, whose imports are relative to `directory`. */
+export function loadProtoFile(directory: string, path: string): ProtoFile {
+  return readFile(load(directory, [path]), directory, path)
+}
+
+function load(directory: string, paths: string[]): protobuf.Root {
   const root = new protobuf.Root()
   root.resolvePath = (_origin, target) =>
     paths.includes(target) ? target : join(directory, target)
   root.loadSync(paths, { keepCase: true })
   root.resolveAll()
-  return paths.map((path) => readFile(root, directory, path))
+  return root
 }
 
 function readFile(root: protobuf.Root, directory: string, path: string): ProtoFile {

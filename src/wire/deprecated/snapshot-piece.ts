@@ -1,6 +1,6 @@
+import type { PeerSnapshotHead } from '../generated/deprecated-messages.js'
 import { PeerSnapshotPiece as Current } from '../generated/metastore-v1-peer.js'
 import type { MessageCodec } from '../message-codec.js'
-import type { PeerSnapshotHead } from './peer-messages.js'
 
 /** The generated message, with its first field available under both its old and new names. */
 export interface PeerSnapshotPiece extends Omit<Current, 'header'> {

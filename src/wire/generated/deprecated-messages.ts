@@ -1,15 +1,15 @@
-// Frozen: these messages are no longer in proto/, and keep the fields and bytes of release cabc7d8.
+// Generated from proto/ by `npm run generate`. Do not edit.
 import { emptyBuffer } from '../../base/encoding/bytes.js'
+import type { MessageCodec } from '../message-codec.js'
+import { Reader } from '../reader.js'
+import { messageWriter, type Writer } from '../writer.js'
 import {
   LeaseKeepAliveRequest,
   LeaseLeasesRequest,
   LeaseTimeToLiveRequest,
-} from '../generated/etcdserverpb-lease.js'
-import { PeerError, PeerSnapshotMember } from '../generated/metastore-v1-peer.js'
-import { TakenPartRequest } from '../generated/metastore-v1-request.js'
-import type { MessageCodec } from '../message-codec.js'
-import { Reader } from '../reader.js'
-import { messageWriter, type Writer } from '../writer.js'
+} from './etcdserverpb-lease.js'
+import { PeerError, PeerSnapshotMember } from './metastore-v1-peer.js'
+import { TakenPartRequest } from './metastore-v1-request.js'
 
 /** @deprecated An internal message of 0.1.0 that the server no longer uses. */
 export interface LeaderQuestion {
@@ -45,6 +45,7 @@ function readLeaderQuestion(reader: Reader): LeaderQuestion {
     switch (tag) {
       case 10: {
         const outer = reader.enter()
+        reader.once(leaseKeepAlive)
         leaseKeepAlive = LeaseKeepAliveRequest.read(reader)
         leaseTimeToLive = undefined
         leaseLeases = undefined
@@ -53,6 +54,7 @@ function readLeaderQuestion(reader: Reader): LeaderQuestion {
       }
       case 18: {
         const outer = reader.enter()
+        reader.once(leaseTimeToLive)
         leaseTimeToLive = LeaseTimeToLiveRequest.read(reader)
         leaseKeepAlive = undefined
         leaseLeases = undefined
@@ -61,6 +63,7 @@ function readLeaderQuestion(reader: Reader): LeaderQuestion {
       }
       case 26: {
         const outer = reader.enter()
+        reader.once(leaseLeases)
         leaseLeases = LeaseLeasesRequest.read(reader)
         leaseKeepAlive = undefined
         leaseTimeToLive = undefined
@@ -120,6 +123,7 @@ function readProcessQuestion(reader: Reader): ProcessQuestion {
     switch (tag) {
       case 10: {
         const outer = reader.enter()
+        reader.once(takenPart)
         takenPart = TakenPartRequest.read(reader)
         reader.leave(outer)
         break
@@ -134,7 +138,11 @@ function readProcessQuestion(reader: Reader): ProcessQuestion {
 }
 
 function writeProcessQuestion(message: ProcessQuestion, writer: Writer): void {
-  if (message.takenPart !== undefined) writer.message(10, writer.mark())
+  if (message.takenPart !== undefined) {
+    const mark = writer.mark()
+    TakenPartRequest.write(message.takenPart, writer)
+    writer.message(10, mark)
+  }
 }
 
 /** @deprecated An internal message of 0.1.0 that the server no longer uses. */
@@ -264,6 +272,7 @@ function readPeerAnswer(reader: Reader): PeerAnswer {
         break
       case 18: {
         const outer = reader.enter()
+        reader.once(error)
         error = PeerError.read(reader)
         answer = undefined
         reader.leave(outer)
@@ -405,6 +414,7 @@ function readPeerSnapshotReceipt(reader: Reader): PeerSnapshotReceipt {
     switch (tag) {
       case 10: {
         const outer = reader.enter()
+        reader.once(error)
         error = PeerError.read(reader)
         reader.leave(outer)
         break
