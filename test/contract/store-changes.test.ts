@@ -91,6 +91,11 @@ test.each(storeKindsOfReads)('changes before a compaction are gone: %s', async (
   const left = ['5 a=4', '4 a=3']
   expect(await changesOf(store, { key: bytes('a') })).toEqual(left)
   expect(await changesOf(store, all)).toEqual(['6 b=5', ...left])
+  // Only a single key lists a value that predates the compaction.
+  await store.compact({ revision: 6 })
+  expect(await changesOf(store, { key: bytes('a') })).toEqual(['5 a=4'])
+  expect((await store.changes({ key: bytes('a'), before: 6 })).events).toEqual([])
+  expect(await changesOf(store, all)).toEqual(['6 b=5'])
   await fixture.dispose()
 })
 
@@ -160,6 +165,12 @@ describe('in a very large revision', () => {
       const { events, truncated } = await fixture.store.changes({ ...keys, before, limit: 1 })
       expect([events.length, truncated]).toEqual([1, false])
     }
+  })
+
+  test('changes outside the range do not cause a truncation', async () => {
+    const request = { ...keys, rangeEnd: bytes('k999'), deletionsOnly: true }
+    const { events, truncated } = await fixture.store.changes(request)
+    expect([events.length, truncated]).toEqual([1000, false])
   })
 
   test('a narrower range returns the rest', async () => {

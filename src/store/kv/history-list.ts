@@ -1,5 +1,6 @@
 import { program } from '../../base/caller.js'
 import { readCanceledError } from '../../base/cancel-signal.js'
+import { toByteString } from '../../base/encoding/bytes.js'
 import {
   Event,
   EventType,
@@ -9,18 +10,42 @@ import {
   type RevisionInfo,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import { deletionEvent, permissionsForRange, type Timeline } from '../mvcc/index.js'
+import { deletionEvent, keysOf, permissionsForRange, type Timeline } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
-import {
-  eventFilter,
-  limitOf,
-  maxChanges,
-  maxResponseBytes,
-  maxRevisionBytes,
-  maxSeen,
-  minWindow,
-  withoutValue,
-} from './changes.js'
+
+const defaultChanges = 100
+const maxChanges = 1000
+/** No more changes are added to a response once it reaches this size. */
+const maxResponseBytes = 1024 * 1024
+/** The changes of a single revision are truncated at this size. */
+const maxRevisionBytes = 2 * maxResponseBytes
+/** Maximum changes scanned per request. Takes a few hundred milliseconds if none match. */
+const maxSeen = 30_000
+/**
+ * Revisions per read. The window starts small, because most requests only need the newest changes.
+ */
+const minWindow = 128
+
+/** History.List resumes within a revision, so a scan can stop wherever it reaches a limit. */
+export const resuming = {
+  isResumable: true,
+  /** Unlimited, because few changes remain below the compacted revision. */
+  maxWindow: Infinity,
+  /** A larger slice is reread in smaller parts, because the newest changes are returned first. */
+  maxSliceBytes: Infinity,
+  /** The cost of looking up one change of a key, in scanned changes. */
+  lookupCost: 4,
+}
+
+type Paging = Readonly<typeof resuming>
+
+/** Keys.Changes cannot, so the limits apply to each revision, and the rest of it is omitted. */
+export const truncating: Paging = {
+  isResumable: false,
+  maxWindow: 4096,
+  maxSliceBytes: 8 * 1024 * 1024,
+  lookupCost: 1,
+}
 
 /** The revisions that can match a request, inclusive. */
 export interface RevisionSpan {
@@ -31,6 +56,7 @@ export interface RevisionSpan {
 interface Revision {
   readonly info: RevisionInfo
   readonly events: Event[]
+  isTruncated?: boolean
 }
 
 /** The matching changes from revision `first` on. */
@@ -42,39 +68,38 @@ interface Slice {
   readonly stoppedAt: number
 }
 
-/** The cost of looking up one change of a key, in scanned changes. */
-const lookupCost = 4
-
-/**
- * Builds one History.List response. It reads backwards like Keys.Changes, but also resumes within a
- * revision, filters by revision info, and continues below the compacted revision.
- */
+/** Reads one page of the history backwards, for History.List and Keys.Changes. */
 export class HistoryList {
   readonly #parts: StoreContext
   readonly #request: ListHistoryRequest
   readonly #options: CallOptions
+  readonly #paging: Paging
   readonly #infoOf: (revision: number, key: Buffer) => RevisionInfo
   readonly #events: Event[] = []
   readonly #infos: RevisionInfo[] = []
   #uncertain: Timeline['uncertain'] | undefined
   #bytes = 0
   #seen = 0
+  #isTruncated = false
 
   constructor(
     parts: StoreContext,
     request: ListHistoryRequest,
     options: CallOptions,
+    paging: Paging,
     infoOf: (revision: number, key: Buffer) => RevisionInfo,
   ) {
     this.#parts = parts
     this.#request = request
     this.#options = options
+    this.#paging = paging
     this.#infoOf = infoOf
   }
 
   /** Call once. The response has no header. */
   async read(span: RevisionSpan): Promise<ListHistoryResponse> {
     const { before, resumeAt, rangeEnd } = this.#request
+    const { isResumable, maxWindow } = this.#paging
     const isKey = rangeEnd.length === 0
     if (resumeAt > 0 && !isKey && before >= span.first && before <= span.last) {
       const rest = await this.#scan(before, before, resumeAt)
@@ -90,13 +115,12 @@ export class HistoryList {
         ? await this.#lastOfKey(span.first, last)
         : await this.#scan(Math.max(last - window + 1, span.first), last, 0)
       if (slice.stoppedAt > 0 && slice.first < last) {
-        window = Math.ceil((last - slice.first + 1) / 8)
+        window = Math.ceil((isResumable ? last - slice.first + 1 : window) / 8)
         continue
       }
       last = this.#add(slice)
       if (slice.stoppedAt > 0) return this.#response(slice.first, slice.stoppedAt)
-      // Unlimited, because few changes remain below the compacted revision.
-      window *= 2
+      window = Math.min(2 * window, maxWindow)
       await this.#parts.nextTurn()
     }
     return this.#response(last >= span.first ? last + 1 : 0, 0)
@@ -112,14 +136,15 @@ export class HistoryList {
       infos: this.#infos,
       nextBefore,
       nextResumeAt,
-      truncated: nextResumeAt > 0,
+      truncated: nextResumeAt > 0 || this.#isTruncated,
     })
   }
 
   /** Adds whole revisions, newest first. Returns the newest revision that is still to be read. */
   #add({ first, revisions }: Slice): number {
-    for (const [revision, { info, events }] of [...revisions].reverse()) {
+    for (const [revision, { info, events, isTruncated = false }] of [...revisions].reverse()) {
       if (this.#isFull) return revision
+      this.#isTruncated = isTruncated
       this.#infos.push(info)
       this.#events.push(...events)
       this.#bytes += info.reason.length + info.author.length
@@ -134,7 +159,7 @@ export class HistoryList {
     const { state } = this.#parts
     const { caller, signal } = this.#options
     if (signal?.aborted) throw readCanceledError(signal.reason)
-    this.#seen += lookupCost
+    this.#seen += this.#paging.lookupCost
     const { compactedRevision } = state.keyValues
     const revision = Math.max(last, compactedRevision)
     const changedAt = state.keyValues.lastChange(key, revision)
@@ -154,41 +179,50 @@ export class HistoryList {
     const request = this.#request
     const { caller = program, signal } = this.#options
     const { keyValues } = this.#parts.state
-    keyValues.auth.require(caller, ...permissionsForRange(request))
+    const { isResumable, maxSliceBytes } = this.#paging
     const isAsked = eventFilter(request)
     const revisions = new Map<number, Revision>()
-    const read = { seen: 0, count: 0, bytes: 0 }
+    let seen = 0
+    let sliceBytes = 0
+    let kept = { count: 0, bytes: 0 }
     let stoppedAt = 0
     let current: Revision | undefined
     const visit = (event: Event, sub: number): boolean => {
       if (signal?.aborted) throw readCanceledError(signal.reason)
-      if (read.seen === maxSeen || read.count === maxChanges || read.bytes >= maxRevisionBytes) {
+      if (isResumable && (seen === maxSeen || isAtLimit(kept))) {
         // A slice of several revisions is read again, so its position only has to be positive.
         stoppedAt = Math.max(sub, 1)
         return false
       }
-      read.seen++
-      if (!isAsked(event) || !this.#isRetained(event)) return true
+      seen++
+      if (!isAsked(event) || (isResumable && !this.#isRetained(event))) return true
       const { modRevision, key } = event.kv
       if (current?.info.revision !== modRevision) {
         current = { info: this.#infoOf(modRevision, key), events: [] }
+        if (!isResumable) kept = { count: 0, bytes: 0 }
       }
       if (!this.#matches(current.info)) return true
-      const kept = request.keysOnly ? withoutValue(event) : event
+      current.isTruncated = isAtLimit(kept)
+      if (current.isTruncated) return false
+      const listed = request.keysOnly ? new Event(event.type, event.kv.withoutValue()) : event
       revisions.set(modRevision, current)
-      current.events.push(kept)
-      read.count++
-      read.bytes += kept.sizeBytes
-      return true
+      current.events.push(listed)
+      kept.count++
+      kept.bytes += listed.sizeBytes
+      sliceBytes += listed.sizeBytes
+      if (sliceBytes > maxSliceBytes && first < last) stoppedAt = 1
+      return stoppedAt === 0
     }
-    await keyValues.scan({
-      fromRevision: first,
-      fromSub,
-      toRevision: last,
-      includesCompacted: true,
-      visit,
-    })
-    this.#seen += read.seen + 1
+    const range = { fromSub, toRevision: last, includesCompacted: isResumable, visit }
+    for (let fromRevision = first; fromRevision <= last; ) {
+      keyValues.auth.require(caller, ...permissionsForRange(request))
+      await keyValues.scan({ ...range, fromRevision })
+      // A scan stops early when it truncates a revision.
+      if (!current?.isTruncated || current.info.revision < fromRevision) break
+      fromRevision = Math.max(current.info.revision + 1, keyValues.compactedRevision)
+    }
+    if (isResumable) this.#seen += seen + 1
+    else if (stoppedAt === 0) this.#seen += seen
     return { first, revisions, stoppedAt }
   }
 
@@ -212,5 +246,26 @@ export class HistoryList {
     return (
       type === EventType.PUT && keyValues.lastChange(kv.key, compactedRevision) === kv.modRevision
     )
+  }
+}
+
+function isAtLimit({ count, bytes }: { count: number; bytes: number }): boolean {
+  return count === maxChanges || bytes >= maxRevisionBytes
+}
+
+function limitOf({ limit }: ListHistoryRequest): number {
+  return Math.min(limit > 0 ? limit : defaultChanges, maxChanges)
+}
+
+function eventFilter({
+  key,
+  rangeEnd,
+  deletionsOnly,
+}: ListHistoryRequest): (event: Event) => boolean {
+  const { start, end } = keysOf(key, rangeEnd)
+  return ({ type, kv }) => {
+    if (deletionsOnly && type !== EventType.DELETE) return false
+    const name = toByteString(kv.key)
+    return name >= start && (end === undefined || name < end)
   }
 }

@@ -18,7 +18,7 @@ import {
 import { permissionsForRange, type UncertainTime } from '../mvcc/index.js'
 import type { TimeResolver } from '../stamps.js'
 import type { CallOptions, StoreHistory } from '../store.js'
-import { HistoryList, type RevisionSpan } from './history-list.js'
+import { HistoryList, type RevisionSpan, resuming } from './history-list.js'
 import { checkKey } from './request-checks.js'
 import { diff, type RollbackParts, rollback } from './rollbacks.js'
 
@@ -52,9 +52,8 @@ export class HistoryService implements StoreHistory {
     state.keyValues.auth.require(caller, ...permissionsForRange(request))
     const header = headers.at(state.revision)
     const infoOf = (revision: number, key: Buffer) => this.#infoOf(revision, key, caller)
-    const page = await new HistoryList(this.#parts, request, options, infoOf).read(
-      this.#spanOf(request),
-    )
+    const list = new HistoryList(this.#parts, request, options, resuming, infoOf)
+    const page = await list.read(this.#spanOf(request))
     return ListHistoryResponse.create({ ...page, header })
   }
 
