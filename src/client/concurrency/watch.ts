@@ -3,22 +3,17 @@ import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Event, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
-
-/** Buffer limit, above which backpressure is applied. */
-export const maxWaitingBytes = 1024 * 1024
+import { WatchQueue } from './watch-queue.js'
 
 /** A pull-based watch with a single reader. The owner must close it. */
 export class Watch implements WatchListener {
   readonly #control: WatchControl
   readonly #request: Partial<WatchCreateRequest>
-  #waiting: (readonly Event[])[] = []
-  #waitingBytes = 0
-  #isHeldBack = false
+  readonly #queue = new WatchQueue<Pick<WatchResponse, 'events'>>(() => this.#control.drained())
   readonly #signal: CancelSignal | undefined
   readonly #abort = (): void => this.close()
   #isEnded = false
   #failure: unknown
-  #wake: () => void = () => {}
 
   /**
    * Starts immediately and sees every later write. Aborting `signal` closes it.
@@ -43,49 +38,32 @@ export class Watch implements WatchListener {
    * @throws MetastoreError `compacted`, or any other error that terminated the watch
    */
   async next(): Promise<readonly Event[] | undefined> {
-    while (this.#waiting.length === 0 && !this.#isEnded) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve
-      })
-    }
-    const events = this.#waiting.shift()
-    if (events === undefined) {
-      if (this.#failure !== undefined) throw this.#failure
-      return undefined
-    }
-    this.#waitingBytes -= sizeOf(events)
-    if (this.#isHeldBack && this.#waitingBytes <= maxWaitingBytes / 2) {
-      this.#isHeldBack = false
-      this.#control.drained()
-    }
-    return events
+    while (this.#queue.isEmpty && !this.#isEnded) await this.#queue.wait()
+    const batch = this.#queue.shift()
+    if (batch === undefined && this.#failure !== undefined) throw this.#failure
+    return batch?.events
   }
 
   /** Whether events are buffered for {@link next}. */
   get hasWaiting(): boolean {
-    return this.#waiting.length > 0
+    return !this.#queue.isEmpty
   }
 
   /** Discards unread events. Idempotent. */
   close(): void {
-    this.#waiting = []
+    this.#queue.clear()
     this.#failure = undefined
     this.#isEnded = true
     this.#signal?.removeEventListener('abort', this.#abort)
     this.#control.close()
-    this.#wake()
+    this.#queue.wake()
   }
 
   send(response: WatchResponse): boolean {
-    if (response.canceled) {
-      this.ended(errorOfCancel(response, this.#request.key))
-    } else if (response.events.length > 0) {
-      this.#waiting.push(response.events)
-      this.#waitingBytes += sizeOf(response.events)
-      this.#wake()
-    }
-    this.#isHeldBack = this.#waitingBytes > maxWaitingBytes
-    return !this.#isHeldBack
+    const { canceled, events } = response
+    if (canceled) this.ended(errorOfCancel(response, this.#request.key))
+    else if (events.length > 0) this.#queue.push({ events })
+    return this.#queue.acceptsMore()
   }
 
   /** Buffered events are delivered before the error. */
@@ -93,7 +71,7 @@ export class Watch implements WatchListener {
     if (this.#isEnded) return
     this.#failure = error
     this.#isEnded = true
-    this.#wake()
+    this.#queue.wake()
   }
 }
 
@@ -108,8 +86,4 @@ export function errorOfCancel(
     `the watch on ${quote(key?.toString() ?? '')} needs history that has been compacted up to revision ${compactRevision}: ` +
       'read the keys again and watch from the current revision',
   )
-}
-
-export function sizeOf(events: readonly Event[]): number {
-  return events.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }

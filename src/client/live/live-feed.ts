@@ -1,7 +1,7 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Event, WatchResponse } from '../../wire/index.js'
 import type { StoreCalls, WatchControl, WatchListener } from '../concurrency/index.js'
-import { errorOfCancel, maxWaitingBytes, sizeOf } from '../concurrency/index.js'
+import { errorOfCancel, WatchQueue } from '../concurrency/index.js'
 import type { KeyRange } from '../keys.js'
 
 /** The events of whole revisions. Every change up to `revision` has now been delivered. */
@@ -18,12 +18,9 @@ export class LiveFeed implements WatchListener {
   readonly #control: WatchControl
   readonly #range: KeyRange
   readonly #onFailure: (error: MetastoreError) => void
-  readonly #waiting: FeedBatch[] = []
+  readonly #queue = new WatchQueue<FeedBatch>(() => this.#control.drained())
   #fragments: (readonly Event[])[] = []
-  #waitingBytes = 0
-  #isHeldBack = false
   #isCreated = false
-  #wake: () => void = () => {}
 
   /** @throws MetastoreError if the store or client is closed */
   constructor(calls: StoreCalls, range: KeyRange, onFailure: (error: MetastoreError) => void) {
@@ -39,11 +36,9 @@ export class LiveFeed implements WatchListener {
    */
   async next(): Promise<FeedBatch> {
     for (;;) {
-      const batch = this.#waiting.shift()
-      if (batch !== undefined) return this.#taken(batch)
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve
-      })
+      const batch = this.#queue.shift()
+      if (batch !== undefined) return batch
+      await this.#queue.wait()
     }
   }
 
@@ -61,8 +56,7 @@ export class LiveFeed implements WatchListener {
     else if (response.created && this.#isCreated) this.interrupted()
     else if (response.fragment) this.#fragments.push(response.events)
     else this.#add(response)
-    this.#isHeldBack = this.#waitingBytes > maxWaitingBytes
-    return !this.#isHeldBack
+    return this.#queue.acceptsMore()
   }
 
   interrupted(): void {
@@ -78,17 +72,6 @@ export class LiveFeed implements WatchListener {
     const revision = events.at(-1)?.kv.modRevision ?? response.header?.revision ?? 0
     this.#isCreated = true
     this.#fragments = []
-    this.#waiting.push({ events, revision })
-    this.#waitingBytes += sizeOf(events)
-    this.#wake()
-  }
-
-  #taken(batch: FeedBatch): FeedBatch {
-    this.#waitingBytes -= sizeOf(batch.events)
-    if (this.#isHeldBack && this.#waitingBytes <= maxWaitingBytes / 2) {
-      this.#isHeldBack = false
-      this.#control.drained()
-    }
-    return batch
+    this.#queue.push({ events, revision })
   }
 }
