@@ -3,10 +3,10 @@ import * as v from 'valibot'
 import { readWholeFile, replaceFile } from '../../base/disk/file-system.js'
 import { crc32 } from '../../base/encoding/crc32.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { currentFormat, newerFormatProblem } from '../../base/formats.js'
+import { currentFormat } from '../../base/formats.js'
 import { toHexId } from '../../base/ids.js'
 import type { NodeStorage } from '../../consensus/driver/index.js'
-import { hexId, parseJson } from '../data-directory/json-record.js'
+import { hexId, newerRecordProblem, parseJson } from '../data-directory/json-record.js'
 import type { Directories, Identities } from './identities.js'
 
 export const identitiesFileName = 'identities.json'
@@ -40,11 +40,8 @@ export async function readIdentities({
   const path = join(directory, identitiesFileName)
   if (!(await fileSystem.exists(path))) return undefined
   const json = parseJson((await readWholeFile(fileSystem, path)).toString())
-  const version = v.safeParse(v.object({ formatVersion: v.number() }), json)
-  if (version.success && version.output.formatVersion > formatVersion) {
-    const problem = newerFormatProblem(path, 'identities', version.output.formatVersion)
-    throw new MetastoreError('program-too-old', problem)
-  }
+  const problem = newerRecordProblem(json, path, 'identities')
+  if (problem !== undefined) throw new MetastoreError('program-too-old', problem)
   const parsed = v.safeParse(fileSchema, json)
   if (parsed.success) {
     const identities = identitiesOf(parsed.output)

@@ -5,14 +5,14 @@ import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { setAsideFolderName } from '../../base/disk/set-aside.js'
 import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { currentFormat, newerFormatProblem } from '../../base/formats.js'
+import { currentFormat } from '../../base/formats.js'
 import { toHexId } from '../../base/ids.js'
 import type { NodeStorage } from '../../consensus/driver/index.js'
 import type { IndexFolder } from '../../store/mvcc/index.js'
 import type { DiskLock, MemberDisk } from '../environment.js'
 import { DataCopies, isSetAsideMarker } from './data-copies.js'
 import { belongsToEtcd, importRecordName, isCreatedByImport } from './etcd-files.js'
-import { hexId, parseJson } from './json-record.js'
+import { hexId, newerRecordProblem, parseJson } from './json-record.js'
 import { MinVersion } from './min-version.js'
 import { buildingFolder } from './restored-files.js'
 import { rejectNewerData } from './version-check.js'
@@ -486,10 +486,8 @@ function readRecord(
   holds: DirectoryContent,
 ): MemberIdentity | string {
   const json = parseJson(text)
-  const version = v.safeParse(v.object({ formatVersion: v.number() }), json)
-  if (version.success && version.output.formatVersion > formatVersion) {
-    return newerFormatProblem(recordFileName, 'memberRecord', version.output.formatVersion)
-  }
+  const problem = newerRecordProblem(json, recordFileName, 'memberRecord')
+  if (problem !== undefined) return problem
   const parsed = v.safeParse(recordSchema, json)
   if (!parsed.success) return `${recordFileName} is corrupt`
   const record = parsed.output

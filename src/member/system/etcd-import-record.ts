@@ -8,7 +8,7 @@ import {
   readWholeFile,
   replaceFile,
 } from '../../base/disk/file-system.js'
-import { currentFormat, newerFormatProblem } from '../../base/formats.js'
+import { currentFormat } from '../../base/formats.js'
 import { directoryError } from '../data-directory/data-directory.js'
 import {
   etcdDatabasePath,
@@ -16,6 +16,7 @@ import {
   importRecordName,
   isEtcdWalSegment,
 } from '../data-directory/etcd-files.js'
+import { newerRecordProblem, parseJson } from '../data-directory/json-record.js'
 
 /** Covers bbolt's meta pages, which every commit changes, and the whole WAL of a restore. */
 const headBytes = 1024 * 1024
@@ -67,8 +68,6 @@ export interface ImportRecord {
   readonly wasCopied: boolean
 }
 
-const newerSchema = v.object({ formatVersion: v.pipe(v.number(), v.gtValue(formatVersion)) })
-
 /**
  * Returns undefined if the record is missing or damaged.
  * @throws MetastoreError `data-directory-unusable` if a newer release wrote it
@@ -79,17 +78,9 @@ export async function readImportRecord(
 ): Promise<ImportRecord | undefined> {
   const path = join(directory, importRecordName)
   if (!(await files.exists(path))) return undefined
-  const text = (await readWholeFile(files, path)).toString()
-  let record: unknown
-  try {
-    record = JSON.parse(text)
-  } catch {
-    return undefined
-  }
-  if (v.is(newerSchema, record)) {
-    const problem = newerFormatProblem(importRecordName, 'etcdImport', record.formatVersion)
-    throw directoryError(`data directory ${directory}: ${problem}`)
-  }
+  const record = parseJson((await readWholeFile(files, path)).toString())
+  const problem = newerRecordProblem(record, importRecordName, 'etcdImport')
+  if (problem !== undefined) throw directoryError(`data directory ${directory}: ${problem}`)
   if (!v.is(recordSchema, record)) return undefined
   const { isComplete, digest, modifiedMs } = record
   const wasCopied = (await stat(path)).mtime.getTime() !== modifiedMs
