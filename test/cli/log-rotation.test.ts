@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { openLogger } from '../../src/cli/serve/logging.js'
 import { RotatingLog } from '../../src/cli/serve/rotating-log.js'
 import { type LogRotation, readLogRotation } from '../../src/member/configuration/log-rotation.js'
+import { LogRotator } from '../../src/member/system/logs/log-file.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 
 const defaults: LogRotation = {
@@ -14,6 +15,8 @@ const defaults: LogRotation = {
   usesLocalTime: false,
   compresses: false,
 }
+
+const tidy = vi.spyOn(LogRotator.prototype, 'tidy')
 
 let folder: TemporaryFolder
 let errors: unknown[]
@@ -40,7 +43,7 @@ function open(changes: Partial<LogRotation>, name = 'etcd.log'): RotatingLog {
 
 async function write(log: RotatingLog, ...lines: string[]): Promise<void> {
   for (const line of lines) log.write(Buffer.from(line))
-  await log.tidied
+  await Promise.all(tidy.mock.results.map(({ value }) => value))
 }
 
 function contents(): Record<string, string> {

@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process'
 import { createReadStream } from 'node:fs'
-import { readdir, readFile, rename, stat } from 'node:fs/promises'
+import { chmod, readdir, readFile, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../src/base/logging/logger.js'
 import type { AuditOutputOptions } from '../../src/member/environment.js'
-import { AuditFile } from '../../src/member/system/audit-file.js'
+import { AuditFile } from '../../src/member/system/logs/audit-file.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 
@@ -41,16 +41,18 @@ test('follows a file that logrotate has renamed', async () => {
   expect((await stat(path)).mode & 0o777).toBe(0o600)
 })
 
-test('rotates between lines without losing any', async () => {
+test('rotates between lines without losing any, and keeps the mode', async () => {
   const kept = { maxAgeMs: undefined, maxBackups: undefined }
   const file = await open({
     rotation: { ...kept, maxBytes: 9, usesLocalTime: false, compresses: false },
   })
+  await chmod(path, 0o640)
   for (const line of ['one\n', 'two\n', 'six\n', 'ten\n', 'end\n']) file.write(line)
   await file.close()
   const names = (await readdir(folder)).sort()
   const texts = await Promise.all(names.map((name) => readFile(join(folder, name), 'utf8')))
   expect(texts).toEqual(['one\ntwo\n', 'six\nten\n', 'end\n'])
+  expect((await stat(path)).mode & 0o777).toBe(0o640)
 })
 
 test('accounts for every line that a stalled FIFO could not take', async () => {

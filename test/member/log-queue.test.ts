@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { LogQueue } from '../../src/member/system/log-queue.js'
+import { LogQueue } from '../../src/member/system/logs/log-queue.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 /** A queue whose output accepts only a limited number of bytes. */

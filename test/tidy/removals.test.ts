@@ -51,11 +51,11 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 moveEntries, 1 remove',
     'retention, after backups of another history were set aside',
   ],
-  'member/system/audit-file.ts': ['1 rename', 'log rotation'],
+  'member/system/logs/audit-file.ts': ['1 rename', 'log rotation'],
   'member/system/directory-lock.ts': ['1 rm, 1 rmdir, 2 unlink', 'the lock folder holds no data'],
   'member/system/etcd-import-record.ts': ['1 replaceFile', 'the import record'],
   'member/system/etcd-import.ts': ['1 remove', 'an unfinished import, whose source is still there'],
-  'member/system/log-backups.ts': ['4 rm', 'log retention and compression'],
+  'member/system/logs/log-backups.ts': ['4 rm', 'log retention and compression'],
   'net/rpc/listeners.ts': ['1 unlink', 'a socket that nobody listens on'],
   'net/tls/own-certificate.ts': ['1 remove, 1 rename', 'a self-signed certificate'],
   'store/backup/snapshot-file.ts': [

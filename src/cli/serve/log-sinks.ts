@@ -1,10 +1,17 @@
 // Non-blocking writes to any kind of log output. A writer thread would not work, because a thread
 // blocked in write(2) keeps the process from exiting.
-import { constants, fstatSync, openSync, statSync, writeSync } from 'node:fs'
+import { constants, fstatSync, openSync, writeSync } from 'node:fs'
+import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import type { LogOutput } from '../../member/configuration/index.js'
-import { canRotate } from '../../member/system/log-backups.js'
-import { RotatingLog, type RotatingLogOptions } from './rotating-log.js'
+import {
+  canRotate,
+  fallbackFlags,
+  type LogRotatorOptions,
+  logFileFlags,
+  logFileMode,
+} from '../../member/system/logs/log-file.js'
+import { RotatingLog } from './rotating-log.js'
 
 export interface LogSink {
   /** Returns the number of bytes written, or 0 if the output is full. Throws if it is broken. */
@@ -17,10 +24,10 @@ interface StreamHandle {
   setBlocking?(isBlocking: boolean): void
 }
 
-const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_RDWR, O_WRONLY } = constants
+const { O_NOCTTY, O_NONBLOCK, O_WRONLY } = constants
 
 /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
-export function openSink(output: LogOutput, rotating?: RotatingLogOptions): LogSink {
+export function openSink(output: LogOutput, rotating?: LogRotatorOptions): LogSink {
   if (typeof output === 'string') return standardSink(process[output])
   try {
     if (rotating !== undefined && canRotate(output.path)) {
@@ -36,11 +43,9 @@ export function openSink(output: LogOutput, rotating?: RotatingLogOptions): LogS
 
 function openFile(path: string): number {
   try {
-    return openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY, 0o600)
+    return openSync(path, logFileFlags, logFileMode)
   } catch (error) {
-    if (codeOf(error) !== 'ENXIO' || !statSync(path).isFIFO()) throw error
-    // A FIFO without a reader must be opened read-write. Lines are buffered until a reader appears.
-    return openSync(path, O_RDWR | O_NONBLOCK)
+    return openSync(path, fallbackFlags(path, error))
   }
 }
 
@@ -77,11 +82,7 @@ function tryWrite(fd: number, bytes: Buffer): number {
   try {
     return writeSync(fd, bytes)
   } catch (error) {
-    if (codeOf(error) === 'EAGAIN') return 0
+    if (systemCodeOf(error) === 'EAGAIN') return 0
     throw error
   }
-}
-
-function codeOf(error: unknown): string | undefined {
-  return (error as NodeJS.ErrnoException).code
 }

@@ -32,5 +32,6 @@ export const system: Pick<
   heapBytes: heapBytes(),
   memoryBytes,
   importEtcdData,
-  openAuditOutput: async (options) => (await import('./audit-file.js')).AuditFile.open(options),
+  openAuditOutput: async (options) =>
+    (await import('./logs/audit-file.js')).AuditFile.open(options),
 }

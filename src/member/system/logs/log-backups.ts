@@ -1,18 +1,12 @@
-import { createReadStream, createWriteStream, existsSync, statSync } from 'node:fs'
+import { createReadStream, createWriteStream, existsSync } from 'node:fs'
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join, parse } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { platformFiles } from '../../base/disk/platform-files.js'
-import type { LogRotation } from '../configuration/index.js'
+import { platformFiles } from '../../../base/disk/platform-files.js'
+import type { LogRotation } from '../../configuration/index.js'
 
 const timestampPattern = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3})$/
-
-/** Pipes, devices and names such as /dev/stdout must not be renamed. */
-export function canRotate(path: string): boolean {
-  if (/^\/(dev\/(std|fd\/)|proc\/)/.test(path)) return false
-  return statSync(path, { throwIfNoEntry: false })?.isFile() ?? true
-}
 
 /** The backups of one log file, named as etcd names them: `etcd-2026-01-31T18-30-00.000.log`. */
 export class LogBackups {

@@ -1,21 +1,24 @@
-import { type BigIntStats, constants } from 'node:fs'
+import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open, rename, stat } from 'node:fs/promises'
-import { CancelSource } from '../../base/cancel-signal.js'
-import { systemCodeOf } from '../../base/disk/io-errors.js'
-import { configurationError, messageOf } from '../../base/errors/errors.js'
-import { RateLimitedLogger } from '../../base/logging/logger.js'
-import { pause, systemClock } from '../../base/time/clock.js'
-import type { LogRotation } from '../configuration/index.js'
-import type { AuditOutput, AuditOutputOptions } from '../environment.js'
-import { canRotate, LogBackups } from './log-backups.js'
+import { CancelSource } from '../../../base/cancel-signal.js'
+import { systemCodeOf } from '../../../base/disk/io-errors.js'
+import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import { RateLimitedLogger } from '../../../base/logging/logger.js'
+import { pause, systemClock } from '../../../base/time/clock.js'
+import type { AuditOutput, AuditOutputOptions } from '../../environment.js'
+import {
+  accessOf,
+  canRotate,
+  fallbackFlags,
+  LogRotator,
+  logFileFlags,
+  logFileMode,
+} from './log-file.js'
 import { LogQueue } from './log-queue.js'
-
-const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_RDWR, O_WRONLY } = constants
 
 /** The most that waits for the next write. Further lines stay in the queue. */
 const maxBatchBytes = 1024 * 1024
 const retryMs = 20
-const rotationRetryMs = 60_000
 const closeTimeoutMs = 500
 
 interface OpenFile {
@@ -32,23 +35,26 @@ export class AuditFile implements AuditOutput {
   readonly #warnings: RateLimitedLogger
   readonly #queue: LogQueue
   readonly #closed = new CancelSource()
-  readonly #rotation: LogRotation | undefined
+  readonly #rotator: LogRotator | undefined
   #file: OpenFile
   #batch: Buffer[] = []
   #batchBytes = 0
   #writing: Promise<void> | undefined
-  #tidied: Promise<void> = Promise.resolve()
-  #rotateAtMs = 0
 
   private constructor(options: AuditOutputOptions, file: OpenFile) {
     const { path, rotation, logger, describeGap, onDropped } = options
     this.#options = options
     this.#file = file
-    this.#rotation = canRotate(path) ? rotation : undefined
     this.#warnings = new RateLimitedLogger(logger, systemClock)
     const write = (bytes: Buffer) => this.#accept(bytes)
     this.#queue = new LogQueue({ write, describeGap, onDropped, clock: systemClock })
-    if (this.#rotation !== undefined) this.#tidy(new LogBackups(path, this.#rotation))
+    if (rotation === undefined || !canRotate(path)) return
+    this.#rotator = new LogRotator(path, {
+      rotation,
+      nowMs: () => Date.now(),
+      onError: (error) => this.#warnings.warn('failed to tidy old audit logs', { error }),
+    })
+    void this.#rotator.tidy()
   }
 
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
@@ -102,19 +108,16 @@ export class AuditFile implements AuditOutput {
     const { ino, dev } = this.#file.stats
     let found = await stat(path, { bigint: true }).catch(() => undefined)
     if (found?.ino !== ino || found.dev !== dev) found = await this.#reopen()
-    const rotation = this.#rotation
-    if (rotation === undefined || systemClock.nowMs() < this.#rotateAtMs)
-      return this.#take(Infinity)
-    const roomBytes = rotation.maxBytes - Number(found.size)
-    if (found.size === 0n || (this.#batch[0]?.length ?? 0) <= roomBytes)
-      return this.#take(roomBytes)
-    const backups = new LogBackups(path, rotation)
-    this.#rotateAtMs = systemClock.nowMs() + rotationRetryMs
-    await rename(path, backups.nextPath(Date.now()))
-    await this.#reopen()
-    this.#rotateAtMs = 0
-    this.#tidy(backups)
-    return this.#take(rotation.maxBytes)
+    const rotator = this.#rotator
+    if (rotator?.isDue(Number(found.size), this.#batch[0]?.length ?? 0)) {
+      const { mode, uid, gid } = accessOf(found)
+      await rename(path, rotator.begin())
+      found = await this.#reopen()
+      rotator.finish()
+      await this.#file.handle.chmod(mode)
+      await this.#file.handle.chown(uid, gid).catch(() => {})
+    }
+    return this.#take(rotator?.roomBytes(Number(found.size)) ?? Infinity)
   }
 
   /** Removes as many lines as fit in `maxBytes`, and at least one. */
@@ -161,20 +164,11 @@ export class AuditFile implements AuditOutput {
       // The next attempt to write reports the problem.
     }
   }
-
-  #tidy(backups: LogBackups): void {
-    this.#tidied = this.#tidied
-      .then(() => backups.tidy(Date.now()))
-      .catch((error: unknown) => this.#warnings.warn('failed to tidy old audit logs', { error }))
-  }
 }
 
 async function openFile(path: string): Promise<OpenFile> {
-  const flags = O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY
-  const handle = await open(path, flags, 0o600).catch(async (error: unknown) => {
-    if (systemCodeOf(error) !== 'ENXIO' || !(await stat(path)).isFIFO()) throw error
-    // Only this mode opens a FIFO that has no reader yet.
-    return open(path, O_RDWR | O_NONBLOCK)
-  })
+  const handle = await open(path, logFileFlags, logFileMode).catch((error: unknown) =>
+    open(path, fallbackFlags(path, error)),
+  )
   return { handle, stats: await handle.stat({ bigint: true }) }
 }
