@@ -15,8 +15,8 @@ import type { ExportRange } from './records/record-export.js'
 import type { ReadLimits, Retention } from './records/record-store.js'
 import { Rebuild } from './recovery/rebuild.js'
 import type { RebuildSources } from './recovery/rebuild-plan.js'
-import { Replica } from './replica.js'
-import type { AppendOptions, ReadOptions } from './replica-options.js'
+import { Replica } from './replica/replica.js'
+import type { AppendOptions, ReadOptions } from './replica/replica-options.js'
 import type { ConditionListener, PartitionStatus } from './status.js'
 import {
   DiskStorage,
@@ -114,7 +114,7 @@ export class PartitionGroups {
       resumed: () => this.#resumeAll(),
     })
     this.#storage = storage
-    storage.attach((id) => this.#replicas.get(id), {
+    storage.attach((id) => this.#replicas.get(id)?.checkpointer, {
       damaged: (id, damage) => this.reportDamage(id, damage),
       logRewritten: (damage) => options.onLogRewritten?.(damage),
     })
@@ -126,11 +126,11 @@ export class PartitionGroups {
       transport: space.transport(heartbeatGroupId),
       run: random.below(0x1_0000_0000),
       onAppeared: (peer) => {
-        for (const replica of this.#replicas.values()) replica.appeared(peer)
+        for (const replica of this.#replicas.values()) replica.peers.appeared(peer)
         for (const rebuild of this.#rebuilds.values()) rebuild.appeared(peer)
       },
       onGone: (peer) => {
-        for (const replica of this.#replicas.values()) replica.gone(peer)
+        for (const replica of this.#replicas.values()) replica.peers.gone(peer)
       },
     })
     this.#ticker = new Ticker(clock, tickMs, () => this.#tick())
@@ -200,7 +200,7 @@ export class PartitionGroups {
    * `leader-changed` or `request-timed-out`, the append may still commit.
    */
   async append(id: bigint, records: readonly Uint8Array[], options: AppendOptions = {}) {
-    return { baseOffset: await this.#replica(id).append(records, options) }
+    return { baseOffset: await this.#replica(id).writer.append(records, options) }
   }
 
   /**
@@ -209,12 +209,12 @@ export class PartitionGroups {
    * @throws MetastoreError `offset-out-of-range`, `partition-not-found`
    */
   async read(id: bigint, offset: number, limits: ReadLimits = {}, options: ReadOptions = {}) {
-    return this.#replica(id).read(offset, limits, options)
+    return this.#replica(id).reader.read(offset, limits, options)
   }
 
   /** Reads a page of whole batches for a backup. See `record-export.ts`. */
   async exportRecords(id: bigint, range: ExportRange) {
-    return this.#replica(id).exportRecords(range)
+    return this.#replica(id).reader.exportRecords(range)
   }
 
   /**
@@ -222,7 +222,7 @@ export class PartitionGroups {
    * No-op on followers.
    */
   async removeOld(id: bigint, retention: Retention): Promise<void> {
-    await this.#replica(id).removeOld(retention)
+    await this.#replica(id).writer.removeOld(retention)
   }
 
   /**
@@ -230,7 +230,7 @@ export class PartitionGroups {
    * `request-timed-out`.
    */
   async confirmLeadership(id: bigint, options: WaitOptions = {}): Promise<void> {
-    await this.#replica(id).confirmLeadership(options)
+    await this.#activeReplica(id).leader.confirm(options)
   }
 
   /**
@@ -238,7 +238,7 @@ export class PartitionGroups {
    * `request-timed-out`.
    */
   async transferLeadership(id: bigint, to: MemberId, options: WaitOptions = {}): Promise<void> {
-    await this.#replica(id).transferLeadership(to, options)
+    await this.#activeReplica(id).leader.transfer(to, options)
   }
 
   /**
@@ -251,7 +251,12 @@ export class PartitionGroups {
     replicas: readonly MemberId[],
     options: WaitOptions = {},
   ): Promise<void> {
-    await this.#replica(id).changeReplicas(replicas, options)
+    const { leader, checkpointer } = this.#activeReplica(id)
+    await leader.changeReplicas(replicas, options)
+    // After a crash, the log alone would not show that the change committed, and the removed
+    // replicas could not confirm it.
+    await checkpointer.running
+    await checkpointer.makeCheckpoint()
   }
 
   /**
@@ -274,7 +279,7 @@ export class PartitionGroups {
     const replica = this.#replicas.get(id)
     if (replica === undefined || this.#closing !== undefined) return
     const rebuild = this.#rebuilds.get(id)
-    if (rebuild === undefined) this.#rebuild({ id, replicas: replica.replicas }, damage)
+    if (rebuild === undefined) this.#rebuild({ id, replicas: replica.state.replicas }, damage)
     else rebuild.reportDamage(damage)
   }
 
@@ -359,7 +364,11 @@ export class PartitionGroups {
       dateMs,
       random,
       replicas,
-      ...stored,
+      isNew: stored.isNew,
+      checkpoint: stored.checkpoint,
+      hardState: stored.hardState,
+      entries: stored.entries,
+      records: stored.records,
       sources,
       directory: this.#options.storage?.directory ?? 'memory',
       onDamage: (damage) => this.reportDamage(id, damage),
@@ -400,6 +409,13 @@ export class PartitionGroups {
     throw new MetastoreError('partition-not-found', message)
   }
 
+  /** Like `#replica`, but also throws while the log waits for disk space. */
+  #activeReplica(id: bigint): Replica {
+    const replica = this.#replica(id)
+    if (this.#space.stall.error !== undefined) throw this.#space.stall.error
+    return replica
+  }
+
   #tick(): void {
     if (this.#replicas.size === 0 && this.#rebuilds.size === 0) return
     const peers = this.#peers.current()
@@ -409,8 +425,8 @@ export class PartitionGroups {
     let newBytes = 0
     for (const replica of this.#replicas.values()) {
       replica.tick(nowMs)
-      if (isSpaceLow) replica.freeRemoved()
-      newBytes += replica.newBytes
+      if (isSpaceLow) replica.checkpointer.freeRemoved()
+      newBytes += replica.checkpointer.newBytes
     }
     if (newBytes > maxNewBytes) this.#makeCheckpoints(newBytes)
   }
@@ -418,16 +434,16 @@ export class PartitionGroups {
   /** Bounds total memory by checkpointing the largest groups first. */
   #makeCheckpoints(newBytes: number): void {
     let excess = newBytes - maxNewBytes / 2
-    const largest = [...this.#replicas.values()].sort((one, other) => other.newBytes - one.newBytes)
-    for (const replica of largest) {
+    const checkpointers = [...this.#replicas.values()].map(({ checkpointer }) => checkpointer)
+    for (const checkpointer of checkpointers.sort((one, other) => other.newBytes - one.newBytes)) {
       if (excess <= 0) return
-      excess -= replica.newBytes
-      void replica.makeCheckpoint()
+      excess -= checkpointer.newBytes
+      void checkpointer.makeCheckpoint()
     }
   }
 
   #peersOf(id: bigint): MemberId[] {
-    const members = this.#replicas.get(id)?.members ?? []
+    const members = this.#replicas.get(id)?.state.members ?? []
     const sources = this.#rebuilds.get(id)?.peers ?? []
     return [...members, ...sources].filter((member) => member !== this.#options.memberId)
   }

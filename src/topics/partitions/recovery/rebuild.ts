@@ -7,7 +7,7 @@ import { type Clock, pause } from '../../../base/time/clock.js'
 import type { Transport } from '../../../consensus/driver/index.js'
 import { type MemberId, membersOf, noMember } from '../../../consensus/raft/index.js'
 import type { ReplicaDamage } from '../damage.js'
-import type { Replica } from '../replica.js'
+import type { Replica } from '../replica/replica.js'
 import type { PartitionStatus, ReplicaCondition } from '../status.js'
 import type { PartitionStorage, StoredReplica } from '../storage.js'
 import { allBatchesOf, decodeBatchRequest, RemainsServer } from './batch-requests.js'
@@ -103,7 +103,7 @@ export class Rebuild {
   constructor(options: RebuildOptions) {
     this.#options = options
     this.#replicas = options.replicas
-    this.#meet([...options.replicas, ...(options.replica?.members ?? [])])
+    this.#meet([...options.replicas, ...(options.replica?.state.members ?? [])])
     const { memberId, replica, fileSystem, damage, clock } = options
     this.#hopefulMs = clock.nowMs()
     if (this.#peers.size === 0) this.#condition = 'lost'
@@ -328,7 +328,7 @@ export class Rebuild {
   async #copy(replica: Replica, term: number): Promise<boolean> {
     const { groupId, storage, clock } = this.#options
     let ledMs = clock.nowMs()
-    while (replica.appliedTerm < term) {
+    while (replica.state.applied.term < term) {
       if (replica.status().leaderId !== noMember) ledMs = clock.nowMs()
       const isStuck = clock.nowMs() - ledMs >= leaderlessMs
       if (isStuck || this.#hasNewDamage || this.#closing.aborted) return false

@@ -5,7 +5,7 @@ import type { Transport } from '../../../consensus/driver/index.js'
 import type { MemberId } from '../../../consensus/raft/index.js'
 import type { RecordBatch } from '../records/record-store.js'
 import type { Records } from '../records/records.js'
-import type { Replica } from '../replica.js'
+import type { Replica } from '../replica/replica.js'
 import { type FetchFailure, fetchBatches } from './batch-requests.js'
 import { repairRecordFile } from './record-repair.js'
 import { survey } from './replica-reports.js'
@@ -14,7 +14,7 @@ const timeoutMs = 5_000
 
 interface RepairOptions {
   readonly memberId: MemberId
-  readonly replica: Replica
+  readonly replica: Pick<Replica, 'state' | 'status' | 'beginRepair'>
   readonly fileSystem: FileSystem
   readonly clock: Clock
   readonly signal: CancelSignal
@@ -66,7 +66,7 @@ export class Repair {
 
   get #others(): readonly MemberId[] {
     const { memberId, replica } = this.#options
-    return replica.members.filter((id) => id !== memberId)
+    return replica.state.members.filter((id) => id !== memberId)
   }
 
   get #request() {

@@ -1,17 +1,17 @@
-import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
-import { emptyBuffer } from '../../base/encoding/bytes.js'
-import { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock } from '../../base/time/clock.js'
-import type { WaitOptions } from '../../consensus/driver/index.js'
-import { LeaderConditions, transferLeadership } from '../../consensus/driver/leadership.js'
-import { changeRejections } from '../../consensus/driver/proposals.js'
+import { maxWaitingRequests } from '../../../base/budgets/fair-budget.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
+import type { WaitOptions } from '../../../consensus/driver/index.js'
+import { LeaderConditions, transferLeadership } from '../../../consensus/driver/leadership.js'
+import { changeRejections } from '../../../consensus/driver/proposals.js'
 import type {
   ChangeResult,
   MemberChange,
   MemberId,
   Raft,
   ReadState,
-} from '../../consensus/raft/index.js'
+} from '../../../consensus/raft/index.js'
 
 export const defaultTimeoutMs = 10_000
 

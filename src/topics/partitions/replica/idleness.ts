@@ -1,5 +1,5 @@
-import type { PeerMessage } from '../../consensus/driver/index.js'
-import { type MemberId, noMember, type Raft } from '../../consensus/raft/index.js'
+import type { PeerMessage } from '../../../consensus/driver/index.js'
+import { type MemberId, noMember, type Raft } from '../../../consensus/raft/index.js'
 
 /** How often an idle replica checks its leader, in case a message was lost. */
 const checkTicks = 600

@@ -1,8 +1,8 @@
-import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
-import { FairQueue, type Ticket } from '../../base/budgets/fair-queue.js'
-import { invariant, MetastoreError } from '../../base/errors/errors.js'
-import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
-import type { AppendOrigin } from './records/record-batch.js'
+import { maxWaitingRequests } from '../../../base/budgets/fair-budget.js'
+import { FairQueue, type Ticket } from '../../../base/budgets/fair-queue.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
+import { PendingRequest, PendingRequests } from '../../../consensus/driver/pending-requests.js'
+import type { AppendOrigin } from '../records/record-batch.js'
 
 /** An append that is waiting to be committed. */
 export class PendingAppend extends PendingRequest<number> {}

@@ -1,5 +1,5 @@
-import type { Random } from '../../base/random.js'
-import { type MemberId, noMember, type Raft } from '../../consensus/raft/index.js'
+import type { Random } from '../../../base/random.js'
+import { type MemberId, noMember, type Raft } from '../../../consensus/raft/index.js'
 
 /** Delay between the campaigns of consecutive replicas. */
 const ticksPerRank = 4

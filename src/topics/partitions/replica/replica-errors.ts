@@ -1,7 +1,7 @@
-import { MetastoreError } from '../../base/errors/errors.js'
-import { toHexId } from '../../base/ids.js'
-import { noMember, type ProposeResult, type Raft } from '../../consensus/raft/index.js'
-import { DamageError } from './damage.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { toHexId } from '../../../base/ids.js'
+import { noMember, type ProposeResult, type Raft } from '../../../consensus/raft/index.js'
+import { DamageError } from '../damage.js'
 
 /** The store has reported the damage, so this replica is giving way and the caller can retry. */
 export function retriable<T>(reading: Promise<T>): Promise<T> {

@@ -1,0 +1,104 @@
+import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
+import type { WaitOptions } from '../../../consensus/driver/index.js'
+import type { Raft } from '../../../consensus/raft/index.js'
+import type { PartitionSpace } from '../partition-space.js'
+import { RecordAges } from '../records/record-ages.js'
+import {
+  type AppendOrigin,
+  encodedBytes,
+  encodeRecords,
+  encodeRemoval,
+} from '../records/record-batch.js'
+import type { Retention } from '../records/record-store.js'
+import type { Records } from '../records/records.js'
+import {
+  invalidSequence,
+  invalidSize,
+  noOrigin,
+  PendingAppend,
+  type PendingAppends,
+} from './appends.js'
+import type { Checkpointer } from './checkpointer.js'
+import { defaultTimeoutMs } from './partition-leader.js'
+import { proposalError, retriable } from './replica-errors.js'
+import type { AppendOptions } from './replica-options.js'
+import type { ReplicaState } from './replica-state.js'
+
+interface ReplicaWriterOptions {
+  readonly groupId: bigint
+  readonly raft: Raft
+  readonly state: ReplicaState
+  readonly records: Records
+  readonly appends: PendingAppends
+  readonly checkpointer: Pick<Checkpointer, 'isBehind'>
+  readonly space: Pick<PartitionSpace, 'stall' | 'admitAppend'>
+  readonly clock: Clock
+  /** Returns the Unix time in milliseconds. */
+  readonly dateMs: () => number
+  /** Called when Raft has pending work. */
+  readonly onWork: () => void
+}
+
+/** Proposes the entries that change a partition's records: appends and removals. */
+export class ReplicaWriter {
+  readonly #options: ReplicaWriterOptions
+  readonly #ages: RecordAges
+
+  constructor(options: ReplicaWriterOptions) {
+    this.#options = options
+    this.#ages = new RecordAges(options.records, options.clock, options.dateMs)
+  }
+
+  /** See `PartitionGroups.append`. */
+  append(records: readonly Uint8Array[], options: AppendOptions): Promise<number> {
+    const { raft, state, appends, space, clock } = this.#options
+    const { origin = noOrigin, timeoutMs = defaultTimeoutMs, signal } = options
+    const sizeBytes = encodedBytes(records)
+    const rejection =
+      invalidSize(records.length, sizeBytes) ??
+      this.#rejectionOf(sizeBytes, options) ??
+      invalidSequence(origin)
+    if (rejection !== undefined) return Promise.reject(rejection)
+    if (raft.status().role === 'leader') {
+      // A retry needs no space, and its producer must learn the outcome.
+      const committedAt = this.#options.records.offsetOf(origin)
+      if (committedAt !== undefined) return Promise.resolve(committedAt)
+      space.admitAppend(records, state)
+    }
+    const deadlineMs = clock.nowMs() + timeoutMs
+    return new Promise((resolve, reject) => {
+      const pending = new PendingAppend(appends, sizeBytes, deadlineMs, signal, resolve, reject)
+      appends.begin(pending, origin.producerId, () => this.#submit(pending, records, origin))
+    })
+  }
+
+  /** See `PartitionGroups.removeOld`. */
+  async removeOld({ maxAgeMs, maxBytes }: Retention): Promise<void> {
+    const { raft, state, records, space, onWork } = this.#options
+    const age = maxAgeMs === undefined ? undefined : await retriable(this.#ages.limit(maxAgeMs))
+    const removal = await retriable(records.findOld(age, maxBytes))
+    if (removal === undefined || state.isStopped || space.stall.error !== undefined) return
+    raft.propose([{ data: encodeRemoval(removal) }])
+    onWork()
+  }
+
+  /** Returns false if the append has to wait for a flush, or for earlier ones to commit. */
+  #submit(append: PendingAppend, records: readonly Uint8Array[], origin: AppendOrigin): boolean {
+    const { groupId, raft, checkpointer, onWork } = this.#options
+    if (checkpointer.isBehind && raft.status().role === 'leader') return false
+    const data = encodeRecords(records, origin, this.#ages.timestamp())
+    const result = raft.propose([{ data, attachment: append }])
+    if (result.outcome === 'too-much-uncommitted') return false
+    const error = proposalError(result, groupId, raft)
+    if (error === undefined) onWork()
+    else append.reject(error)
+    return true
+  }
+
+  #rejectionOf(sizeBytes: number, { signal }: WaitOptions): Error | undefined {
+    const { space, appends } = this.#options
+    if (signal?.aborted) return new MetastoreError('request-canceled')
+    return space.stall.error ?? appends.admissionError(sizeBytes)
+  }
+}
