@@ -4,7 +4,6 @@ import type { FileSystem } from '../../base/disk/file-system.js'
 import type { SetAsideEvent } from '../../base/disk/set-aside.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import type { Random } from '../../base/random.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import {
   configurationOf,
@@ -15,7 +14,12 @@ import {
   type SnapshotMetadata,
 } from '../../consensus/raft/index.js'
 import { creationFailed, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
-import type { GroupWrite, OpenedSharedLog, SharedLog } from '../../consensus/wal/shared-log.js'
+import type {
+  GroupWrite,
+  OpenedSharedLog,
+  SharedLog,
+  SharedLogOptions,
+} from '../../consensus/wal/shared-log.js'
 import { TransferQueue } from './catch-up.js'
 import type { ReplicaDamage } from './damage.js'
 import { RecordFiles } from './records/record-files.js'
@@ -77,7 +81,8 @@ export interface PartitionStorageOptions {
  */
 export type RemovalReason = 'deleted' | 'moved' | 'unexplained'
 
-type DiskOptions = PartitionStorageOptions & { memberId: MemberId; random: Random; clock: Clock }
+type DiskOptions = PartitionStorageOptions &
+  Pick<SharedLogOptions, 'memberId' | 'random' | 'space' | 'stall'> & { clock: Clock }
 
 /** Hears of damage found at run time. */
 export interface DamageListener {
