@@ -375,7 +375,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
       return new Leadership(ownership, values)
     }
     const { clock, processRef } = connection
-    return processRef.during(campaign({ ...options, clock, elect, work }))
+    return processRef.during(campaign({ signal: options.signal, onError, clock, elect, work }))
   }
 
   /** Returns the leader's value, or undefined if the election has no leader. */

@@ -46,7 +46,13 @@ export async function openData(given: Startup, discardsData: boolean): Promise<O
   const oldFolder = hasData ? (disk.logStorage ?? directory?.storage) : undefined
   const rejections = new PeerRejections(startup, bootstrap)
   const peers = await PeerHost.open({
-    ...identified,
+    configuration,
+    environment,
+    identity,
+    members,
+    hasData,
+    tls,
+    work,
     identities: oldFolder && (await readIdentities(oldFolder)),
     onRemoved: rejections.onRemoved,
     onReplaced: rejections.onReplaced,

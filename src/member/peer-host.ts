@@ -32,7 +32,7 @@ const smallestMessageLimitBytes = 16 * 1024 * 1024
 export const processGroupId = 0n
 
 export interface PeerHostOptions
-  extends IdentifiedStartup,
+  extends Omit<IdentifiedStartup, 'cleanup' | 'fatalErrors' | 'audit'>,
     Pick<AdmissionOptions, 'onReplaced' | 'onOutvoted'> {
   /** Undefined if none are stored. */
   readonly identities: Identities | undefined

@@ -196,7 +196,8 @@ function connect(
   node: RaftNode,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
-  const { clock, headers, nextTurn, onBackgroundError } = context
+  const { engine, headers, proposer, members, versions, clock, random } = context
+  const { nextTurn, backgroundTurn, onOwnWrite, onBackgroundError } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
   const operations = new OperationCounts(clock)
@@ -211,7 +212,13 @@ function connect(
     onReadError: (error) => onBackgroundError('reading history for a watch', error),
   })
   const memoryGuard = new MemoryGuard({
-    ...context,
+    state,
+    node,
+    proposer,
+    members,
+    clock,
+    nextTurn,
+    onBackgroundError,
     memberId: options.node.memberId,
     memory: options.memory,
     hasAutoCompaction: autoCompaction !== undefined,
@@ -228,22 +235,45 @@ function connect(
     options.forceNewCluster === true &&
     (state.appliedIndex <= recoveredIndex || node.configuration.voters.length === 1)
   state.onAlarms((alarms) => {
-    const reported = reportedAlarms(alarms, context.members)
+    const reported = reportedAlarms(alarms, members)
     options.onAlarms?.(reported, state.keyValues.alarms.concerningAll.length > 0)
     if (state.keyValues.alarms.stop(options.node.memberId) && !isChosen()) options.onCorrupt?.()
   })
-  const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
-  const leases = new LeaseService({ ...options, ...context, requestTimeoutMs })
+  const leases = openLeases(options, context)
   const compactions = new Compactions({
-    ...context,
+    engine,
+    state,
+    node,
+    proposer,
+    clock,
+    backgroundTurn,
+    onOwnWrite,
+    onBackgroundError,
     autoCompaction,
     wallMs: options.wallClocks.ownMs,
   })
-  const indexSaver = indexSaving && startIndexSaver({ ...context, saving: indexSaving })
+  const indexSaver =
+    indexSaving &&
+    startIndexSaver({ state, clock, backgroundTurn, onBackgroundError, saving: indexSaving })
   const cluster = openCluster(options, context, leases)
-  const publisher = new SelfPublisher({ ...context, release, quota: quotaOf(limits) })
+  const publisher = new SelfPublisher({
+    engine,
+    state,
+    node,
+    proposer,
+    versions,
+    clock,
+    onBackgroundError,
+    release,
+    quota: quotaOf(limits),
+  })
   const auth = new AuthService({
-    ...context,
+    state,
+    node,
+    headers,
+    proposer,
+    clock,
+    random,
     passwords: options.passwords ?? new BcryptPasswords(defaultBcryptCost),
     tokenTtlMs: options.tokenTtlMs ?? defaultTokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
@@ -306,13 +336,32 @@ function contextOf(
   }
 }
 
+function openLeases(options: OpenStoreOptions, context: StoreContext): LeaseService {
+  const { state, node, headers, proposer, clock, random, onOwnWrite, onBackgroundError } = context
+  const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
+  return new LeaseService({
+    state,
+    node,
+    headers,
+    proposer,
+    clock,
+    random,
+    onOwnWrite,
+    onBackgroundError,
+    leaseClock: options.leaseClock,
+    leaseCheckpoints: options.leaseCheckpoints,
+    electionTimeoutMs: options.electionTimeoutMs,
+    requestTimeoutMs,
+  })
+}
+
 /** Sets up membership tracking and the handler for requests forwarded to the leader. */
 function openCluster(
   options: OpenStoreOptions,
   context: StoreContext,
   leases: LeaseService,
 ): ClusterService {
-  const { state, node, members } = context
+  const { state, node, headers, proposer, members, clock, random, onBackgroundError } = context
   const {
     electionTimeoutMs,
     onMembers,
@@ -325,7 +374,13 @@ function openCluster(
   }
   const limits = { ...defaultMemberLimits, ...options.memberLimits }
   const cluster = new ClusterService({
-    ...context,
+    node,
+    headers,
+    proposer,
+    members,
+    clock,
+    random,
+    onBackgroundError,
     limits,
     openToPeers,
     onHealed,

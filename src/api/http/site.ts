@@ -142,8 +142,11 @@ export class Site {
   }
 
   #loadMetrics(): Promise<MetricsEndpoint> {
+    const { store, versions, work } = this.#options
     this.#metrics ??= import('./metrics.js')
-      .then(({ MetricsEndpoint }) => new MetricsEndpoint({ ...this.#options, calls: this.#calls }))
+      .then(
+        ({ MetricsEndpoint }) => new MetricsEndpoint({ store, versions, work, calls: this.#calls }),
+      )
       .catch((error: unknown) => {
         // Retry on the next scrape. The cause may be temporary, such as running out of file
         // descriptors.

@@ -21,7 +21,7 @@ export type CampaignWork<Result, Value = string> = (
   leadership: Leadership<Value>,
 ) => Result | PromiseLike<Result>
 
-interface Campaign<Result, Value> extends CampaignOptions {
+interface Campaign<Result, Value> extends Pick<CampaignOptions, 'signal' | 'onError'> {
   readonly clock: Clock
   readonly elect: () => Promise<Leadership<Value>>
   readonly work: CampaignWork<Result, Value>

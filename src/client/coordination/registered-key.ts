@@ -72,7 +72,8 @@ export class RegisteredKey {
   async #liveSession(signal: CancelSignal): Promise<Session> {
     const live = [...this.#sessions].find(({ isEnded }) => !isEnded)
     if (live !== undefined) return live
-    const session = await Session.open({ ...this.#options, signal })
+    const { calls, clock, ttlSeconds } = this.#options
+    const session = await Session.open({ calls, clock, ttlSeconds, signal })
     this.#sessions.add(session)
     return session
   }

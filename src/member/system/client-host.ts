@@ -56,12 +56,18 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
     routes,
     responseMemory: store.budget.responses,
     interceptors: [
-      callCosts({ clock: systemClock, logger, tracing, ...configuration }),
+      callCosts({
+        clock: systemClock,
+        logger,
+        tracing,
+        slowCallMs: configuration.slowCallMs,
+        slowApplyMs: configuration.slowApplyMs,
+      }),
       options.work.clientRequests.interceptor,
       ...interceptors,
     ],
   }
-  const site = siteOf({ ...options, logger })
+  const site = siteOf({ configuration, store, work: options.work, logger, audit })
   const hosts: Host[] = []
   const open = async (served: Served, urls: readonly ListenUrl[]) => {
     const host = await makeHost(configuration, logger, served)
@@ -115,7 +121,10 @@ function siteOf({
   work,
   logger,
   audit,
-}: ClientListenerOptions): Omit<SiteOptions, 'pages'> {
+}: Pick<ClientListenerOptions, 'configuration' | 'store' | 'work' | 'logger' | 'audit'>): Omit<
+  SiteOptions,
+  'pages'
+> {
   const { corsOrigins, allowedHosts, hasGateway, hasWebUi } = configuration
   return {
     store,

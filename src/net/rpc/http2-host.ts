@@ -49,7 +49,9 @@ export class Http2Host extends BaseHost {
   constructor(options: Http2HostOptions) {
     super(options)
     this.#options = options
-    this.#callSettings = { ...options, prefixBuffer: Buffer.alloc(messagePrefixBytes) }
+    const { maxReceiveBytes, clock, onInternalError } = options
+    const prefixBuffer = Buffer.alloc(messagePrefixBytes)
+    this.#callSettings = { maxReceiveBytes, clock, onInternalError, prefixBuffer }
     const { keepaliveIntervalMs = 7_200_000, keepaliveTimeoutMs = 20_000 } = options
     const keepalive = keepaliveSchedule(keepaliveIntervalMs, keepaliveTimeoutMs)
     this.#stopTicking = [

@@ -21,7 +21,8 @@ import { Logins } from './logins.js'
 import type { Passwords } from './passwords.js'
 import { logIndexOf, randomTokenPrefix, SimpleTokens } from './simple-tokens.js'
 
-export interface AuthServiceParts extends StoreContext {
+export interface AuthServiceParts
+  extends Pick<StoreContext, 'state' | 'node' | 'headers' | 'proposer' | 'clock' | 'random'> {
   readonly passwords: Passwords
   /** Idle timeout of a simple token. */
   readonly tokenTtlMs: number

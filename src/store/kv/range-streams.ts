@@ -16,7 +16,8 @@ const minPieceBytes = 128 * 1024
 /** A stream that is idle for this long stops holding up compaction and defragmentation. */
 const maxIdleMs = 5_000
 
-interface RangeStreamsParts extends StoreContext {
+interface RangeStreamsParts
+  extends Pick<StoreContext, 'state' | 'node' | 'headers' | 'budget' | 'clock' | 'nextTurn'> {
   readonly reads: ReadBudget
 }
 

@@ -16,7 +16,7 @@ const namedGrantsHeader = CommandHeader.create({
  * is too old to support this, only the ID is sent.
  */
 export async function expireLeases(
-  parts: StoreContext,
+  parts: Pick<StoreContext, 'state' | 'proposer' | 'onOwnWrite'>,
   ids: readonly bigint[],
   term: number,
 ): Promise<void> {
@@ -24,7 +24,7 @@ export async function expireLeases(
   const { leases, requiredVersion } = state.keyValues
   const expired = ids.flatMap((id) => leases.get(id) ?? [])
   const namesGrants =
-    !isOlder(requiredVersion, namedGrantsVersion) || (await enableNamedGrants(parts, term))
+    !isOlder(requiredVersion, namedGrantsVersion) || (await enableNamedGrants(proposer, term))
   const revoke = async ({ id, grantIndex = 0 }: Lease) => {
     const header = namesGrants
       ? CommandHeader.create({ ...namedGrantsHeader, expiredGrant: { grantIndex } })
@@ -48,7 +48,10 @@ export async function expireLeases(
  * it cannot be confused with an earlier grant, which has none.
  * @returns false if any member is too old
  */
-async function enableNamedGrants({ proposer }: StoreContext, term: number): Promise<boolean> {
+async function enableNamedGrants(
+  proposer: StoreContext['proposer'],
+  term: number,
+): Promise<boolean> {
   const command = { header: namedGrantsHeader, leaseCheckpoint: LeaseCheckpointRequest.create() }
   try {
     await proposer.propose(command, { onlyInTerm: term })

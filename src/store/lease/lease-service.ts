@@ -49,7 +49,18 @@ const maxTtlSeconds = 9_000_000_000
  */
 const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
 
-export interface LeasesOptions extends StoreContext {
+export interface LeasesOptions
+  extends Pick<
+    StoreContext,
+    | 'state'
+    | 'node'
+    | 'headers'
+    | 'proposer'
+    | 'clock'
+    | 'random'
+    | 'onOwnWrite'
+    | 'onBackgroundError'
+  > {
   readonly leaseClock?: Clock | undefined
   readonly electionTimeoutMs: number
   /** Whether remaining lease TTLs are preserved across leader changes. */

@@ -13,7 +13,7 @@ const allKeys = { start: '\0', end: undefined }
 
 /** See {@link Store.leased}. Leases are read one by one, not from a consistent snapshot. */
 export async function readLeased(
-  { state, node, headers, nextTurn }: StoreContext,
+  { state, node, headers, nextTurn }: Pick<StoreContext, 'state' | 'node' | 'headers' | 'nextTurn'>,
   limit: number,
   options: CallOptions = {},
 ): Promise<LeasedResponse> {

@@ -4,12 +4,14 @@ import type { StoreContext } from '../context.js'
 import type { CallOptions } from '../store.js'
 import { memoryAlarmId, reportedAlarms } from './memory-alarms.js'
 
+type AlarmParts = Pick<StoreContext, 'state' | 'node' | 'headers' | 'proposer' | 'members'>
+
 const knownActions: readonly number[] = Object.values(AlarmAction)
 const knownKinds: readonly number[] = Object.values(AlarmType)
 
 /** Lists, raises or clears alarms. See {@link Store.alarm}. */
 export async function handleAlarm(
-  context: StoreContext,
+  context: AlarmParts,
   init: Partial<AlarmRequest>,
   options?: CallOptions,
 ): Promise<AlarmResponse> {
@@ -25,7 +27,7 @@ export async function handleAlarm(
 
 /** Also clears the member's memory alarm, which clients see under the same ID. */
 async function deactivate(
-  { state, proposer }: StoreContext,
+  { state, proposer }: AlarmParts,
   request: AlarmRequest,
   options: CallOptions | undefined,
 ): Promise<AlarmResponse> {

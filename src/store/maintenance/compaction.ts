@@ -12,7 +12,18 @@ import { StoredRetention, type StoredTimes } from './stored-retention.js'
 const sweepRetryMs = 1000
 const requestedSweepRetries = 3
 
-export interface CompactionParts extends StoreContext {
+export interface CompactionParts
+  extends Pick<
+    StoreContext,
+    | 'engine'
+    | 'state'
+    | 'node'
+    | 'proposer'
+    | 'clock'
+    | 'backgroundTurn'
+    | 'onOwnWrite'
+    | 'onBackgroundError'
+  > {
   /** Undefined if history is only compacted on request. */
   readonly autoCompaction: CompactionRetention | undefined
   readonly wallMs: () => number

@@ -5,6 +5,8 @@ import type { StoreContext } from '../context.js'
 import { downgradeTarget } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
 
+type DowngradeParts = Pick<StoreContext, 'engine' | 'node' | 'headers' | 'proposer' | 'versions'>
+
 /** Matches versions such as 3.6, 3.6.0 or 3.6.0-rc.1+build. */
 const versionFormat = /^(\d+)\.(\d+)(\.\d+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?)?$/
 
@@ -13,7 +15,7 @@ const versionFormat = /^(\d+)\.(\d+)(\.\d+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?)
  * metastore only reports it to clients.
  */
 export async function handleDowngrade(
-  context: StoreContext,
+  context: DowngradeParts,
   init: Partial<DowngradeRequest>,
   options?: CallOptions,
 ): Promise<DowngradeResponse> {
@@ -35,7 +37,7 @@ export async function handleDowngrade(
 
 /** @throws MetastoreError as {@link Store.downgrade} */
 async function checkedTarget(
-  { engine, node, versions }: StoreContext,
+  { engine, node, versions }: DowngradeParts,
   version: string,
   options: CallOptions | undefined,
 ): Promise<string> {

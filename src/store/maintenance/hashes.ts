@@ -6,6 +6,11 @@ import type { StoreContext } from '../context.js'
 import type { Compaction, Pause, StateHash } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
 
+type HashesParts = Pick<
+  StoreContext,
+  'engine' | 'state' | 'node' | 'headers' | 'nextTurn' | 'backgroundTurn'
+>
+
 export interface HashOptions extends CallOptions {
   /** Recompute the hash even if one is cached for this revision. */
   readonly bypassCache?: boolean
@@ -20,7 +25,7 @@ const maxBytesAtCompaction = 2 * 1024 ** 3
 
 /** Hashes this member's state incrementally, so that requests are not blocked. */
 export class Hashes {
-  readonly #parts: StoreContext
+  readonly #parts: HashesParts
   readonly #slots = new FairBudget(maxInFlight)
   readonly #inFlight = new Set<Promise<StateHash>>()
   /**
@@ -30,7 +35,7 @@ export class Hashes {
   readonly #compactions = new Map<number, Promise<StateHash | undefined>>()
   #closed = false
 
-  constructor(parts: StoreContext) {
+  constructor(parts: HashesParts) {
     this.#parts = parts
     // As in etcd, compactions replayed at startup are not hashed.
     const indexAtStart = parts.node.lastIndex

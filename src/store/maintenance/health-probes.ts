@@ -4,6 +4,8 @@ import { pause } from '../../base/time/clock.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 
+type HealthProbesParts = Pick<StoreContext, 'state' | 'node' | 'proposer' | 'clock'>
+
 const pollIntervalMs = 10
 /** An entry that takes longer makes clients' requests time out, so it no longer excuses a probe. */
 const maxEntryMs = 7000
@@ -13,11 +15,11 @@ const maxEntryMs = 7000
  * delete or rollback: it also passes once that entry is all that holds it up.
  */
 export class HealthProbes {
-  readonly #parts: StoreContext
+  readonly #parts: HealthProbesParts
   /** The partially applied entry that a probe saw last. */
   #seen: { readonly entry: object; readonly sinceMs: number } | undefined
 
-  constructor(parts: StoreContext) {
+  constructor(parts: HealthProbesParts) {
     this.#parts = parts
   }
 

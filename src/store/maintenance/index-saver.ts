@@ -15,7 +15,8 @@ export interface IndexSaving extends IndexFolder {
   readonly leastChanges?: number
 }
 
-export interface IndexSaverParts extends StoreContext {
+export interface IndexSaverParts
+  extends Pick<StoreContext, 'state' | 'clock' | 'backgroundTurn' | 'onBackgroundError'> {
   readonly saving: IndexSaving
 }
 

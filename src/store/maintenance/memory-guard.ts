@@ -25,7 +25,11 @@ export interface MemoryOptions {
   readonly onWarning: (warning: MemoryWarning, status: MemoryStatus) => void
 }
 
-export interface MemoryGuardParts extends StoreContext {
+export interface MemoryGuardParts
+  extends Pick<
+    StoreContext,
+    'state' | 'node' | 'proposer' | 'members' | 'clock' | 'nextTurn' | 'onBackgroundError'
+  > {
   readonly memberId: bigint
   readonly memory: MemoryOptions | undefined
   readonly hasAutoCompaction: boolean

@@ -8,6 +8,8 @@ import { encodeSnapshot } from '../backup/index.js'
 import type { StoreContext } from '../context.js'
 import type { CallOptions } from '../store.js'
 
+type SnapshotsParts = Pick<StoreContext, 'state' | 'members' | 'clock' | 'nextTurn'>
+
 /** Snapshots that hold an engine view and buffers. Others wait. */
 const maxOpen = 16
 /** Open snapshots that encode at once. One that waits for its reader does not count. */
@@ -18,11 +20,11 @@ const maxBlobBytes = 1024 * 1024
 
 /** Creates backups in etcd's snapshot format. */
 export class Snapshots {
-  readonly #parts: StoreContext
+  readonly #parts: SnapshotsParts
   readonly #open = new FairBudget(maxOpen)
   readonly #encoding = new FairBudget(maxEncoding)
 
-  constructor(parts: StoreContext) {
+  constructor(parts: SnapshotsParts) {
     this.#parts = parts
   }
 

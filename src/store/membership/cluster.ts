@@ -51,7 +51,11 @@ const healIntervalMs = 500
 /** How often a new leader checks whether all members have responded. */
 const responsePollMs = 10
 
-export interface ClusterServiceParts extends StoreContext {
+export interface ClusterServiceParts
+  extends Pick<
+    StoreContext,
+    'node' | 'headers' | 'proposer' | 'members' | 'clock' | 'random' | 'onBackgroundError'
+  > {
   readonly electionTimeoutMs: number
   readonly limits: MemberLimits
   /** Starts accepting peer connections. Called before a member is added. */

@@ -8,7 +8,11 @@ import type { MemberAttributes } from './members.js'
 
 const retryDelayMs = 1000
 
-export interface SelfPublisherParts extends StoreContext {
+export interface SelfPublisherParts
+  extends Pick<
+    StoreContext,
+    'engine' | 'state' | 'node' | 'proposer' | 'versions' | 'clock' | 'onBackgroundError'
+  > {
   readonly release: Release
   /** The storage quota that this member was started with. */
   readonly quota: Pick<SetQuota, 'bytes' | 'alarmStays'>
