@@ -23,19 +23,6 @@ export class SystemRandom implements Random {
 
 export const systemRandom: Random = new SystemRandom()
 
-/** Returns a deterministic generator (mulberry32). */
-export function seededRandom(seed: number): Random {
-  let state = seed >>> 0
-  return {
-    below(bound: number): number {
-      state = (state + 0x6d2b79f5) >>> 0
-      let mixed = Math.imul(state ^ (state >>> 15), state | 1)
-      mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61)
-      return Math.floor((((mixed ^ (mixed >>> 14)) >>> 0) / 0x1_0000_0000) * bound)
-    },
-  }
-}
-
 /** Returns a random nonzero 63-bit integer, like etcd's lease IDs. */
 export function randomPositiveId(random: Random): bigint {
   const high = BigInt(random.below(0x8000_0000))

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { DiskGuard } from '../../src/base/disk/disk-guard.js'
-import { seededRandom } from '../../src/base/random.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { SimulatedDisk } from '../sim/simulated-disk.js'
+import { seededRandom } from '../support/seeded-random.js'
 
 const kibibyte = 1024
 const capacityBytes = 1600 * kibibyte

@@ -1,4 +1,5 @@
-import { type Random, seededRandom } from '../../src/base/random.js'
+import type { Random } from '../../src/base/random.js'
+import { seededRandom } from '../support/seeded-random.js'
 
 export const setups = ['direct', 'nginx', 'grpc-proxy', 'etcd'] as const
 export type Setup = (typeof setups)[number]

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { seededRandom } from '../../src/base/random.js'
 import { type Client, connect } from '../../src/index.js'
+import { seededRandom } from '../support/seeded-random.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { Cluster } from './cluster.js'
 import { injections, type World } from './faults.js'

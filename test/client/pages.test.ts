@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { prefixRange } from '../../src/base/encoding/bytes.js'
 import { MetastoreError } from '../../src/base/errors/errors.js'
-import { seededRandom } from '../../src/base/random.js'
 import { readPages } from '../../src/client/concurrency/index.js'
 import type { RangeRequest, RangeResponse } from '../../src/wire/index.js'
+import { seededRandom } from '../support/seeded-random.js'
 
 interface Setup {
   readonly prefix?: string

@@ -1,6 +1,7 @@
 import { MetastoreError } from '../../src/base/errors/errors.js'
-import { type Random, seededRandom } from '../../src/base/random.js'
+import type { Random } from '../../src/base/random.js'
 import { envelopeOf, RaftNode } from '../../src/consensus/driver/index.js'
+import { seededRandom } from '../support/seeded-random.js'
 import {
   type AppliedRow,
   RecordingStateMachine,

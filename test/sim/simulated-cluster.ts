@@ -1,7 +1,7 @@
-import { seededRandom } from '../../src/base/random.js'
 import type { MemberTuning } from '../../src/member/environment.js'
 import type { ReplicatedStore } from '../../src/store/index.js'
 import type { Topics } from '../../src/topics/controller/index.js'
+import { seededRandom } from '../support/seeded-random.js'
 import { SimulatedClock } from './simulated-clock.js'
 import type { World } from './world/environment.js'
 import { clusterFlags, SimulatedMachine } from './world/machine.js'

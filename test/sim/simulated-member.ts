@@ -1,6 +1,6 @@
-import { seededRandom } from '../../src/base/random.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { type OpenStoreOptions, openStore, type ReplicatedStore } from '../../src/store/index.js'
+import { seededRandom } from '../support/seeded-random.js'
 import type { SimulatedClock } from './simulated-clock.js'
 
 type Changes = Pick<OpenStoreOptions, 'onBackgroundError'> & Partial<Omit<OpenStoreOptions, 'node'>>

@@ -1,9 +1,9 @@
 import { expect } from 'vitest'
-import { seededRandom } from '../../src/base/random.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { type OpenStoreOptions, openStore } from '../../src/store/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { InMemoryNetwork } from '../support/in-memory-network.js'
+import { seededRandom } from '../support/seeded-random.js'
 import { Stall } from './stall.js'
 
 export const electionTimeoutMs = 1000

@@ -1,4 +1,3 @@
-import { seededRandom } from '../../src/base/random.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import {
@@ -7,6 +6,7 @@ import {
   openStore,
   type ReplicatedStore,
 } from '../../src/store/index.js'
+import { seededRandom } from './seeded-random.js'
 
 export const testLimits = { maxTxnOperations: 128, maxRequestBytes: 1.5 * 1024 * 1024 }
 

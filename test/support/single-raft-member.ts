@@ -1,4 +1,3 @@
-import { seededRandom } from '../../src/base/random.js'
 import {
   configurationOf,
   defaultRaftLimits,
@@ -8,6 +7,7 @@ import {
   Raft,
   type RaftOptions,
 } from '../../src/consensus/raft/index.js'
+import { seededRandom } from './seeded-random.js'
 
 /** Returns options for member 1n as the only voter of a new group, overridden by `changes`. */
 export function raftOptions(changes: Partial<RaftOptions> = {}): RaftOptions {

@@ -1,4 +1,3 @@
-import { seededRandom } from '../../src/base/random.js'
 import {
   type AppliedEntry,
   type PeerMessage,
@@ -10,6 +9,7 @@ import {
 } from '../../src/consensus/driver/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { SimulatedDisk } from '../sim/simulated-disk.js'
+import { seededRandom } from './seeded-random.js'
 
 /** A state machine that responds with the payload's text. A test can delay it. */
 export class EchoMachine implements StateMachine {

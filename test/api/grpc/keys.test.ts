@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { KeysService } from '../../../src/api/grpc/generated/services.js'
-import { seededRandom } from '../../../src/base/random.js'
 import {
   LeasedRequest,
   ListKeysRequest,
@@ -9,6 +8,7 @@ import {
 } from '../../../src/wire/index.js'
 import { testHost } from '../../support/hosts.js'
 import { bytes } from '../../support/requests.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { logIn, turnOnAuth } from '../../support/users.js'
 import { type ServedStore, serveStore } from './served-store.js'
 

@@ -1,6 +1,6 @@
 import { KvService } from '../../../src/api/grpc/generated/services.js'
-import { seededRandom } from '../../../src/base/random.js'
 import { PutRequest, type RangeRequest } from '../../../src/wire/index.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { waitFor } from '../../support/wait-for.js'
 import type { Comparable } from './comparable.js'
 import { differences, usualTtlTolerance } from './compare.js'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { envelopeOf, type PeerMessage } from '../../../src/consensus/driver/index.js'
 import { proposalIdOf } from '../../../src/consensus/driver/proposals.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { codeOf } from '../../support/test-node.js'
 import { RaftGroup, startWithRepeatedMessages } from './raft-group.js'
 import { SnapshotGroup } from './snapshot-group.js'

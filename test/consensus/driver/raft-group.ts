@@ -1,4 +1,4 @@
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
 import {
   type PeerMessage,
   RaftNode,
@@ -8,6 +8,7 @@ import {
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
 import { InMemoryNetwork } from '../../support/in-memory-network.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { EchoMachine } from '../../support/test-node.js'
 import { withOverrides } from './transports.js'
 

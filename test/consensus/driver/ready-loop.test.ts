@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { seededRandom } from '../../../src/base/random.js'
 import type { Transport } from '../../../src/consensus/driver/index.js'
 import { ReadyLoop, ReadyScheduler } from '../../../src/consensus/driver/ready-loop.js'
 import {
@@ -10,6 +9,7 @@ import {
   type Message,
   Raft,
 } from '../../../src/consensus/raft/index.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 const configuration = configurationOf([1n, 2n, 3n])
 const fromLeader = { from: 2n, to: 1n, term: 1 }

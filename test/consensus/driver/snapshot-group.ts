@@ -1,4 +1,3 @@
-import { seededRandom } from '../../../src/base/random.js'
 import {
   envelopeOf,
   type PeerReceiver,
@@ -15,6 +14,7 @@ import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
 import { InMemoryNetwork } from '../../support/in-memory-network.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 const fewWrites = 5
 

@@ -2,7 +2,6 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 import { errorMapping } from '../../../src/api/grpc/error-mapping.js'
 import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
 import type { Logger } from '../../../src/base/logging/logger.js'
-import { seededRandom } from '../../../src/base/random.js'
 import { type Clock, systemClock } from '../../../src/base/time/clock.js'
 import type { PeerMessage, PeerReceiver, Transport } from '../../../src/consensus/driver/index.js'
 import {
@@ -14,6 +13,7 @@ import {
 import type { Host, HostOptions } from '../../../src/net/rpc/host.js'
 import { type HostKind, newHost } from '../../support/hosts.js'
 import { type Line, recordingLogger } from '../../support/recording-logger.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { waitFor } from '../../support/wait-for.js'
 
 export const clusterId = 0xc1n

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { seededRandom } from '../../../src/base/random.js'
 import {
   configurationOf,
   defaultRaftLimits,
@@ -8,6 +7,7 @@ import {
   Raft,
   type RaftOptions,
 } from '../../../src/consensus/raft/index.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { leader, raftOptions, work } from '../../support/single-raft-member.js'
 
 function entry(index: number, term: number, text = ''): Entry {

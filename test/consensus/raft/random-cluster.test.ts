@@ -1,6 +1,5 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import {
   configurationOf,
   decodeChange,
@@ -11,6 +10,7 @@ import {
   type Ready,
 } from '../../../src/consensus/raft/index.js'
 import { cases } from '../../support/effort.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { Cluster, type TestMember } from './cluster.js'
 
 const event = fc.tuple(fc.nat(211), fc.nat(999), fc.nat(999))

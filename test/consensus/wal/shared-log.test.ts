@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { configurationOf, initialHardState } from '../../../src/consensus/raft/index.js'
 import { type GroupWrite, SharedLog } from '../../../src/consensus/wal/shared-log.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { MemoryFiles } from '../driver/memory-files.js'
 import { directory, entries, plain, segmentName } from './wal-fixture.js'
 

@@ -1,7 +1,7 @@
-import { seededRandom } from '../../../src/base/random.js'
 import { configurationOf, type Entry } from '../../../src/consensus/raft/index.js'
 import type { LogWrite } from '../../../src/consensus/wal/log-storage.js'
 import { openWriteAheadLog, type WriteAheadLogOptions } from '../../../src/consensus/wal/wal.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import type { MemoryFiles } from '../driver/memory-files.js'
 
 export const directory = '/log'

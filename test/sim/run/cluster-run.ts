@@ -1,11 +1,12 @@
 import { hasCode } from '../../../src/base/errors/errors.js'
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
 import {
   RaftNode,
   type RaftNodeOptions,
   type StateMachine,
 } from '../../../src/consensus/driver/index.js'
 import { ProcessRequest } from '../../../src/wire/index.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { AppliedLog } from '../check/applied-log.js'
 import { History } from '../check/history.js'
 import { LeaseChecker } from '../check/lease-checker.js'

@@ -1,4 +1,5 @@
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { type NetworkConditions, reliableNetwork } from '../world/network.js'
 
 /** The available faults. Each is enabled or disabled per run. */

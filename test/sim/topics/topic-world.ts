@@ -1,5 +1,6 @@
 import { messageOf } from '../../../src/base/errors/errors.js'
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { Trace } from '../run/trace.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import type { World } from '../world/environment.js'

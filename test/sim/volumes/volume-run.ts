@@ -1,6 +1,7 @@
 import { hasCode, messageOf } from '../../../src/base/errors/errors.js'
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
 import type { ReplicatedStore } from '../../../src/store/index.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { Violation } from '../check/violation.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { Ledger } from './ledger.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import { MachineDisk, simulatedEnvironment } from './environment.js'
 import { SimulatedProcess } from './process.js'

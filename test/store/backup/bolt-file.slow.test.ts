@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { hasCode } from '../../../src/base/errors/errors.js'
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
 import { BoltReader } from '../../../src/store/backup/bolt-reader.js'
 import { type BoltRow, encodeBoltFile } from '../../../src/store/backup/bolt-writer.js'
 import { places } from '../../support/effort.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { collect, memoryFile } from './memory-file.js'
 
 type Buckets = Readonly<Record<string, readonly BoltRow[]>>

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { EtcdSnapshot, encodeSnapshot } from '../../../src/store/backup/etcd-snapshot.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeyValueState, restoreContents } from '../../../src/store/mvcc/index.js'
@@ -20,6 +19,7 @@ import {
   Stamp,
 } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { Commands } from '../mvcc/random-commands.js'
 import { bytes, operation, StateHarness } from '../mvcc/state-harness.js'
 import { collect, memoryFile } from './memory-file.js'

@@ -2,7 +2,7 @@ import { copyFile, mkdir, open, readdir, readFile, stat, truncate } from 'node:f
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
 import type { Clock } from '../../../src/base/time/clock.js'
 import { LevelEngine } from '../../../src/store/engine/index.js'
 import { cases } from '../../support/effort.js'
@@ -14,6 +14,7 @@ import {
   rows,
   TemporaryFolders,
 } from '../../support/level-engine.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { waitFor } from '../../support/wait-for.js'
 
 const folders = new TemporaryFolders()

@@ -1,6 +1,6 @@
 import { assert, describe, expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { electionTimeoutMs, idOf, type Store, StoreCluster } from '../store-cluster.js'
 
 const id = 7n

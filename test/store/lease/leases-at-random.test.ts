@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
 import { EventType } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'
 import { bytes } from '../../support/requests.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { electionTimeoutMs, idOf, type Store, StoreCluster } from '../store-cluster.js'
 
 const leaseCount = 8

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { crc32c } from '../../../src/base/encoding/crc32c.js'
-import { seededRandom } from '../../../src/base/random.js'
 import { type Command, KeyValue } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { operation, StateHarness } from './state-harness.js'
 
 const { put, deleteRange, txn, grant, revoke, compact } = operation

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { type ApplyOutcome, KeyValueState } from '../../../src/store/mvcc/index.js'
 import type { Command } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { Commands } from './random-commands.js'
 import { StateHarness } from './state-harness.js'
 

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import type { EngineView } from '../../../src/store/engine/index.js'
 import { KeyValueState, restoreContents, thisRelease } from '../../../src/store/mvcc/index.js'
 import {
@@ -17,6 +16,7 @@ import {
 } from '../../../src/wire/index.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { skippingView } from '../../support/skipping-view.js'
 import { applyAll } from './apply-commands.js'
 import { RecordingEngine } from './recording-engine.js'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { sortInTurns } from '../../../src/store/mvcc/reads/range.js'
 import { runSteps } from '../../../src/store/mvcc/steps.js'
 import { KeyValue } from '../../../src/wire/index.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 test('sorts any number of keys stably, yielding periodically', async () => {
   const random = seededRandom(1)

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { AlarmType, Command, SetQuota } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { Commands } from './random-commands.js'
 import { operation, StateHarness } from './state-harness.js'
 

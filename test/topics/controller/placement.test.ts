@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { placePartitions } from '../../../src/topics/controller/placement/placement.js'
 import { replicaCapacity } from '../../../src/topics/controller/placement/replica-capacity.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 test('placement stays within every limit, and fails only if nothing fits', () => {
   const random = seededRandom(1)

@@ -1,5 +1,5 @@
 import { silentLogger } from '../../../src/base/logging/logger.js'
-import { type Random, seededRandom } from '../../../src/base/random.js'
+import type { Random } from '../../../src/base/random.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import type { Transport } from '../../../src/consensus/driver/index.js'
 import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
@@ -16,6 +16,7 @@ import { MachineDisk, simulatedEnvironment } from '../../sim/world/environment.j
 import { SimulatedNetwork } from '../../sim/world/network.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
 import { InMemoryNetwork } from '../../support/in-memory-network.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 const clusterId = 5n
 const dataDirectory = '/data'

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import type { PartitionGroups } from '../../../src/topics/partitions/index.js'
 import { cases } from '../../support/effort.js'
+import { seededRandom } from '../../support/seeded-random.js'
 import { PartitionMembers, recordsOf, textsOf } from './partition-members.js'
 
 const memberIds = [1n, 2n, 3n, 4n]

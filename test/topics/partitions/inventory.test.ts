@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { Inventory } from '../../../src/topics/partitions/recovery/inventory.js'
 import { decodeInventory } from '../../../src/topics/partitions/recovery/inventory-file.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 const path = '/inventory'
 const log = { firstSegment: 2, lastSegment: 3, salt: 0xabcd, end: 4200, isClosed: true }

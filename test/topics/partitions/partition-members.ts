@@ -1,4 +1,3 @@
-import { seededRandom } from '../../../src/base/random.js'
 import type { PeerMessage, Transport } from '../../../src/consensus/driver/index.js'
 import { openPartitionGroups, type PartitionGroups } from '../../../src/topics/partitions/index.js'
 import type { PartitionStorageOptions } from '../../../src/topics/partitions/storage.js'
@@ -7,6 +6,7 @@ import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
 import { InMemoryNetwork } from '../../support/in-memory-network.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 /** Members that host partitions, with simulated time and an in-memory network. */
 export class PartitionMembers {

@@ -1,11 +1,11 @@
 import { expect, test, vi } from 'vitest'
-import { seededRandom } from '../../../src/base/random.js'
 import { encodeRecords } from '../../../src/topics/partitions/records/record-batch.js'
 import { RecordFiles } from '../../../src/topics/partitions/records/record-files.js'
 import { LimitedReader } from '../../../src/topics/partitions/records/record-store.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 test('a file created during a slow directory listing is not reported as missing', async () => {
   const clock = new SimulatedClock()

@@ -1,4 +1,3 @@
-import { seededRandom } from '../../../src/base/random.js'
 import type { ReplicaDamage } from '../../../src/topics/partitions/damage.js'
 import { encodeRecords } from '../../../src/topics/partitions/records/record-batch.js'
 import type { Records } from '../../../src/topics/partitions/records/records.js'
@@ -6,6 +5,7 @@ import { DiskStorage, type StoredReplica } from '../../../src/topics/partitions/
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
+import { seededRandom } from '../../support/seeded-random.js'
 
 export const group = { id: 7n, replicas: [1n], hadLeader: true }
 export const logFolder = '/partitions/log'
