@@ -44,10 +44,13 @@ export function kindOf(command: Partial<Command>): CommandKind | undefined {
   return undefined
 }
 
-/** The command's row in the table. */
+/**
+ * The command's row in the table. This runs many times per entry, so puts and transactions are
+ * looked up by name, which is much cheaper than by a computed key.
+ */
 export function specOf(command: Partial<Command>): AnySpec {
-  // A fast path: access by name is cheaper than by a computed key.
   if (command.put !== undefined) return specs.put
+  if (command.txn !== undefined) return specs.txn
   const kind = kindOf(command)
   return kind === undefined ? unknownSpec : specs[kind]
 }
@@ -55,6 +58,7 @@ export function specOf(command: Partial<Command>): AnySpec {
 /** The command's request field, whichever it is. */
 export function requestOf(command: Partial<Command>): unknown {
   if (command.put !== undefined) return command.put
+  if (command.txn !== undefined) return command.txn
   const kind = kindOf(command)
   return kind === undefined ? undefined : command[kind]
 }
