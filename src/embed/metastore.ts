@@ -242,12 +242,12 @@ type OptionText = readonly [SettingName, string, string | undefined]
 function clusterTexts(options: MetastoreOptions): OptionText[] {
   const { initialCluster = {}, name = 'default' } = options
   const members = Object.entries(initialCluster)
-  const founders = members.flatMap(([member, urls]) =>
+  const pairs = members.flatMap(([member, urls]) =>
     urls.split(',').map((url) => `${member}=${url.trim()}`),
   )
   const own = Object.hasOwn(initialCluster, name) ? initialCluster[name] : undefined
   return [
-    ['initial-cluster', 'initialCluster', members.length === 0 ? undefined : founders.join(',')],
+    ['initial-cluster', 'initialCluster', members.length === 0 ? undefined : pairs.join(',')],
     ['initial-advertise-peer-urls', 'initialCluster', own],
     ['initial-cluster-token', 'initialClusterToken', options.initialClusterToken],
     ['listen-peer-urls', 'listenPeerUrls', options.listenPeerUrls ?? own],

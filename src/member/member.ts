@@ -210,8 +210,8 @@ function startBackups(data: OpenedData, topics: Topics): void {
 /** Recorded peer URLs take precedence over the flags, which apply only at bootstrap. */
 function ownPeerUrls(
   { initialAdvertisePeerUrls }: MemberConfiguration,
-  { founders, memberId }: MemberIdentity,
+  { initialMembers, memberId }: MemberIdentity,
 ): readonly string[] {
-  const urls = founders.find(({ id }) => id === memberId)?.peerUrls ?? []
+  const urls = initialMembers.find(({ id }) => id === memberId)?.peerUrls ?? []
   return urls.length > 0 ? urls : initialAdvertisePeerUrls
 }

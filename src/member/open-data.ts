@@ -136,7 +136,7 @@ async function joinIfNew(
 ): Promise<{ bootstrap: Bootstrap; members: readonly ClusterMember[] }> {
   const { hasData, identity } = bootstrap
   if (!discardsData && (hasData || configuration.initialClusterState === 'new')) {
-    return { bootstrap, members: identity.founders }
+    return { bootstrap, members: identity.initialMembers }
   }
   const tls = () => (peerTls === undefined ? {} : peerConnectionOptions(configuration, peerTls))
   const oldData = hasData ? bootstrap.directoryOptions : undefined

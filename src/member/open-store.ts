@@ -72,7 +72,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     passwords: new BcryptPasswords(configuration.bcryptCost),
     tokenTtlMs: configuration.authTokenTtlMs,
     jsonWebTokens,
-    staticMembers: identity.founders,
+    staticMembers: identity.initialMembers,
     memberLimits: configuration.memberLimits,
     hasOpenPeerPort: hasOpenPeerPort(configuration),
     forceNewCluster: configuration.forceNewCluster,
@@ -129,7 +129,7 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
   const { electionTimeoutMs, heartbeatIntervalMs } = configuration
   return {
     memberId: identity.memberId,
-    initialVoters: identity.founders.map(({ id }) => id),
+    initialVoters: identity.initialMembers.map(({ id }) => id),
     tickMs: heartbeatIntervalMs,
     electionTicks: Math.floor(electionTimeoutMs / heartbeatIntervalMs),
     heartbeatTicks: 1,

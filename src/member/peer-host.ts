@@ -59,7 +59,7 @@ export class PeerHost {
     this.#members = new KnownMembers(options)
     const admission = new Admission({
       memberId: identity.memberId,
-      initialIds: identity.founders.map(({ id }) => id),
+      initialIds: identity.initialMembers.map(({ id }) => id),
       identities: identities ?? newIdentities(randomPositiveId(environment.random)),
       isStored: identities !== undefined,
       hasData,
@@ -100,7 +100,7 @@ export class PeerHost {
     const { configuration, identity } = options
     const opened = new PeerHost(options)
     try {
-      const isAlone = identity.founders.every(({ id }) => id === identity.memberId)
+      const isAlone = identity.initialMembers.every(({ id }) => id === identity.memberId)
       if (!isAlone || configuration.listenPeerUrls !== undefined) await opened.listen()
       return opened
     } catch (error) {
@@ -284,7 +284,7 @@ class KnownMembers {
     if (replaces !== '' && hasOpenPeerPort(this.#options.configuration)) {
       await history.checkAnonymousReplacement(replaces, peerUrls)
     }
-    const { clusterId, founders } = this.#options.identity
+    const { clusterId, initialMembers } = this.#options.identity
     const joiningId =
       replaces === ''
         ? this.all.find((member) => haveSameUrls(member.peerUrls, peerUrls))?.id
@@ -294,7 +294,7 @@ class KnownMembers {
       PeerClusterMember.create({ memberId, name, peerUrls: [...peerUrls] })
     return PeerCluster.create({
       clusterId,
-      founders: founders.map(wire),
+      founders: initialMembers.map(wire),
       members: this.all.map(wire),
       joiningId: joiningId ?? 0n,
     })

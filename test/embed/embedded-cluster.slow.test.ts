@@ -96,8 +96,8 @@ test('every member logs the leader and each leader change', async () => {
 test('an initial member can start later than the others, but cannot restart without its data', async () => {
   const initialCluster = await parseInitialMembers()
   const start = (name: string) => createMetastore({ name, initialCluster })
-  const founders = await Promise.all(['a', 'b'].map(start))
-  await founders[0]?.store.put({ key: Buffer.from('key'), value: Buffer.from('value') })
+  const initialMembers = await Promise.all(['a', 'b'].map(start))
+  await initialMembers[0]?.store.put({ key: Buffer.from('key'), value: Buffer.from('value') })
 
   const late = await start('c')
   const { kvs } = await late.store.range({ key: Buffer.from('key') })
@@ -109,5 +109,5 @@ test('an initial member can start later than the others, but cannot restart with
       /^member [0-9a-f]{16} has already been bootstrapped, according to /,
     ),
   })
-  await Promise.all(founders.map((server) => server.close()))
+  await Promise.all(initialMembers.map((server) => server.close()))
 })

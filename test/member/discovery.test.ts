@@ -48,7 +48,7 @@ test('members find themselves by address, and agree on the IDs', async () => {
   expect(first.peerServerName).toBeUndefined()
   const one = configuredIdentity(first).identity
   const other = configuredIdentity(await discover(server, 'http://c.test:1')).identity
-  expect([other.clusterId, other.founders[1]?.id]).toEqual([one.clusterId, one.memberId])
+  expect([other.clusterId, other.initialMembers[1]?.id]).toEqual([one.clusterId, one.memberId])
 })
 
 test('https peers need a certificate for the domain, unless a CA is trusted', async () => {

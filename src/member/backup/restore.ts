@@ -114,7 +114,7 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   let contents: StateContents = read
   let records: PlannedRecords | undefined
   if (found !== undefined && topics.count > 0) {
-    const plan = new RestorePlan(topics, identity.founders, savedRevision + 1)
+    const plan = new RestorePlan(topics, identity.initialMembers, savedRevision + 1)
     const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)
     identity = { ...identity, clusterId }
     contents = plan.applyTo(read)
@@ -193,7 +193,7 @@ class ReadContents implements StateContents {
 }
 
 async function fill(directory: DataDirectory, contents: StateContents): Promise<void> {
-  const { engine: kind, founders, clusterId, memberId } = directory.identity
+  const { engine: kind, initialMembers, clusterId, memberId } = directory.identity
   const engine: ReplaceableEngine =
     kind === 'memory'
       ? new MemoryEngine()
@@ -204,7 +204,7 @@ async function fill(directory: DataDirectory, contents: StateContents): Promise<
     await createLogOfRestored({
       groupId: clusterId,
       memberId,
-      initialVoters: founders.map(({ id }) => id),
+      initialVoters: initialMembers.map(({ id }) => id),
       random: new SystemRandom(),
       storage: directory.storage,
       inMemory: kind === 'memory' ? await ReplicatedState.open(engine) : undefined,

@@ -42,9 +42,9 @@ export class Bootstrap {
   ) {
     this.hasData = hasData
     this.identity = known ?? configured.identity
-    const { founders, memberId } = this.identity
+    const { initialMembers, memberId } = this.identity
     // A joining member has peers even if it was the only initial member.
-    this.mustAskPeers = isJoining || (!hasData && founders.some(({ id }) => id !== memberId))
+    this.mustAskPeers = isJoining || (!hasData && initialMembers.some(({ id }) => id !== memberId))
     this.#configured = configured
     this.#options = options
   }
@@ -144,11 +144,11 @@ export class Bootstrap {
 
   #warnOfIgnoredFlags(logger: Logger): void {
     const { source, identity: configured } = this.#configured
-    const { founders, memberId } = this.identity
+    const { initialMembers, memberId } = this.identity
     // The ID of a member that joined later is not derived from its configuration.
-    if (source === undefined || founders.every(({ id }) => id !== memberId)) return
+    if (source === undefined || initialMembers.every(({ id }) => id !== memberId)) return
     // A cluster that was restored with records does not have the ID that its initial members imply.
-    const clusterId = clusterIdOf(founders.map(({ id }) => id))
+    const clusterId = clusterIdOf(initialMembers.map(({ id }) => id))
     if (memberId !== configured.memberId) {
       logger.warn(
         `${source} member ${toHexId(configured.memberId)}, but have no effect: ` +
@@ -175,14 +175,14 @@ export class Bootstrap {
 export function configuredIdentity(configuration: MemberConfiguration): ConfiguredIdentity {
   const { engine, name, initialCluster, initialClusterToken } = configuration
   const idOf = (peerUrls: readonly string[]) => initialMemberId(peerUrls, initialClusterToken)
-  const founders = initialCluster.map((member) => ({ id: idOf(member.peerUrls), ...member }))
+  const initialMembers = initialCluster.map((member) => ({ id: idOf(member.peerUrls), ...member }))
   return {
     identity: {
       engine,
       name,
       memberId: idOf(configuration.initialAdvertisePeerUrls),
-      clusterId: clusterIdOf(founders.map(({ id }) => id)),
-      founders,
+      clusterId: clusterIdOf(initialMembers.map(({ id }) => id)),
+      initialMembers,
     },
     source:
       configuration.identityGiven && configuration.initialClusterState === 'new'

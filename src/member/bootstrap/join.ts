@@ -66,8 +66,8 @@ export async function findCluster(
         }
         const { clusterId, joiningId: memberId } = cluster
         if (memberId !== 0n) {
-          const founders = cluster.founders.map(clusterMember)
-          const identity = { name, engine, clusterId, memberId, founders }
+          const initialMembers = cluster.founders.map(clusterMember)
+          const identity = { name, engine, clusterId, memberId, initialMembers }
           return { identity, members: cluster.members.map(clusterMember) }
         }
         const flag = `--peer-urls=${ownUrls.join(',')}`

@@ -428,7 +428,7 @@ export interface MemberIdentity {
    * The cluster's initial members, which are the voters at the start of the log. Includes this
    * member unless it joined later.
    */
-  readonly founders: readonly ClusterMember[]
+  readonly initialMembers: readonly ClusterMember[]
 }
 
 export interface ConfiguredIdentity {
@@ -450,6 +450,7 @@ const recordSchema = v.object({
   memberId: hexId,
   name: v.string(),
   /** Absent in records written before multi-member clusters were supported. */
+  /** The initial members. */
   founders: v.optional(
     v.array(
       v.object({
@@ -471,7 +472,7 @@ function encodeRecord(identity: MemberIdentity, holds: DirectoryContent): string
     clusterId: toHexId(identity.clusterId),
     memberId: toHexId(identity.memberId),
     name: identity.name,
-    founders: identity.founders.map((member) => ({ ...member, id: toHexId(member.id) })),
+    founders: identity.initialMembers.map((member) => ({ ...member, id: toHexId(member.id) })),
   }
   return `${JSON.stringify(record, undefined, 2)}\n`
 }
@@ -510,13 +511,13 @@ export function directoryError(message: string, cause?: unknown): MetastoreError
 
 function identityOf(record: MemberRecord): MemberIdentity {
   const memberId = BigInt(`0x${record.memberId}`)
-  const founders = record.founders?.map((member) => ({ ...member, id: BigInt(`0x${member.id}`) }))
+  const recorded = record.founders?.map((member) => ({ ...member, id: BigInt(`0x${member.id}`) }))
   return {
     engine: record.engine,
     clusterId: BigInt(`0x${record.clusterId}`),
     memberId,
     name: record.name,
-    founders: founders ?? [{ id: memberId, name: record.name, peerUrls: [] }],
+    initialMembers: recorded ?? [{ id: memberId, name: record.name, peerUrls: [] }],
   }
 }
 

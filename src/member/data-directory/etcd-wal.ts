@@ -32,11 +32,11 @@ function identityIn(records: readonly WalRecord[]): Omit<MemberIdentity, 'engine
   const entries = records.filter(({ type }) => type === entry)
   const expected = [checksum, metadata, snapshot, ...entries.map(() => entry), state, snapshot]
   if (records.map(({ type }) => type).join() !== expected.join()) return undefined
-  const founders = entries.map(({ data }) => addedMember(data))
+  const initialMembers = entries.map(({ data }) => addedMember(data))
   const ids = new Fields(records[1]?.data)
   const [memberId, clusterId] = [ids.number(1), ids.number(2)]
-  const own = founders.find(({ id }) => id === memberId)
-  return own && { clusterId, memberId, name: own.name, founders }
+  const own = initialMembers.find(({ id }) => id === memberId)
+  return own && { clusterId, memberId, name: own.name, initialMembers }
 }
 
 /** Decodes a raftpb.Entry that holds a raftpb.ConfChange, whose context is the member as JSON. */

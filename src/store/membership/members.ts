@@ -81,11 +81,11 @@ export class Members {
   }
 
   #attributesOf(id: bigint): Omit<MemberInfo, 'isLearner'> {
-    const founding = this.#parts.staticMembers.find((member) => member.id === id)
+    const initial = this.#parts.staticMembers.find((member) => member.id === id)
     const recorded = recordedMember(this.#parts.engine, id)
-    if (recorded === undefined) return { id, name: '', peerUrls: [], ...founding, clientUrls: [] }
+    if (recorded === undefined) return { id, name: '', peerUrls: [], ...initial, clientUrls: [] }
     const { peerUrls, clientUrls, replacedId } = recorded
-    const name = recorded.name === '' ? (founding?.name ?? '') : recorded.name
+    const name = recorded.name === '' ? (initial?.name ?? '') : recorded.name
     return {
       id,
       name,

@@ -25,7 +25,7 @@ function optionsIn(root: string, wal: string | undefined): DataDirectoryOptions 
     clusterId: 1n,
     memberId: 2n,
     name: 'a',
-    founders: [],
+    initialMembers: [],
   }
   return {
     disk: systemDisk,

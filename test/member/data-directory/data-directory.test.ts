@@ -9,9 +9,9 @@ import {
 import { systemDisk } from '../../../src/member/system/disk.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
-const founders = [{ id: 2n, name: 'one', peerUrls: ['http://one:1', 'http://one:2'] }]
+const initialMembers = [{ id: 2n, name: 'one', peerUrls: ['http://one:1', 'http://one:2'] }]
 const ids = { clusterId: 1n, memberId: 2n }
-const identity: MemberIdentity = { ...ids, engine: 'memory', name: 'one', founders }
+const identity: MemberIdentity = { ...ids, engine: 'memory', name: 'one', initialMembers }
 
 let folder: TemporaryFolder
 let root: string
@@ -100,8 +100,8 @@ describe("a member's data directory", () => {
   })
 
   test('keeps the member identity and initial members regardless of later flags', async () => {
-    const others = [...founders, { id: 3n, name: 'two', peerUrls: ['http://two:1'] }]
-    const whole = { ...identity, founders: others }
+    const others = [...initialMembers, { id: 3n, name: 'two', peerUrls: ['http://two:1'] }]
+    const whole = { ...identity, initialMembers: others }
     await make({ identity: whole })
     const asAnother = await open({ identity: { memberId: 9n, clusterId: 8n } })
     expect(asAnother.identity).toEqual(whole)
@@ -115,7 +115,7 @@ describe("a member's data directory", () => {
     const file = join(path, 'member.json')
     const { founders: _, ...record } = JSON.parse(await readFile(file, 'utf8'))
     await writeFile(file, JSON.stringify(record))
-    expect((await open()).identity.founders).toEqual([{ id: 2n, name: 'one', peerUrls: [] }])
+    expect((await open()).identity.initialMembers).toEqual([{ id: 2n, name: 'one', peerUrls: [] }])
   })
 
   test('has a folder for LevelDB with that engine', async () => {

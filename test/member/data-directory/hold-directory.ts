@@ -13,7 +13,7 @@ await DataDirectory.open({
       clusterId: 1n,
       memberId: 2n,
       name: 'one',
-      founders: [{ id: 2n, name: 'one', peerUrls: ['http://one:1'] }],
+      initialMembers: [{ id: 2n, name: 'one', peerUrls: ['http://one:1'] }],
     },
     source: undefined,
   },

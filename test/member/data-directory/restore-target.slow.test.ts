@@ -7,7 +7,13 @@ import { systemDisk } from '../../../src/member/system/disk.js'
 import { filesIn } from '../../storage/file-kinds.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
-const identity = { engine: 'level', clusterId: 1n, memberId: 2n, name: 'a', founders: [] } as const
+const identity = {
+  engine: 'level',
+  clusterId: 1n,
+  memberId: 2n,
+  name: 'a',
+  initialMembers: [],
+} as const
 let folder: TemporaryFolder
 const at = (path: string) => join(folder.path, path)
 

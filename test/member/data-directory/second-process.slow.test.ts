@@ -11,7 +11,7 @@ const identity = {
   clusterId: 1n,
   memberId: 2n,
   name: 'one',
-  founders: [{ id: 2n, name: 'one', peerUrls: ['http://one:1'] }],
+  initialMembers: [{ id: 2n, name: 'one', peerUrls: ['http://one:1'] }],
 } as const
 
 test('a second process is rejected, until kill -9 releases the lock', async () => {

@@ -54,8 +54,8 @@ export class RaftChecker {
     return this.leaders.size
   }
 
-  constructor(founders: readonly bigint[]) {
-    this.members = new ConfigurationModel(founders)
+  constructor(initialMembers: readonly bigint[]) {
+    this.members = new ConfigurationModel(initialMembers)
   }
 
   /** Whether the member's removal is committed. */

@@ -172,7 +172,7 @@ export class SimulatedBrokers {
 
   /** Creates the data directory if needed, so that members have readable IDs instead of hashes. */
   async #recordIdentity(memberId: bigint, disk: MemberDisk): Promise<void> {
-    const founders = this.ids.map((id) => ({
+    const initialMembers = this.ids.map((id) => ({
       id,
       name: `m${id}`,
       peerUrls: [`http://m${id}:2380`],
@@ -182,7 +182,7 @@ export class SimulatedBrokers {
       clusterId,
       memberId,
       name: `m${memberId}`,
-      founders,
+      initialMembers,
     } as const
     const configured = { identity, source: undefined }
     const directory = await DataDirectory.open({
