@@ -196,7 +196,7 @@ function connect(
   node: RaftNode,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
-  const { engine, headers, proposer, members, versions, clock, random } = context
+  const { engine, headers, proposer, members, versions, budget, clock, random } = context
   const { nextTurn, backgroundTurn, onOwnWrite, onBackgroundError } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
@@ -280,7 +280,17 @@ function connect(
     onPermissionsChanged: () => hub.permissionsChanged(),
   })
   return new ReplicatedStore({
-    ...context,
+    engine,
+    state,
+    node,
+    headers,
+    proposer,
+    members,
+    versions,
+    budget,
+    clock,
+    nextTurn,
+    backgroundTurn,
     auth,
     hub,
     leases,
@@ -291,7 +301,7 @@ function connect(
     publisher,
     memoryGuard,
     maxTxnOperations: limits.maxTxnOperations,
-    reads: new ReadBudget(context.budget.responses, nextTurn),
+    reads: new ReadBudget(budget.responses, nextTurn),
   })
 }
 

@@ -89,7 +89,8 @@ import type {
 } from './store.js'
 import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
 
-export interface ReplicatedStoreParts extends StoreContext {
+export interface ReplicatedStoreParts
+  extends Omit<StoreContext, 'random' | 'onOwnWrite' | 'onBackgroundError'> {
   readonly hub: WatchHub
   readonly leases: LeaseService
   readonly compactions: Compactions

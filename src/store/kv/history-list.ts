@@ -13,6 +13,8 @@ import type { StoreContext } from '../context.js'
 import { deletionEvent, keysOf, permissionsForRange, type Timeline } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
 
+type HistoryListParts = Pick<StoreContext, 'state' | 'proposer' | 'nextTurn'>
+
 const defaultChanges = 100
 const maxChanges = 1000
 /** No more changes are added to a response once it reaches this size. */
@@ -70,7 +72,7 @@ interface Slice {
 
 /** Reads one page of the history backwards, for History.List and Keys.Changes. */
 export class HistoryList {
-  readonly #parts: StoreContext
+  readonly #parts: HistoryListParts
   readonly #request: ListHistoryRequest
   readonly #options: CallOptions
   readonly #paging: Paging
@@ -83,7 +85,7 @@ export class HistoryList {
   #isTruncated = false
 
   constructor(
-    parts: StoreContext,
+    parts: HistoryListParts,
     request: ListHistoryRequest,
     options: CallOptions,
     paging: Paging,

@@ -7,7 +7,10 @@ import type { CallOptions } from '../store.js'
 import type { ReadBudget } from './read-budget.js'
 import { checkKey } from './request-checks.js'
 
-export type RollbackParts = StoreContext & { readonly reads: ReadBudget }
+export type RollbackParts = Pick<
+  StoreContext,
+  'state' | 'node' | 'headers' | 'proposer' | 'nextTurn'
+> & { readonly reads: ReadBudget }
 
 /** Reads one page of the differences between two revisions. */
 export async function diff(
