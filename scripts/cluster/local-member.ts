@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { ClusterService, MaintenanceService } from '../../src/api/grpc/generated/services.js'
 import { type Address, endpointOf } from '../../src/base/address.js'
+import { ClusterService, MaintenanceService } from '../../src/wire/generated/services.js'
 import {
   MemberAddRequest,
   MoveLeaderRequest,

@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { descriptorsFile } from './descriptors-file.js'
 import { fieldsFile } from './fields-file.js'
@@ -14,10 +15,10 @@ const descriptorDirectory = 'src/api/http/generated'
 const ownDirectories: ReadonlyMap<string, string> = new Map([
   ['metastore.v1.Peer', 'src/consensus/peers/generated'],
 ])
-const serviceDirectories = ['src/api/grpc/generated', ...ownDirectories.values()]
+const serviceDirectories = [messageDirectory, ...ownDirectories.values()]
 
 /** Directories that contain only generated files. */
-export const generatedDirectories = [messageDirectory, descriptorDirectory, ...serviceDirectories]
+export const generatedDirectories = [descriptorDirectory, ...serviceDirectories]
 
 /** Returns the contents of every generated file, keyed by its path relative to the project root. */
 export function generate(protoDirectory: string): Map<string, string> {
@@ -31,7 +32,11 @@ export function generate(protoDirectory: string): Map<string, string> {
   texts.set(`${messageDirectory}/request-fields.ts`, fieldsFile(protoFiles))
   texts.set(`${descriptorDirectory}/descriptors.ts`, descriptorsFile(protoFiles))
   for (const directory of serviceDirectories) {
-    texts.set(`${directory}/services.ts`, servicesFile(protoFiles, servedBy(protoFiles, directory)))
+    const messages = posix.relative(directory, 'src/wire/index.js')
+    texts.set(
+      `${directory}/services.ts`,
+      servicesFile(protoFiles, servedBy(protoFiles, directory), messages),
+    )
   }
   return texts
 }
@@ -39,8 +44,5 @@ export function generate(protoDirectory: string): Map<string, string> {
 function servedBy(files: readonly ProtoFile[], directory: string) {
   return files
     .flatMap(({ services }) => services)
-    .filter(
-      (service) =>
-        (ownDirectories.get(fullName(service)) ?? 'src/api/grpc/generated') === directory,
-    )
+    .filter((service) => (ownDirectories.get(fullName(service)) ?? messageDirectory) === directory)
 }

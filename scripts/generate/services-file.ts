@@ -3,10 +3,11 @@ import { camelCase, fullName, namespaceName, pascalCase } from './names.js'
 import type { ProtoFile } from './proto-files.js'
 import { generatedNotice, importLines, indented } from './text.js'
 
-/** Generates the module with a method table for each service. */
+/** Generates the module with each service's method descriptors. It imports codecs from `messages`. */
 export function servicesFile(
   files: readonly ProtoFile[],
   services: readonly protobuf.Service[],
+  messages: string,
 ): string {
   const typeNames = files.flatMap((file) => file.types.map((type) => type.name))
   const isUnique = (name: string): boolean =>
@@ -18,12 +19,7 @@ export function servicesFile(
     return isUnique(type.name) ? type.name : `${space}.${type.name}`
   }
   const tables = services.map((service) => serviceLines(service, isUnique, codec).join('\n'))
-  const imports = [
-    ...importLines(['MethodDescriptor'], '../../../net/rpc/method.js', 'import type'),
-    ...importLines([...used], '../../../wire/index.js'),
-    '',
-    'type Service = Readonly<Record<string, MethodDescriptor<unknown, unknown>>>',
-  ]
+  const imports = importLines([...used], messages)
   return `${generatedNotice}\n${imports.join('\n')}\n\n${tables.join('\n\n')}\n`
 }
 
@@ -40,7 +36,7 @@ function serviceLines(
   return [
     `export const ${pascalCase(service.name)}${version}Service = {`,
     ...indented(service.methodsArray.flatMap((method) => methodLines(method, codec))),
-    '} as const satisfies Service',
+    '} as const',
   ]
 }
 

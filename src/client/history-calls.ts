@@ -1,19 +1,7 @@
 import { readCanceledError } from '../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { type PointInTime as ParsedPoint, parsePointInTime } from '../base/time/point-in-time.js'
-import {
-  DiffRequest,
-  DiffResponse,
-  KeyInfoRequest,
-  KeyInfoResponse,
-  ListHistoryRequest,
-  ListHistoryResponse,
-  type MessageCodec,
-  ResolveTimeRequest,
-  ResolveTimeResponse,
-  RollbackRequest,
-  RollbackResponse,
-} from '../wire/index.js'
+import { HistoryService } from '../wire/generated/services.js'
 import type { ClientCallOptions, ClientConnection } from './context.js'
 import type { Method, RpcOptions } from './transport/rpc.js'
 
@@ -23,22 +11,6 @@ import type { Method, RpcOptions } from './transport/rpc.js'
  */
 export type PointInTime = Date | number | string
 
-function historyMethod<Request, Response>(
-  name: string,
-  request: MessageCodec<Request>,
-  response: MessageCodec<Response>,
-): Method<Request, Response> {
-  return { path: `/metastore.v1.History/${name}`, request, response }
-}
-
-export const historyMethods = {
-  list: historyMethod('List', ListHistoryRequest, ListHistoryResponse),
-  info: historyMethod('Info', KeyInfoRequest, KeyInfoResponse),
-  resolve: historyMethod('Resolve', ResolveTimeRequest, ResolveTimeResponse),
-  diff: historyMethod('Diff', DiffRequest, DiffResponse),
-  rollback: historyMethod('Rollback', RollbackRequest, RollbackResponse),
-}
-
 /** @throws MetastoreError `unimplemented` if the server has no History service */
 export async function callHistory<Request, Response>(
   { rpc }: Pick<ClientConnection, 'rpc'>,
@@ -46,7 +18,7 @@ export async function callHistory<Request, Response>(
   request: Partial<Request>,
   { signal, reason }: Pick<RpcOptions, 'signal' | 'reason'>,
 ): Promise<Response> {
-  const isRead = method.path !== historyMethods.rollback.path
+  const isRead = method.path !== HistoryService.rollback.path
   try {
     return await rpc.call(method, request, { signal, reason, repeatable: isRead })
   } catch (error) {
@@ -85,6 +57,6 @@ export function revisionOf(
   { signal }: ClientCallOptions,
 ): number | Promise<number> {
   if ('revision' in point) return point.revision
-  const resolved = callHistory(connection, historyMethods.resolve, point, { signal })
+  const resolved = callHistory(connection, HistoryService.resolve, point, { signal })
   return resolved.then(({ revision }) => revision)
 }

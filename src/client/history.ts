@@ -1,5 +1,6 @@
 import { readCanceledError } from '../base/cancel-signal.js'
 import { emptyBuffer } from '../base/encoding/bytes.js'
+import { HistoryService } from '../wire/generated/services.js'
 import {
   EventType,
   type KeyDiff,
@@ -9,13 +10,7 @@ import {
   type RevisionInfo as WireInfo,
 } from '../wire/index.js'
 import type { ClientCallOptions, ClientContext, Entry, MalformedValueOptions } from './context.js'
-import {
-  callHistory,
-  historyMethods,
-  type PointInTime,
-  parsePoint,
-  revisionOf,
-} from './history-calls.js'
+import { callHistory, type PointInTime, parsePoint, revisionOf } from './history-calls.js'
 import type { KeyCodec, KeyRange } from './keys.js'
 import { checkOptions } from './values.js'
 import type { ReasonOptions } from './writes.js'
@@ -167,7 +162,7 @@ async function* readHistory<Value>(
   let cursor = { before: 0, resumeAt: 0, limit: 100 }
   do {
     const request = { ...filter, ...cursor }
-    const page = await callHistory(context.connection, historyMethods.list, request, { signal })
+    const page = await callHistory(context.connection, HistoryService.list, request, { signal })
     const infos = new Map(page.infos.map((info) => [info.revision, info]))
     for (const { type, kv } of page.events) {
       if (signal?.aborted) throw readCanceledError(signal.reason)
@@ -191,7 +186,7 @@ export async function lastChange(
 ): Promise<RevisionInfo | undefined> {
   checkOptions(options, 'signal')
   const request = { keys: [keys.encode(key)] }
-  const [info] = (await callHistory(connection, historyMethods.info, request, options)).infos
+  const [info] = (await callHistory(connection, HistoryService.info, request, options)).infos
   return info === undefined || info.revision === 0 ? undefined : infoOf(info)
 }
 
@@ -221,7 +216,7 @@ export async function diff<Value>(
   let after: Buffer = emptyBuffer
   do {
     const request = { ...range, fromRevision: since, toRevision: revision, after, limit: pageSize }
-    const page = await callHistory(connection, historyMethods.diff, request, { signal })
+    const page = await callHistory(connection, HistoryService.diff, request, { signal })
     for (const each of page.diffs) changes.push(await differenceOf(context, each, options))
     revision = page.toRevision
     after = page.nextAfter
@@ -256,7 +251,7 @@ export async function rollback(
   const range = scopeOf(keys, prefix, options)
   const targetRevision = await revisionAt(context, to, { signal })
   const request = { ...range, targetRevision, ifUnchangedSince }
-  const response = await callHistory(connection, historyMethods.rollback, request, options)
+  const response = await callHistory(connection, HistoryService.rollback, request, options)
   const { header, restored, recreated, deleted, skipped } = response
   const skippedKeys = response.skippedKeys.map((key) => keys.decode(key))
   return { revision: header?.revision ?? 0, restored, recreated, deleted, skipped, skippedKeys }

@@ -28,7 +28,7 @@ export type {
   RollbackOptions,
   RollbackResult,
 } from './history.js'
-export { callHistory, historyMethods, type PointInTime, revisionOf } from './history-calls.js'
+export { callHistory, type PointInTime, revisionOf } from './history-calls.js'
 export type { KeyError } from './key-error.js'
 export type { Lease, LeaseOptions } from './lease.js'
 export type { LiveMap, LiveOptions } from './live/live.js'

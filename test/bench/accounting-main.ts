@@ -3,11 +3,11 @@
 
 import { ActivityLog } from '../../src/api/activity/index.js'
 import { clientAccounting } from '../../src/api/grpc/activity.js'
-import { KvService, WatchService } from '../../src/api/grpc/generated/services.js'
 import { anonymous } from '../../src/base/caller.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { RequestTiming } from '../../src/base/time/request-timing.js'
 import type { CallContext } from '../../src/net/rpc/call-context.js'
+import { KvService, WatchService } from '../../src/wire/generated/services.js'
 import { GetClientActivityRequest, PutRequest, WatchResponse } from '../../src/wire/index.js'
 import { FakeClock } from '../support/fake-clock.js'
 

@@ -1,7 +1,7 @@
 import { execFile, execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { KvService } from '../../src/api/grpc/generated/services.js'
+import { KvService } from '../../src/wire/generated/services.js'
 import { RangeRequest } from '../../src/wire/index.js'
 import { clusterFlags, initialClusterOf, type MemberSpec } from '../support/cluster-processes.js'
 import {

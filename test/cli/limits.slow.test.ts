@@ -1,6 +1,6 @@
 import { connect } from 'node:http2'
 import { describe, expect, test } from 'vitest'
-import { KvService, WatchService } from '../../src/api/grpc/generated/services.js'
+import { KvService, WatchService } from '../../src/wire/generated/services.js'
 import {
   PutRequest,
   RangeRequest,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { KvService, WatchService } from '../../src/api/grpc/generated/services.js'
+import { KvService, WatchService } from '../../src/wire/generated/services.js'
 import {
   PutRequest,
   WatchCreateRequest,

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, test } from 'vitest'
-import { LeaseService } from '../../src/api/grpc/generated/services.js'
 import { type Client, connect } from '../../src/client.js'
+import { LeaseService } from '../../src/wire/generated/services.js'
 import { LeaseRevokeRequest, LeaseTimeToLiveRequest } from '../../src/wire/index.js'
 import { ClusterProcesses } from '../support/cluster-processes.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'

@@ -1,8 +1,4 @@
-import {
-  AdminService,
-  KvService,
-  MaintenanceService,
-} from '../../src/api/grpc/generated/services.js'
+import { AdminService, KvService, MaintenanceService } from '../../src/wire/generated/services.js'
 import {
   HashKVRequest,
   PutRequest,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { KvService } from '../../src/api/grpc/generated/services.js'
+import { KvService } from '../../src/wire/generated/services.js'
 import { PutRequest, RangeRequest } from '../../src/wire/index.js'
 import { engineNames, startMember } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { KvService, WatchService } from '../../src/api/grpc/generated/services.js'
+import { KvService, WatchService } from '../../src/wire/generated/services.js'
 import { type Event, RangeRequest, WatchCreateRequest, WatchRequest } from '../../src/wire/index.js'
 import { engineNames, startMember } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'

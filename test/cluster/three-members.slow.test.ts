@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ClusterService } from '../../src/api/grpc/generated/services.js'
 import { initialMemberId } from '../../src/base/ids.js'
+import { ClusterService } from '../../src/wire/generated/services.js'
 import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { ClusterClients } from './cluster-clients.js'

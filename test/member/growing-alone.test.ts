@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
-import { ClusterService } from '../../src/api/grpc/generated/services.js'
+import { ClusterService } from '../../src/wire/generated/services.js'
 import { MemberAddRequest } from '../../src/wire/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { RawClient } from '../support/raw-client.js'

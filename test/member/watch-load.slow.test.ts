@@ -2,8 +2,8 @@ import { connect } from 'node:http2'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
-import { WatchService } from '../../src/api/grpc/generated/services.js'
 import type { Metastore, MetastoreOptions } from '../../src/index.js'
+import { WatchService } from '../../src/wire/generated/services.js'
 import {
   PutRequest,
   RequestOp,

@@ -2,14 +2,14 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { freePorts } from '../../src/embed/testing/free-ports.js'
+import type { Member } from '../../src/member/member.js'
 import {
   ClusterService,
   KvService,
   MaintenanceService,
   TopicsService,
-} from '../../src/api/grpc/generated/services.js'
-import { freePorts } from '../../src/embed/testing/free-ports.js'
-import type { Member } from '../../src/member/member.js'
+} from '../../src/wire/generated/services.js'
 import { readKeys, readRecords } from '../storage/filled-directory.js'
 import { entryPoint } from '../support/member-process.js'
 import { bytes } from '../support/requests.js'

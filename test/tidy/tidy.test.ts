@@ -72,7 +72,7 @@ const mayImport: Record<string, readonly string[]> = {
   ],
   embed: ['member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
   'embed/testing': ['embed', 'member', 'consensus/driver', 'consensus/raft'],
-  cli: ['member', 'transfer', 'api/grpc', 'topics/backup', 'client', 'net/dns', 'wire'],
+  cli: ['member', 'transfer', 'topics/backup', 'client', 'net/dns', 'wire'],
   ui: ['transfer'],
 }
 /** Files that use nothing from Node, so the web UI may import them too. */

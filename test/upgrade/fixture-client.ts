@@ -1,5 +1,5 @@
-import { AuthService, KvService } from '../../src/api/grpc/generated/services.js'
 import type { MethodDescriptor } from '../../src/net/rpc/method.js'
+import { AuthService, KvService } from '../../src/wire/generated/services.js'
 import type { MessageCodec } from '../../src/wire/index.js'
 import { RawClient } from '../support/raw-client.js'
 

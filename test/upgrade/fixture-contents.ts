@@ -10,7 +10,7 @@ import {
   MaintenanceService,
   TopicsService,
   WatchService,
-} from '../../src/api/grpc/generated/services.js'
+} from '../../src/wire/generated/services.js'
 import {
   type KeyValue,
   type RevisionInfo,

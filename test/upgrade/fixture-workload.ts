@@ -1,4 +1,6 @@
 // The requests that fill a fixture. Extend them when a release stores something new.
+
+import { freePort } from '../../src/embed/testing/free-ports.js'
 import {
   AuthService,
   ClusterService,
@@ -7,8 +9,7 @@ import {
   LeaseService,
   MaintenanceService,
   TopicsService,
-} from '../../src/api/grpc/generated/services.js'
-import { freePort } from '../../src/embed/testing/free-ports.js'
+} from '../../src/wire/generated/services.js'
 import {
   AlarmAction,
   AlarmType,

@@ -4,7 +4,7 @@ import {
   HistoryService,
   MaintenanceService,
   TopicsService,
-} from '../../src/api/grpc/generated/services.js'
+} from '../../src/wire/generated/services.js'
 import { AlarmAction, AlarmType, RevisionKind } from '../../src/wire/index.js'
 import { engineNames, startMember } from '../support/member-process.js'
 import { bytes } from '../support/requests.js'

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
 import { generate, generatedDirectories } from '../../scripts/generate/generate.js'
-import * as apiTables from '../../src/api/grpc/generated/services.js'
 import * as peerTables from '../../src/consensus/peers/generated/services.js'
+import * as apiTables from '../../src/wire/generated/services.js'
 import { nameOf, protoDirectory, services } from '../support/reflection.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

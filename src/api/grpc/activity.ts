@@ -4,6 +4,12 @@ import type { Clock } from '../../base/time/clock.js'
 import type { CallContext, Peer } from '../../net/rpc/call-context.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor, MethodInterceptor, StreamObserver } from '../../net/rpc/interceptor.js'
+import {
+  AdminService,
+  KvService,
+  MaintenanceService,
+  WatchService,
+} from '../../wire/generated/services.js'
 import type { TxnRequest, WatchRequest, WatchResponse } from '../../wire/index.js'
 import {
   type ActivityLog,
@@ -13,7 +19,6 @@ import {
   type Watches,
 } from '../activity/index.js'
 import { blocksByDesign } from './call-costs.js'
-import { AdminService, KvService, MaintenanceService, WatchService } from './generated/services.js'
 import { connectionCaller } from './origin.js'
 
 /** The keys that a request concerns. */

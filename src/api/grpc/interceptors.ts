@@ -3,8 +3,8 @@ import type { Clock, Timer } from '../../base/time/clock.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Store } from '../../store/store.js'
+import { KvService, MaintenanceService } from '../../wire/generated/services.js'
 import type { RangeRequest } from '../../wire/index.js'
-import { KvService, MaintenanceService } from './generated/services.js'
 import { identity, methodPermissions } from './permissions.js'
 
 export interface MemberInterceptorsOptions {

@@ -5,7 +5,7 @@ import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Sender } from '../../net/rpc/request-limits.js'
 import type { Credentials, Store } from '../../store/index.js'
-import { KvService } from './generated/services.js'
+import { KvService } from '../../wire/generated/services.js'
 import { withOrigin } from './origin.js'
 
 /**

@@ -8,8 +8,8 @@ import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { MethodDescriptor, Route } from '../../net/rpc/method.js'
 import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
 import { maxTxnElements, type Store } from '../../store/index.js'
+import { AuthService, KvService, TopicsService } from '../../wire/generated/services.js'
 import { BoundedReader, type MessageCodec, type ReadBounds } from '../../wire/index.js'
-import { AuthService, KvService, TopicsService } from './generated/services.js'
 import { credentialsOf } from './permissions.js'
 
 export interface RequestLimitOptions {

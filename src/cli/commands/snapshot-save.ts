@@ -1,4 +1,3 @@
-import { TopicsService } from '../../api/grpc/index.js'
 import { systemFileSystem } from '../../base/disk/file-system.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { connectStore, readSnapshot } from '../../client/index.js'
@@ -8,6 +7,7 @@ import {
   type SavedBackup,
   saveBackup,
 } from '../../topics/backup/index.js'
+import { TopicsService } from '../../wire/generated/services.js'
 import { counted, printLine, printProblem } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/command-definition.js'

@@ -3,12 +3,12 @@ import { isTemporaryError } from '../../base/errors/error-kinds.js'
 import { configurationError, hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { pause, systemClock } from '../../base/time/clock.js'
 import type { RemoteStore } from '../../client/index.js'
+import { AdminService } from '../../wire/generated/services.js'
 import {
   ActivityOrder,
-  GetClientActivityRequest,
-  GetClientActivityResponse,
-  GetPrefixSizesRequest,
-  GetPrefixSizesResponse,
+  type GetClientActivityRequest,
+  type GetPrefixSizesRequest,
+  type GetPrefixSizesResponse,
   SizeOrder,
 } from '../../wire/index.js'
 import { drained, printLine, printProblem } from '../output/printing.js'
@@ -30,17 +30,6 @@ const sizesRefreshMs = 10_000
 /** The most lone folders, such as `/` and `/registry/`, to descend through. */
 const maxDescents = 4
 const defaultTimeoutMs = 30_000
-
-const sizesMethod = {
-  path: '/metastore.v1.Admin/GetPrefixSizes',
-  request: GetPrefixSizesRequest,
-  response: GetPrefixSizesResponse,
-}
-const activityMethod = {
-  path: '/metastore.v1.Admin/GetClientActivity',
-  request: GetClientActivityRequest,
-  response: GetClientActivityResponse,
-}
 
 /** The order of the prefixes and of the clients for each value of `--sort`. */
 const orders = new Map<string, readonly [sizes: number, activity: number]>([
@@ -123,11 +112,15 @@ async function readTop(
 ): Promise<Top> {
   const options = { signal, repeatable: true, isRead: true, needsLeader: false }
   const readSizes = async () => {
-    let sizes = await store.call(sizesMethod, query.sizes, options)
+    let sizes = await store.call(AdminService.getPrefixSizes, query.sizes, options)
     for (let descents = 0; descents < maxDescents && sizes.childCount === 1; descents++) {
       const [only] = sizes.children
       if (only === undefined || only.isKey) break
-      const below = await store.call(sizesMethod, { ...query.sizes, prefix: only.prefix }, options)
+      const below = await store.call(
+        AdminService.getPrefixSizes,
+        { ...query.sizes, prefix: only.prefix },
+        options,
+      )
       // A lone folder of plain keys says more than a list of its keys.
       if (below.children.every(({ isKey }) => isKey)) break
       sizes = below
@@ -137,7 +130,7 @@ async function readTop(
   try {
     const [sizes, activity] = await Promise.all([
       knownSizes ?? readSizes(),
-      store.call(activityMethod, query.activity, options),
+      store.call(AdminService.getClientActivity, query.activity, options),
     ])
     return { prefix: query.sizes.prefix, sizes, activity }
   } catch (error) {

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
-import { TopicsService } from '../../api/grpc/index.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { acceptLossCommand } from '../../base/errors/accept-loss-command.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { nextTurn } from '../../base/time/timers.js'
 import type { RemoteStore } from '../../client/index.js'
+import { TopicsService } from '../../wire/generated/services.js'
 import {
   Broker,
   type ImpairedReplica,

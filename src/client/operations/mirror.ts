@@ -7,13 +7,12 @@ import { systemRandom } from '../../base/random.js'
 import { isReservedKey } from '../../base/reserved-keys.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { type Clock, pause } from '../../base/time/clock.js'
+import { TopicsService } from '../../wire/generated/services.js'
 import {
   DeleteRangeRequest,
   type Event,
   EventType,
   type KeyValue,
-  ListBrokersRequest,
-  ListBrokersResponse,
   PutRequest,
   type RangeRequest,
   type RangeResponse,
@@ -55,12 +54,6 @@ export type MirrorProgress =
   | { readonly kind: 'waiting'; readonly error: Error }
   /** The full comparison and copy is restarting. */
   | { readonly kind: 'restarting'; readonly error: Error }
-
-const listBrokers = {
-  path: '/metastore.v1.Topics/ListBrokers',
-  request: ListBrokersRequest,
-  response: ListBrokersResponse,
-}
 
 /** Per transaction. Servers accept 1.5 MiB by default. */
 const maxBatchBytes = 1024 * 1024
@@ -221,7 +214,7 @@ export class Mirror {
     if (this.#withTopics.has(store)) return true
     const options = { signal: this.#options.signal, repeatable: true }
     try {
-      const list = () => store.call(listBrokers, { linearizable: true }, options)
+      const list = () => store.call(TopicsService.listBrokers, { linearizable: true }, options)
       if ((await this.#retry(list)).brokers.length > 0) this.#withTopics.add(store)
     } catch (error) {
       if (!hasCode(error, 'unimplemented')) throw error

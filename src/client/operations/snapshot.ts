@@ -1,11 +1,12 @@
 import { hasCode } from '../../base/errors/errors.js'
 import { pause, systemClock } from '../../base/time/clock.js'
+import { MaintenanceService } from '../../wire/generated/services.js'
 import { SnapshotRequest, SnapshotResponse } from '../../wire/index.js'
 import { type ConnectOptions, remoteStoreOptions } from '../connect.js'
 import { Channel, callOn, type Link } from '../transport/channel.js'
 import { responsesOf } from '../transport/open-call.js'
 
-const path = '/etcdserverpb.Maintenance/Snapshot'
+const { path } = MaintenanceService.snapshot
 
 /**
  * Streams a snapshot from the first reachable server, with backpressure: the file in chunks, then

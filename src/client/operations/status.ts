@@ -1,13 +1,8 @@
 import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
-import {
-  type Member,
-  MemberListRequest,
-  MemberListResponse,
-  StatusRequest,
-  StatusResponse,
-} from '../../wire/index.js'
+import { ClusterService, MaintenanceService } from '../../wire/generated/services.js'
+import type { Member, MemberListResponse, StatusResponse } from '../../wire/index.js'
 import type { Method, Rpc } from '../transport/rpc.js'
 import { checkOptions } from '../values.js'
 import { type ClusterStatus, clusterStatusOf, type MemberReport } from './cluster-status.js'
@@ -19,17 +14,6 @@ export interface StatusOptions {
 }
 
 const defaultTimeoutMs = 3000
-
-const statusMethod = {
-  path: '/etcdserverpb.Maintenance/Status',
-  request: StatusRequest,
-  response: StatusResponse,
-}
-const memberListMethod = {
-  path: '/etcdserverpb.Cluster/MemberList',
-  request: MemberListRequest,
-  response: MemberListResponse,
-}
 
 /**
  * Asks all members for their status in parallel. It needs no leader.
@@ -96,7 +80,7 @@ class Survey {
 
   async #listMembers(endpoint: string): Promise<MemberListResponse> {
     try {
-      return await this.#call(endpoint, memberListMethod)
+      return await this.#call(endpoint, ClusterService.memberList)
     } catch (error) {
       if (!hasCode(error, 'learner-refuses')) throw error
       const message = `${endpoint} is a learner, which does not list the members: add the endpoint of a voting member`
@@ -122,7 +106,7 @@ class Survey {
   }
 
   #statusAt(endpoint: string): Promise<StatusResponse> {
-    const status = this.#statuses.get(endpoint) ?? this.#call(endpoint, statusMethod)
+    const status = this.#statuses.get(endpoint) ?? this.#call(endpoint, MaintenanceService.status)
     this.#statuses.set(endpoint, status)
     return status
   }

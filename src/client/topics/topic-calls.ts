@@ -4,59 +4,33 @@ import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-import {
-  AlterTopicConfigRequest,
-  AlterTopicConfigResponse,
-  AppendRequest,
-  AppendResponse,
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-  CreateTopicRequest,
-  CreateTopicResponse,
-  DeleteTopicRequest,
-  DeleteTopicResponse,
-  DescribeQuorumRequest,
-  DescribeQuorumResponse,
-  DescribeTopicRequest,
-  DescribeTopicResponse,
-  ListTopicsRequest,
-  ListTopicsResponse,
-  type MessageCodec,
-  ReadRequest,
-  ReadResponse,
-  Topic,
-  WaitRequest,
-  WaitResponse,
-} from '../../wire/index.js'
+import { TopicsService } from '../../wire/generated/services.js'
+import { type ReadRequest, Topic } from '../../wire/index.js'
 import type { ClientConnection } from '../context.js'
-import type { Rpc, RpcOptions } from '../transport/rpc.js'
+import type { Method, Rpc, RpcOptions } from '../transport/rpc.js'
 
 /** How long the server may wait for partitions to start or stop. */
-const partitionWaitMs = 30_000
+const waitsForPartitions = { serverWaitMs: 30_000 }
 const backoff = { firstMs: 20, maxMs: 1000 }
 
 type Signal = CancelSignal | undefined
 
 /** The methods of metastore.v1.Topics that the client uses. */
 export class TopicCalls {
-  readonly create = this.#method('CreateTopic', CreateTopicRequest, CreateTopicResponse)
-  readonly delete = this.#method('DeleteTopic', DeleteTopicRequest, DeleteTopicResponse)
-  readonly grow = this.#method(
-    'CreatePartitions',
-    CreatePartitionsRequest,
-    CreatePartitionsResponse,
-  )
-  readonly alter = this.#method(
-    'AlterTopicConfig',
-    AlterTopicConfigRequest,
-    AlterTopicConfigResponse,
-  )
-  readonly list = this.#method('ListTopics', ListTopicsRequest, ListTopicsResponse)
-  readonly append = this.#method('Append', AppendRequest, AppendResponse)
-  readonly read = this.#method('Read', ReadRequest, ReadResponse)
-  readonly wait = this.#method('Wait', WaitRequest, WaitResponse)
-  readonly quorum = this.#method('DescribeQuorum', DescribeQuorumRequest, DescribeQuorumResponse)
-  readonly #describe = this.#method('DescribeTopic', DescribeTopicRequest, DescribeTopicResponse)
+  readonly create = this.#method(TopicsService.createTopic, waitsForPartitions)
+  // A repeated delete could remove a topic that was created in between.
+  readonly delete = this.#method(TopicsService.deleteTopic, {
+    ...waitsForPartitions,
+    repeatable: false,
+  })
+  readonly grow = this.#method(TopicsService.createPartitions, waitsForPartitions)
+  readonly alter = this.#method(TopicsService.alterTopicConfig)
+  readonly list = this.#method(TopicsService.listTopics)
+  readonly append = this.#method(TopicsService.append)
+  readonly read = this.#method(TopicsService.read)
+  readonly wait = this.#method(TopicsService.wait)
+  readonly quorum = this.#method(TopicsService.describeQuorum)
+  readonly #describe = this.#method(TopicsService.describeTopic)
   readonly #rpc: Pick<Rpc, 'call'>
 
   constructor(rpc: Pick<Rpc, 'call'>) {
@@ -70,14 +44,9 @@ export class TopicCalls {
   }
 
   #method<Request extends object, Response>(
-    name: string,
-    request: MessageCodec<Request>,
-    response: MessageCodec<Response>,
+    method: Method<Request, Response>,
+    { serverWaitMs = 0, repeatable = true } = {},
   ): (init: Partial<Request>, signal?: Signal, options?: RpcOptions) => Promise<Response> {
-    const method = { path: `/metastore.v1.Topics/${name}`, request, response }
-    const serverWaitMs = /^(Create|Delete)/.test(name) ? partitionWaitMs : 0
-    // A repeated delete could remove a topic that was created in between.
-    const repeatable = name !== 'DeleteTopic'
     return async (init, signal, options) => {
       const { waitMs = serverWaitMs } = init as Partial<ReadRequest>
       try {

@@ -5,6 +5,7 @@ import { systemRandom } from '../../base/random.js'
 import { reasonHeader } from '../../base/reason.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { mentionsTlsFailure } from '../../net/tls/index.js'
+import { AuthService } from '../../wire/generated/services.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../../wire/index.js'
 import { Dialer, type DialerOptions } from './dialer.js'
 import { lacksCredentials, startAdvice, withDenialContext } from './error-context.js'
@@ -20,7 +21,6 @@ const firstProbeTimeoutMs = 1000
 const probeTimeoutMemory = 5
 /** Makes a leaderless member reject requests immediately, so the client can fail over. */
 const callMetadata = { hasleader: 'true' }
-const authenticatePath = '/etcdserverpb.Auth/Authenticate'
 
 const backoff = { firstMs: 20, maxMs: 1000 }
 
@@ -227,7 +227,7 @@ async function logIn(
   const request = { name: user, password }
   try {
     const link = { connection, metadata: callMetadata }
-    const start = callOn(link, authenticatePath, AuthenticateRequest.encode(request))
+    const start = callOn(link, AuthService.authenticate.path, AuthenticateRequest.encode(request))
     // Never canceled, because all users of the connection share this login.
     const { token } = await responseOf(start, undefined).then(
       (response) => AuthenticateResponse.decode(response),

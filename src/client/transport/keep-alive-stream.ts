@@ -1,12 +1,13 @@
 import { hasCode } from '../../base/errors/errors.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import type { CallEnd } from '../../net/rpc/client-connection.js'
+import { LeaseService } from '../../wire/generated/services.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../wire/index.js'
 import type { Link } from './channel.js'
 import { connectionLost, type GrpcCall } from './grpc-call.js'
 import { type CallReceiver, errorOf, type StartCall } from './open-call.js'
 
-const path = '/etcdserverpb.Lease/LeaseKeepAlive'
+const { path } = LeaseService.leaseKeepAlive
 const succeeded: CallEnd = { code: 0, message: '', refused: false }
 
 /** How long a renewal waits for its response before it is repeated on the standby stream. */

@@ -8,25 +8,23 @@ import {
 import { type Credentials, isStaleAuth, isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
+import { AuthService, KvService, LeaseService } from '../../wire/generated/services.js'
 import {
-  AuthenticateRequest,
-  AuthenticateResponse,
-  DeleteRangeRequest,
-  DeleteRangeResponse,
-  LeaseGrantRequest,
-  LeaseGrantResponse,
+  type DeleteRangeRequest,
+  type DeleteRangeResponse,
+  type LeaseGrantRequest,
+  type LeaseGrantResponse,
   type LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
-  LeaseRevokeRequest,
-  LeaseRevokeResponse,
-  type MessageCodec,
+  type LeaseRevokeRequest,
+  type LeaseRevokeResponse,
   onlyReads,
-  PutRequest,
-  PutResponse,
-  RangeRequest,
-  RangeResponse,
-  TxnRequest,
-  TxnResponse,
+  type PutRequest,
+  type PutResponse,
+  type RangeRequest,
+  type RangeResponse,
+  type TxnRequest,
+  type TxnResponse,
 } from '../../wire/index.js'
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from '../concurrency/index.js'
 import {
@@ -95,23 +93,23 @@ export class RemoteStore implements StoreCalls, Rpc {
   }
 
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
-    return this.#read(methods.range, request, options)
+    return this.#read(KvService.range, request, options)
   }
 
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse> {
-    return this.call(methods.put, request, options)
+    return this.call(KvService.put, request, options)
   }
 
   deleteRange(
     request: Partial<DeleteRangeRequest>,
     options?: CallOptions,
   ): Promise<DeleteRangeResponse> {
-    return this.call(methods.deleteRange, request, options)
+    return this.call(KvService.deleteRange, request, options)
   }
 
   txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
     const asRead = onlyReads(request) && { repeatable: true, isRead: true }
-    return this.call(methods.txn, request, { ...options, ...asRead })
+    return this.call(KvService.txn, request, { ...options, ...asRead })
   }
 
   /** Retried if the response is lost; an orphaned lease simply expires. */
@@ -121,7 +119,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   ): Promise<LeaseGrantResponse> {
     const prepare = (link: Link): void => this.#keepAlives.prepare(link, request.ttl ?? 0)
     const retried = { ...options, repeatable: true }
-    return this.#call(methods.leaseGrant, request, retried, writeCanceledError, prepare)
+    return this.#call(LeaseService.leaseGrant, request, retried, writeCanceledError, prepare)
   }
 
   /** Retried if the response is lost, so it may fail with `lease-not-found`. */
@@ -129,7 +127,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     request: Partial<LeaseRevokeRequest>,
     options?: CallOptions,
   ): Promise<LeaseRevokeResponse> {
-    return this.call(methods.leaseRevoke, request, { ...options, repeatable: true })
+    return this.call(LeaseService.leaseRevoke, request, { ...options, repeatable: true })
   }
 
   /** Renews once. Unlike other requests, it does not wait for watches to be created. */
@@ -220,7 +218,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     if (this.#closing.aborted) throw new MetastoreError('client-closed')
     return new RemoteStore({
       ...this.#optionsFor(endpoint),
-      authenticateElsewhere: (request) => this.#read(methods.authenticate, request),
+      authenticateElsewhere: (request) => this.#read(AuthService.authenticate, request),
     })
   }
 
@@ -348,22 +346,4 @@ function credentialsOf({ login, token, certificateUser }: ChannelOptions): Crede
   if (login !== undefined) return 'password'
   if (token) return 'token'
   return certificateUser === undefined ? 'none' : 'certificate'
-}
-
-function etcdMethod<Request, Response>(
-  name: string,
-  request: MessageCodec<Request>,
-  response: MessageCodec<Response>,
-): Method<Request, Response> {
-  return { path: `/etcdserverpb.${name}`, request, response }
-}
-
-const methods = {
-  authenticate: etcdMethod('Auth/Authenticate', AuthenticateRequest, AuthenticateResponse),
-  range: etcdMethod('KV/Range', RangeRequest, RangeResponse),
-  put: etcdMethod('KV/Put', PutRequest, PutResponse),
-  deleteRange: etcdMethod('KV/DeleteRange', DeleteRangeRequest, DeleteRangeResponse),
-  txn: etcdMethod('KV/Txn', TxnRequest, TxnResponse),
-  leaseGrant: etcdMethod('Lease/LeaseGrant', LeaseGrantRequest, LeaseGrantResponse),
-  leaseRevoke: etcdMethod('Lease/LeaseRevoke', LeaseRevokeRequest, LeaseRevokeResponse),
 }

@@ -6,6 +6,7 @@ import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import { areTimersFaked, setImmediate } from '../../base/time/timers.js'
 import { closedReason, connectTls, describeTlsFailure } from '../../net/tls/index.js'
+import { AuthService, HealthService } from '../../wire/generated/services.js'
 import { type CallOwner, type CallStream, connectionLost, GrpcCall } from './grpc-call.js'
 import { createGrpcChannel } from './grpc-channel.js'
 import { Liveness } from './liveness.js'
@@ -56,7 +57,7 @@ export interface CallRequest {
 
 /** Any response will do, including UNIMPLEMENTED. */
 const probeRequest: CallRequest = {
-  path: '/grpc.health.v1.Health/Check',
+  path: HealthService.check.path,
   metadata: {},
   message: Buffer.alloc(0),
 }
@@ -130,7 +131,7 @@ export class ServerConnection {
     const stream = createCall(channel, path)
     const call = new GrpcCall(stream, this.#metadataOf(metadata), receiver, this.#callOwner)
     this.#calls.set(call, request)
-    if (path.endsWith('/Authenticate')) this.#login = call
+    if (path === AuthService.authenticate.path) this.#login = call
     if (message !== undefined) call.send(message)
     if (!staysOpen) stream.halfClose()
     return call

@@ -1,5 +1,6 @@
 import { hasCode } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
+import { WatchService } from '../../wire/generated/services.js'
 import { type Event, WatchRequest, WatchResponse } from '../../wire/index.js'
 import type { Link } from './channel.js'
 import type { GrpcCall } from './grpc-call.js'
@@ -7,7 +8,7 @@ import { errorOf, errorOfRejection } from './open-call.js'
 import type { RemoteWatch } from './remote-watch.js'
 import { isPastEnd, unsharedEnd } from './unshared-range.js'
 
-const path = '/etcdserverpb.Watch/Watch'
+const { path } = WatchService.watch
 /** The watch ID of a response to a progress request. */
 const noWatchId = -1n
 const maxUnansweredCreates = 256

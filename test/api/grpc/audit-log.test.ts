@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { type AuditEvent, AuditLog } from '../../../src/api/grpc/audit/audit-log.js'
 import { auditClassOf } from '../../../src/api/grpc/audit/audit-methods.js'
-import * as services from '../../../src/api/grpc/generated/services.js'
 import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
+import * as services from '../../../src/wire/generated/services.js'
 import { TxnRequest, TxnResponse } from '../../../src/wire/index.js'
 
 const bytes = (text: string) => Buffer.from(text)

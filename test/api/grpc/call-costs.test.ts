@@ -8,7 +8,6 @@ import {
   SimpleSpanProcessor,
 } from '@opentelemetry/sdk-trace-base'
 import { describe, expect, test } from 'vitest'
-import { KvService } from '../../../src/api/grpc/generated/services.js'
 import {
   callCosts,
   errorMapping,
@@ -17,6 +16,7 @@ import {
 } from '../../../src/api/grpc/index.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { systemClock } from '../../../src/base/time/clock.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import {
   DeleteRangeRequest,
   PutRequest,

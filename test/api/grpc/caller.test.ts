@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import * as services from '../../../src/api/grpc/generated/services.js'
 import type { Caller } from '../../../src/base/caller.js'
 import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
+import * as services from '../../../src/wire/generated/services.js'
 import { LeaderKey, RangeResponse } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'
 import { serveMember } from './member.js'

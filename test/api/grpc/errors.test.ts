@@ -1,9 +1,9 @@
 import { status } from '@grpc/grpc-js'
 import { describe, expect, test } from 'vitest'
 import { statusNumbers } from '../../../src/api/grpc/error-mapping.js'
-import { KvService, WatchService } from '../../../src/api/grpc/generated/services.js'
 import { type ErrorCode, errorCatalogue } from '../../../src/base/errors/error-catalogue.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { KvService, WatchService } from '../../../src/wire/generated/services.js'
 import { PutRequest, RangeRequest } from '../../../src/wire/index.js'
 import { type ServedMember, serveMember } from './member.js'
 

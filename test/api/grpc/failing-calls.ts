@@ -1,11 +1,11 @@
 import type { Metadata } from '@grpc/grpc-js'
+import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import {
   ClusterService,
   KvService,
   LeaseService,
   MaintenanceService,
-} from '../../../src/api/grpc/generated/services.js'
-import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
+} from '../../../src/wire/generated/services.js'
 import {
   CompactionRequest,
   DeleteRangeRequest,

@@ -1,14 +1,6 @@
 import { Metadata } from '@grpc/grpc-js'
 import { vi } from 'vitest'
 import {
-  HealthService,
-  KvService,
-  LeaseService,
-  LockService,
-  MaintenanceService,
-  WatchService,
-} from '../../../src/api/grpc/generated/services.js'
-import {
   type FileHandle,
   type FileSystem,
   systemFileSystem,
@@ -16,6 +8,14 @@ import {
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { PendingRequests } from '../../../src/consensus/driver/pending-requests.js'
 import { ReplaceableLevelEngine } from '../../../src/store/engine/index.js'
+import {
+  HealthService,
+  KvService,
+  LeaseService,
+  LockService,
+  MaintenanceService,
+  WatchService,
+} from '../../../src/wire/generated/services.js'
 import {
   AlarmAction,
   AlarmRequest,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { HealthService } from '../../../src/api/grpc/generated/services.js'
+import { HealthService } from '../../../src/wire/generated/services.js'
 import { AlarmType, HealthCheckRequest, ServingStatus } from '../../../src/wire/index.js'
 import { runningCalls } from '../../support/hosts.js'
 import { waitFor } from '../../support/wait-for.js'

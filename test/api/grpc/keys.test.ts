@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { KeysService } from '../../../src/api/grpc/generated/services.js'
+import { KeysService } from '../../../src/wire/generated/services.js'
 import {
   LeasedRequest,
   ListKeysRequest,

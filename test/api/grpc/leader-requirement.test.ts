@@ -6,7 +6,7 @@ import {
   LeaseService,
   LockService,
   WatchService,
-} from '../../../src/api/grpc/generated/services.js'
+} from '../../../src/wire/generated/services.js'
 import {
   HealthCheckRequest,
   LeaseKeepAliveRequest,

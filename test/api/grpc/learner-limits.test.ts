@@ -5,7 +5,7 @@ import {
   KvService,
   LockService,
   MaintenanceService,
-} from '../../../src/api/grpc/generated/services.js'
+} from '../../../src/wire/generated/services.js'
 import {
   HealthCheckRequest,
   LockRequest,

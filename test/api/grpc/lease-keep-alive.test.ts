@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { KvService, LeaseService } from '../../../src/wire/generated/services.js'
 import { LeaseKeepAliveRequest, RangeRequest } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'
 import { type FakeStore, header } from './fake-store.js'

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { LockService } from '../../../src/api/grpc/generated/services.js'
+import { LockService } from '../../../src/wire/generated/services.js'
 import { LockRequest } from '../../../src/wire/index.js'
 import { testHost } from '../../support/hosts.js'
 import { RawClient } from '../../support/raw-client.js'

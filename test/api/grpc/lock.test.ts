@@ -1,8 +1,8 @@
 import { connect as connectHttp2 } from 'node:http2'
 import { describe, expect, test } from 'vitest'
-import { ElectionService, LockService } from '../../../src/api/grpc/generated/services.js'
 import { connect } from '../../../src/index.js'
 import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
+import { ElectionService, LockService } from '../../../src/wire/generated/services.js'
 import {
   CampaignRequest,
   LeaderKey,

@@ -2,15 +2,11 @@ import { once } from 'node:events'
 import type { PeerCertificate } from 'node:tls'
 import { describe, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
-import {
-  ElectionService,
-  KvService,
-  LockService,
-} from '../../../src/api/grpc/generated/services.js'
 import { withOrigin } from '../../../src/api/grpc/origin.js'
 import { anonymous } from '../../../src/base/caller.js'
 import { Metastore, MetastoreCluster, TestClock } from '../../../src/index.js'
 import type { Store } from '../../../src/store/index.js'
+import { ElectionService, KvService, LockService } from '../../../src/wire/generated/services.js'
 import { CampaignRequest, LockRequest, PutRequest, RevisionKind } from '../../../src/wire/index.js'
 import { hostKinds } from '../../support/hosts.js'
 import { bytes } from '../../support/requests.js'

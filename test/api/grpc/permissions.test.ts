@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import * as services from '../../../src/api/grpc/generated/services.js'
 import { allowedCallers } from '../../../src/api/grpc/permissions.js'
+import * as services from '../../../src/wire/generated/services.js'
 
 test('every method has an access rule', () => {
   const paths = Object.values(services).flatMap((service) =>

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { KvService } from '../../../src/api/grpc/generated/services.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import { KeyValue, RangeRequest, RangeResponse } from '../../../src/wire/index.js'
 import { runningCalls } from '../../support/hosts.js'
 import { waitFor } from '../../support/wait-for.js'

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import {
   ServerReflectionV1alphaService,
   ServerReflectionV1Service,
-} from '../../../src/api/grpc/generated/services.js'
+} from '../../../src/wire/generated/services.js'
 import { reflectionV1 } from '../../../src/wire/index.js'
 import { serveMember } from './member.js'
 

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
+import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import {
   AdminService,
   ClusterService,
   KvService,
   LeaseService,
   MaintenanceService,
-} from '../../../src/api/grpc/generated/services.js'
-import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
+} from '../../../src/wire/generated/services.js'
 import {
   AlarmRequest,
   AlarmType,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { WatchService } from '../../../src/api/grpc/generated/services.js'
+import { WatchService } from '../../../src/wire/generated/services.js'
 import {
   WatchCancelRequest,
   WatchCreateRequest,

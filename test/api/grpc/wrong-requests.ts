@@ -1,4 +1,4 @@
-import { LeaseService } from '../../../src/api/grpc/generated/services.js'
+import { LeaseService } from '../../../src/wire/generated/services.js'
 import {
   Compare,
   DowngradeAction,

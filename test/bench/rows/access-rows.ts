@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { AuthService, KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
+import { AuthService, KvService, LeaseService } from '../../../src/wire/generated/services.js'
 import {
   AuthEnableRequest,
   AuthenticateRequest,

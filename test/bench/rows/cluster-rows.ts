@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import { PutRequest, TxnRequest } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'
 import { h2load } from '../load/h2load.js'

@@ -1,4 +1,4 @@
-import { WatchService } from '../../../src/api/grpc/generated/services.js'
+import { WatchService } from '../../../src/wire/generated/services.js'
 import { WatchCreateRequest, WatchRequest } from '../../../src/wire/index.js'
 import { RawClient } from '../../support/raw-client.js'
 import { closedLoopOf, durationOf, fillOf } from '../load/jobs.js'

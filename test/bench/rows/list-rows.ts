@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import { PutRequest, RangeRequest } from '../../../src/wire/index.js'
 import { RawClient } from '../../support/raw-client.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'

@@ -2,8 +2,8 @@ import { createWriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as pause } from 'node:timers/promises'
-import { KvService, MaintenanceService } from '../../../src/api/grpc/generated/services.js'
 import { readSnapshot } from '../../../src/client/index.js'
+import { KvService, MaintenanceService } from '../../../src/wire/generated/services.js'
 import {
   CompactionRequest,
   DeleteRangeRequest,

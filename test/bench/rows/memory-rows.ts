@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../../../src/wire/index.js'
 import { RawClient } from '../../support/raw-client.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'

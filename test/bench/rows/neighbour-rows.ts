@@ -1,4 +1,4 @@
-import { AuthService, KvService } from '../../../src/api/grpc/generated/services.js'
+import { AuthService, KvService } from '../../../src/wire/generated/services.js'
 import { AuthenticateRequest, PutRequest } from '../../../src/wire/index.js'
 import { type Calls, messageAt } from '../load/calls.js'
 import type { Flood } from '../load/job.js'

@@ -1,4 +1,4 @@
-import { KvService, MaintenanceService } from '../../../src/api/grpc/generated/services.js'
+import { KvService, MaintenanceService } from '../../../src/wire/generated/services.js'
 import {
   PutRequest,
   RangeRequest,

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { TopicsService } from '../../../src/api/grpc/generated/services.js'
+import { TopicsService } from '../../../src/wire/generated/services.js'
 import {
   CreateTopicRequest,
   DeleteTopicRequest,

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { mkdirSync, rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { ClusterService } from '../../../src/api/grpc/generated/services.js'
+import { ClusterService } from '../../../src/wire/generated/services.js'
 import { MemberListRequest } from '../../../src/wire/index.js'
 import { testHost } from '../../support/hosts.js'
 import { entryPoint } from '../../support/member-process.js'

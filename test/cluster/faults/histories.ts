@@ -1,5 +1,5 @@
-import { WatchService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
+import { WatchService } from '../../../src/wire/generated/services.js'
 import {
   type Event,
   EventType,

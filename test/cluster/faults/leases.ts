@@ -1,5 +1,5 @@
-import { KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
+import { KvService, LeaseService } from '../../../src/wire/generated/services.js'
 import { LeaseGrantRequest, LeaseKeepAliveRequest, PutRequest } from '../../../src/wire/index.js'
 import type { Histories } from './histories.js'
 import type { Member } from './roster.js'

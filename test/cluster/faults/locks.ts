@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { LeaseService, LockService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
+import { LeaseService, LockService } from '../../../src/wire/generated/services.js'
 import { LeaseGrantRequest } from '../../../src/wire/index.js'
 import { type Call, isLinearizable, type SequentialModel } from '../../sim/check/linearizability.js'
 import { Violation } from '../../sim/check/violation.js'

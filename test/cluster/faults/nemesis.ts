@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { AdminService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
+import { AdminService } from '../../../src/wire/generated/services.js'
 import { idleConnections } from '../../support/idle-connections.js'
 import { waitFor } from '../../support/wait-for.js'
 import type { Histories } from './histories.js'

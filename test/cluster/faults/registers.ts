@@ -1,5 +1,5 @@
-import { KvService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import {
   Compare,
   CompareResult,

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
-import { ClusterService } from '../../../src/api/grpc/generated/services.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
+import { ClusterService } from '../../../src/wire/generated/services.js'
 import { MemberAddRequest } from '../../../src/wire/index.js'
 import { type ServerProcess, startMember } from '../../support/member-process.js'
 import { RawClient } from '../../support/raw-client.js'

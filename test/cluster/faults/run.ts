@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { KvService, MaintenanceService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
+import { KvService, MaintenanceService } from '../../../src/wire/generated/services.js'
 import { HashKVRequest, PutRequest } from '../../../src/wire/index.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { waitFor } from '../../support/wait-for.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import { DeleteRangeRequest, RangeRequest, TxnRequest } from '../../../src/wire/index.js'
 import { type ServerProcess, startEtcd } from '../../support/member-process.js'
 import { RawClient } from '../../support/raw-client.js'

@@ -1,13 +1,13 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
+import { freePort } from '../../../src/embed/testing/free-ports.js'
 import {
   AuthService,
   HistoryService,
   KvService,
   LeaseService,
   MaintenanceService,
-} from '../../../src/api/grpc/generated/services.js'
-import { freePort } from '../../../src/embed/testing/free-ports.js'
+} from '../../../src/wire/generated/services.js'
 import {
   AuthUserAddRequest,
   CompactionRequest,

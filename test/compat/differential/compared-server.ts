@@ -1,4 +1,4 @@
-import { KvService, LeaseService, WatchService } from '../../../src/api/grpc/generated/services.js'
+import { KvService, LeaseService, WatchService } from '../../../src/wire/generated/services.js'
 import {
   type Event,
   LeaseGrantRequest,

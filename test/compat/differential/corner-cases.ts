@@ -1,5 +1,5 @@
-import { KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
 import type { Codec } from '../../../src/base/encoding/bytes.js'
+import { KvService, LeaseService } from '../../../src/wire/generated/services.js'
 import {
   CompactionRequest,
   Compare,

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
+import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import {
   KvService,
   LeaseService,
   MaintenanceService,
   WatchService,
-} from '../../../src/api/grpc/generated/services.js'
-import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
+} from '../../../src/wire/generated/services.js'
 import { Event, KeyValue, type ResponseHeader } from '../../../src/wire/index.js'
 import { startEtcd } from '../../support/member-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'

@@ -1,4 +1,4 @@
-import { MaintenanceService } from '../../../src/api/grpc/generated/services.js'
+import { MaintenanceService } from '../../../src/wire/generated/services.js'
 import { HashKVRequest } from '../../../src/wire/index.js'
 import type { Draw } from './draw.js'
 import type { KnownState } from './known-state.js'

@@ -1,4 +1,4 @@
-import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import {
   CompactionRequest,
   DeleteRangeRequest,

@@ -1,4 +1,4 @@
-import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import { Compare, RangeRequest, RequestOp, TxnRequest } from '../../../src/wire/index.js'
 import type { Draw } from './draw.js'
 import { drawDeleteRequest, drawPutRequest, drawRangeRequest } from './generate-key-values.js'

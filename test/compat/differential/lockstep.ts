@@ -1,4 +1,4 @@
-import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import { PutRequest, type RangeRequest } from '../../../src/wire/index.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { waitFor } from '../../support/wait-for.js'

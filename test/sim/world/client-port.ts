@@ -1,4 +1,3 @@
-import { KvService } from '../../../src/api/grpc/generated/services.js'
 import { errorMapping } from '../../../src/api/grpc/index.js'
 import type { CancelSignal } from '../../../src/base/cancel-signal.js'
 import { emptyBuffer } from '../../../src/base/encoding/bytes.js'
@@ -10,6 +9,7 @@ import { CallCounts } from '../../../src/net/rpc/call-counts.js'
 import { RunningCalls } from '../../../src/net/rpc/host.js'
 import { type UnaryRoute, unary } from '../../../src/net/rpc/method.js'
 import type { CallTransport } from '../../../src/net/rpc/server-call.js'
+import { KvService } from '../../../src/wire/generated/services.js'
 import { PutResponse } from '../../../src/wire/index.js'
 
 /** A write's response, or the status seen by its client and the underlying error. */

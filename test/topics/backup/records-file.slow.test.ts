@@ -2,7 +2,6 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { brotliDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { TopicsService } from '../../../src/api/grpc/index.js'
 import { WorkCounts } from '../../../src/api/http/index.js'
 import { systemFileSystem as files } from '../../../src/base/disk/file-system.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
@@ -18,6 +17,7 @@ import {
 import { exportPage } from '../../../src/topics/partitions/records/record-export.js'
 import { MemoryRecordStore } from '../../../src/topics/partitions/records/record-store.js'
 import { Records } from '../../../src/topics/partitions/records/records.js'
+import { TopicsService } from '../../../src/wire/generated/services.js'
 import {
   AppendRequest,
   ExportRecordsResponse,

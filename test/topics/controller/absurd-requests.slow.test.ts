@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { TopicsService } from '../../../src/api/grpc/generated/services.js'
 import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
+import { TopicsService } from '../../../src/wire/generated/services.js'
 import { damagedMessage } from '../../api/grpc/fuzz/random-message.js'
 import { cases } from '../../support/effort.js'
 import { nameOf, services } from '../../support/reflection.js'

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { TopicsService } from '../../../src/api/grpc/generated/services.js'
+import { TopicsService } from '../../../src/wire/generated/services.js'
 import {
   Broker,
   CreatePartitionsRequest,

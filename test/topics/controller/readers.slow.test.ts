@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TopicsService } from '../../../src/api/grpc/generated/services.js'
+import { TopicsService } from '../../../src/wire/generated/services.js'
 import { ReadRequest } from '../../../src/wire/index.js'
 import { TopicsCluster } from './topics-cluster.js'
 

@@ -1,8 +1,8 @@
-import { TopicsService } from '../../../src/api/grpc/generated/services.js'
 import {
   MetastoreCluster,
   type MetastoreClusterOptions,
 } from '../../../src/embed/testing/metastore-cluster.js'
+import { TopicsService } from '../../../src/wire/generated/services.js'
 import {
   AppendRequest,
   CreateTopicRequest,

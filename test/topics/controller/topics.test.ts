@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { TopicsService, WatchService } from '../../../src/api/grpc/generated/services.js'
 import { prefixRange } from '../../../src/base/encoding/bytes.js'
+import { TopicsService, WatchService } from '../../../src/wire/generated/services.js'
 import {
   EventType,
   ReadRequest,

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { MaintenanceService } from '../../../src/api/grpc/generated/services.js'
+import { MaintenanceService } from '../../../src/wire/generated/services.js'
 import { ClusterClients } from '../../cluster/cluster-clients.js'
 import {
   allocateMemberSpecs,

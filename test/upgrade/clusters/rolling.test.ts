@@ -1,14 +1,14 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { isOlder } from '../../../src/base/version.js'
+import { historyVersion } from '../../../src/store/mvcc/release.js'
 import {
   AuthService,
   HistoryService,
   KvService,
   LeaseService,
   TopicsService,
-} from '../../../src/api/grpc/generated/services.js'
-import { isOlder } from '../../../src/base/version.js'
-import { historyVersion } from '../../../src/store/mvcc/release.js'
+} from '../../../src/wire/generated/services.js'
 import {
   AuthUserAddRequest,
   CreateTopicRequest,

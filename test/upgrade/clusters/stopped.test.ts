@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { AdminService, KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
+import { AdminService, KvService, LeaseService } from '../../../src/wire/generated/services.js'
 import {
   DeleteRangeRequest,
   LeaseTimeToLiveRequest,

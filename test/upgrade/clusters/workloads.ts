@@ -6,7 +6,7 @@ import {
   LeaseService,
   TopicsService,
   WatchService,
-} from '../../../src/api/grpc/generated/services.js'
+} from '../../../src/wire/generated/services.js'
 import {
   AppendRequest,
   type KeyValue,

@@ -3,9 +3,9 @@ import { MetastoreError } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import { type Route, unary } from '../../../net/rpc/method.js'
 import type { CallOptions, Store } from '../../../store/store.js'
+import { AdminService } from '../../../wire/generated/services.js'
 import { GetClusterStatusResponse, MemberStatus } from '../../../wire/index.js'
 import { storeRoute } from '../call-options.js'
-import { AdminService } from '../generated/services.js'
 
 /** Provides member statuses. Each member reports its own. */
 export interface MemberStatuses {

@@ -1,8 +1,8 @@
 import type { MethodDescriptor, Route } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
+import { AuthService } from '../../../wire/generated/services.js'
 import type { ChangeAuth, MessageCodec, ResponseHeader } from '../../../wire/index.js'
 import { storeRoute } from '../call-options.js'
-import { AuthService } from '../generated/services.js'
 
 /** etcdserverpb.Auth. */
 export function authRoutes({ auth }: Store): Route[] {

@@ -3,6 +3,7 @@ import { hasCode } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import type { Route } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
+import { AdminService } from '../../../wire/generated/services.js'
 import type {
   GetClientActivityRequest,
   GetClientActivityResponse,
@@ -10,7 +11,6 @@ import type {
 } from '../../../wire/index.js'
 import { type ActivityLog, mergeReports } from '../../activity/index.js'
 import { storeRoute } from '../call-options.js'
-import { AdminService } from '../generated/services.js'
 
 /** Provides the client activity of each member. */
 export interface MemberActivities {

@@ -1,8 +1,8 @@
 import type { Route } from '../../../net/rpc/method.js'
 import { type Store, wireMember } from '../../../store/index.js'
+import { ClusterService } from '../../../wire/generated/services.js'
 import { MemberListResponse, ResponseHeader } from '../../../wire/index.js'
 import { storeRoute } from '../call-options.js'
-import { ClusterService } from '../generated/services.js'
 
 /** etcdserverpb.Cluster */
 export function clusterRoutes(store: Store): Route[] {

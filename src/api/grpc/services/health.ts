@@ -3,8 +3,8 @@ import { type Clock, pause } from '../../../base/time/clock.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
 import { type ResponseSink, type Route, stream, unary } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
+import { HealthService } from '../../../wire/generated/services.js'
 import { type HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../../../wire/index.js'
-import { HealthService } from '../generated/services.js'
 import { lacksLeader } from '../interceptors.js'
 
 /** Polling interval for Health.Watch. */

@@ -1,7 +1,7 @@
 import type { Route } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
+import { HistoryService } from '../../../wire/generated/services.js'
 import { storeRoute } from '../call-options.js'
-import { HistoryService } from '../generated/services.js'
 
 /** metastore.v1.History. The store enforces permissions. */
 export function historyRoutes({ history }: Store): Route[] {

@@ -1,6 +1,7 @@
 import { keyAfter, prefixEnd, prefixRange, toByteString } from '../../../base/encoding/bytes.js'
 import type { Route } from '../../../net/rpc/method.js'
 import type { CallOptions, Store } from '../../../store/store.js'
+import { KeysService } from '../../../wire/generated/services.js'
 import {
   KeyEntry,
   type KeyValue,
@@ -10,7 +11,6 @@ import {
   SearchResponse,
 } from '../../../wire/index.js'
 import { storeRoute } from '../call-options.js'
-import { KeysService } from '../generated/services.js'
 import { readPage } from './key-page.js'
 
 const defaultEntries = 100

@@ -1,8 +1,8 @@
 import type { Route } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
+import { KvService } from '../../../wire/generated/services.js'
 import { EncodingRangeResponse, RangeStreamResponse } from '../../../wire/index.js'
 import { storeRoute, streamingRoute } from '../call-options.js'
-import { KvService } from '../generated/services.js'
 
 /** etcdserverpb.KV. */
 export function kvRoutes(store: Store): Route[] {

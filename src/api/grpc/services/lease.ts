@@ -2,9 +2,9 @@ import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
 import { type ResponseSink, type Route, stream } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
+import { LeaseService } from '../../../wire/generated/services.js'
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../../wire/index.js'
 import { callOptions, PacedSink, storeRoute } from '../call-options.js'
-import { LeaseService } from '../generated/services.js'
 
 /** etcdserverpb.Lease. */
 export function leaseRoutes(store: Store): Route[] {

@@ -15,6 +15,7 @@ import {
   stream,
 } from '../../../net/rpc/method.js'
 import type { CallOptions, Store } from '../../../store/store.js'
+import { ElectionService, LockService } from '../../../wire/generated/services.js'
 import {
   type CampaignRequest,
   CampaignResponse,
@@ -27,7 +28,6 @@ import {
   UnlockResponse,
 } from '../../../wire/index.js'
 import { callOptions, PacedSink, storeRoute } from '../call-options.js'
-import { ElectionService, LockService } from '../generated/services.js'
 
 /** v3lockpb.Lock and v3electionpb.Election: etcd's recipes, run by the server for clients that lack them. */
 export function lockRoutes(store: Store): Route[] {

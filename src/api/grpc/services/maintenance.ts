@@ -1,6 +1,7 @@
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
 import { type Route, unary } from '../../../net/rpc/method.js'
 import type { StorageStatus, Store } from '../../../store/store.js'
+import { MaintenanceService } from '../../../wire/generated/services.js'
 import {
   type AlarmMember,
   AlarmType,
@@ -10,7 +11,6 @@ import {
   StatusResponse,
 } from '../../../wire/index.js'
 import { storeRoute, streamingRoute } from '../call-options.js'
-import { MaintenanceService } from '../generated/services.js'
 import { lacksLeader } from '../interceptors.js'
 
 /** The versions that a member reports. */

@@ -6,10 +6,13 @@ import { excerpt } from '../../../base/encoding/quoting.js'
 import { invariant } from '../../../base/errors/errors.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
 import { type ResponseSink, type Route, stream } from '../../../net/rpc/method.js'
+import {
+  ServerReflectionV1alphaService,
+  ServerReflectionV1Service,
+} from '../../../wire/generated/services.js'
 import { reflectionV1 } from '../../../wire/index.js'
 import { PacedSink } from '../call-options.js'
 import { statusNumbers } from '../error-mapping.js'
-import { ServerReflectionV1alphaService, ServerReflectionV1Service } from '../generated/services.js'
 
 type Request = reflectionV1.ServerReflectionRequest
 type Response = reflectionV1.ServerReflectionResponse

@@ -1,7 +1,7 @@
 import type { Route } from '../../../net/rpc/method.js'
 import type { Topics } from '../../../topics/controller/index.js'
+import { TopicsService } from '../../../wire/generated/services.js'
 import { storeRoute, streamingRoute } from '../call-options.js'
-import { TopicsService } from '../generated/services.js'
 
 /** metastore.v1.Topics. */
 export function topicsRoutes(topics: Topics): Route[] {

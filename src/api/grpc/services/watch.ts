@@ -5,9 +5,9 @@ import type { CallContext } from '../../../net/rpc/call-context.js'
 import { clientOf } from '../../../net/rpc/client-id.js'
 import { type ResponseSink, type Route, stream } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
+import { WatchService } from '../../../wire/generated/services.js'
 import { SharingWatchResponse, type WatchRequest, type WatchResponse } from '../../../wire/index.js'
 import { PacedSink } from '../call-options.js'
-import { WatchService } from '../generated/services.js'
 import { BudgetedWatchSink, WaitingEvents } from './budgeted-watch-sink.js'
 
 /** A client that reconnects sends all of its create requests at once. */

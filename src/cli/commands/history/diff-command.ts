@@ -1,7 +1,8 @@
 import { toByteString } from '../../../base/encoding/bytes.js'
 import { configurationError } from '../../../base/errors/errors.js'
-import { callHistory, historyMethods, type RemoteStore } from '../../../client/index.js'
+import { callHistory, type RemoteStore } from '../../../client/index.js'
 import type { Change } from '../../../transfer/index.js'
+import { HistoryService } from '../../../wire/generated/services.js'
 import type { DiffRequest, DiffResponse, KeyValue } from '../../../wire/index.js'
 import { ChangeCount, printDiff } from '../../output/diff-printing.js'
 import { jsonOf, KeyOutput } from '../../output/key-output.js'
@@ -64,7 +65,7 @@ export async function* readDiff(
 ): AsyncGenerator<DiffResponse> {
   let next = { ...request, limit: pageSize }
   for (;;) {
-    const page = await callHistory({ rpc: store }, historyMethods.diff, next, {})
+    const page = await callHistory({ rpc: store }, HistoryService.diff, next, {})
     yield page
     if (page.nextAfter.length === 0) return
     next = { ...next, after: page.nextAfter, toRevision: page.toRevision }

@@ -2,7 +2,8 @@ import { toByteString } from '../../../base/encoding/bytes.js'
 import { escapeControls } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { formatLocalTime } from '../../../base/time/point-in-time.js'
-import { callHistory, historyMethods, type RemoteStore } from '../../../client/index.js'
+import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { HistoryService } from '../../../wire/generated/services.js'
 import {
   type Event,
   EventType,
@@ -92,7 +93,7 @@ async function* pagesOf(
   let cursor = { before: 0, resumeAt: 0 }
   do {
     const next = { ...request, ...cursor, limit: Math.min(limit, pageSize) }
-    const page = await callHistory({ rpc: store }, historyMethods.list, next, {})
+    const page = await callHistory({ rpc: store }, HistoryService.list, next, {})
     yield page
     cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }
   } while (cursor.before > 0)

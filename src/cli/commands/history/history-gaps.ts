@@ -3,7 +3,8 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { callHistory, historyMethods, type RemoteStore } from '../../../client/index.js'
+import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { HistoryService } from '../../../wire/generated/services.js'
 import type { ListHistoryRequest } from '../../../wire/index.js'
 import { rangeOf } from '../../parsing/request-flags.js'
 
@@ -62,7 +63,7 @@ async function unknownPeriod(
     // Revision 1 is the empty store.
     const oldest = stoppedAt ?? Math.max(sinceRevision, 1) + 1
     if (stoppedAt === undefined && sinceTimeMs > 0) {
-      await callHistory({ rpc: store }, historyMethods.resolve, { timeMs: sinceTimeMs }, {})
+      await callHistory({ rpc: store }, HistoryService.resolve, { timeMs: sinceTimeMs }, {})
     } else if (oldest <= revision) await store.range({ key, revision: oldest, countOnly: true })
     return undefined
   } catch (error) {
@@ -85,7 +86,7 @@ async function missingPrefixFlag(
   const longer = { ...rangeOf(name), key: keyAfter(key), limit: 1, keysOnly: true }
   try {
     if ((await store.range(longer)).kvs.length > 0) return advice
-    const { events } = await callHistory({ rpc: store }, historyMethods.list, longer, {})
+    const { events } = await callHistory({ rpc: store }, HistoryService.list, longer, {})
     return events.length > 0 ? advice : undefined
   } catch (error) {
     if (hasCode(error, 'permission-denied')) return undefined

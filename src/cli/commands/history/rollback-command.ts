@@ -2,8 +2,9 @@ import { createInterface } from 'node:readline'
 import { fromByteString } from '../../../base/encoding/bytes.js'
 import { quote, shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { callHistory, historyMethods, type RemoteStore } from '../../../client/index.js'
+import { callHistory, type RemoteStore } from '../../../client/index.js'
 import type { Change } from '../../../transfer/index.js'
+import { HistoryService } from '../../../wire/generated/services.js'
 import {
   ChangeCount,
   describeKey,
@@ -73,7 +74,7 @@ export function runRollback(command: Subcommand, process: CommandProcess): Promi
     const request = { ...scope.range, targetRevision, ifUnchangedSince }
     const { header, recreated, restored, deleted } = await callHistory(
       { rpc: store },
-      historyMethods.rollback,
+      HistoryService.rollback,
       request,
       { reason },
     ).catch(suggestForce)

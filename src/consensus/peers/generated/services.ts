@@ -1,5 +1,4 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
-import type { MethodDescriptor } from '../../../net/rpc/method.js'
 import {
   PeerAcknowledgement,
   PeerBatch,
@@ -11,8 +10,6 @@ import {
   PeerSnapshotStatus,
   PeerTunnelData,
 } from '../../../wire/index.js'
-
-type Service = Readonly<Record<string, MethodDescriptor<unknown, unknown>>>
 
 export const PeerService = {
   exchange: {
@@ -45,4 +42,4 @@ export const PeerService = {
     request: PeerClusterRequest,
     response: PeerCluster,
   },
-} as const satisfies Service
+} as const

@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import type protobuf from 'protobufjs'
 import { expect, test } from 'vitest'
+import { smallRequestBytes } from '../../../../src/net/rpc/request-limits.js'
 import {
   AuthService,
   ServerReflectionV1alphaService,
   ServerReflectionV1Service,
-} from '../../../../src/api/grpc/generated/services.js'
-import { smallRequestBytes } from '../../../../src/net/rpc/request-limits.js'
+} from '../../../../src/wire/generated/services.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../../../../src/wire/index.js'
 import { cases } from '../../../support/effort.js'
 import { nameOf, services } from '../../../support/reflection.js'

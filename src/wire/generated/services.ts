@@ -1,5 +1,4 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
-import type { MethodDescriptor } from '../../../net/rpc/method.js'
 import {
   AcceptDataLossRequest,
   AcceptDataLossResponse,
@@ -164,9 +163,7 @@ import {
   WaitResponse,
   WatchRequest,
   WatchResponse,
-} from '../../../wire/index.js'
-
-type Service = Readonly<Record<string, MethodDescriptor<unknown, unknown>>>
+} from '../index.js'
 
 export const AuthService = {
   authEnable: {
@@ -271,7 +268,7 @@ export const AuthService = {
     request: AuthRoleRevokePermissionRequest,
     response: AuthRoleRevokePermissionResponse,
   },
-} as const satisfies Service
+} as const
 
 export const ClusterService = {
   memberAdd: {
@@ -304,7 +301,7 @@ export const ClusterService = {
     request: MemberPromoteRequest,
     response: MemberPromoteResponse,
   },
-} as const satisfies Service
+} as const
 
 export const KvService = {
   range: {
@@ -343,7 +340,7 @@ export const KvService = {
     request: CompactionRequest,
     response: CompactionResponse,
   },
-} as const satisfies Service
+} as const
 
 export const LeaseService = {
   leaseGrant: {
@@ -376,7 +373,7 @@ export const LeaseService = {
     request: LeaseLeasesRequest,
     response: LeaseLeasesResponse,
   },
-} as const satisfies Service
+} as const
 
 export const MaintenanceService = {
   alarm: {
@@ -427,7 +424,7 @@ export const MaintenanceService = {
     request: DowngradeRequest,
     response: DowngradeResponse,
   },
-} as const satisfies Service
+} as const
 
 export const WatchService = {
   watch: {
@@ -436,7 +433,7 @@ export const WatchService = {
     request: WatchRequest,
     response: WatchResponse,
   },
-} as const satisfies Service
+} as const
 
 export const HealthService = {
   check: {
@@ -451,7 +448,7 @@ export const HealthService = {
     request: HealthCheckRequest,
     response: HealthCheckResponse,
   },
-} as const satisfies Service
+} as const
 
 export const ServerReflectionV1Service = {
   serverReflectionInfo: {
@@ -460,7 +457,7 @@ export const ServerReflectionV1Service = {
     request: reflectionV1.ServerReflectionRequest,
     response: reflectionV1.ServerReflectionResponse,
   },
-} as const satisfies Service
+} as const
 
 export const ServerReflectionV1alphaService = {
   serverReflectionInfo: {
@@ -469,7 +466,7 @@ export const ServerReflectionV1alphaService = {
     request: reflectionV1alpha.ServerReflectionRequest,
     response: reflectionV1alpha.ServerReflectionResponse,
   },
-} as const satisfies Service
+} as const
 
 export const AdminService = {
   getRaftStatus: {
@@ -496,7 +493,7 @@ export const AdminService = {
     request: GetClientActivityRequest,
     response: GetClientActivityResponse,
   },
-} as const satisfies Service
+} as const
 
 export const HistoryService = {
   list: {
@@ -529,7 +526,7 @@ export const HistoryService = {
     request: RollbackRequest,
     response: RollbackResponse,
   },
-} as const satisfies Service
+} as const
 
 export const KeysService = {
   list: {
@@ -562,7 +559,7 @@ export const KeysService = {
     request: LeasedRequest,
     response: LeasedResponse,
   },
-} as const satisfies Service
+} as const
 
 export const TopicsService = {
   registerBroker: {
@@ -679,7 +676,7 @@ export const TopicsService = {
     request: ExportRecordsRequest,
     response: ExportRecordsResponse,
   },
-} as const satisfies Service
+} as const
 
 export const ElectionService = {
   campaign: {
@@ -712,7 +709,7 @@ export const ElectionService = {
     request: ResignRequest,
     response: ResignResponse,
   },
-} as const satisfies Service
+} as const
 
 export const LockService = {
   lock: {
@@ -727,4 +724,4 @@ export const LockService = {
     request: UnlockRequest,
     response: UnlockResponse,
   },
-} as const satisfies Service
+} as const
