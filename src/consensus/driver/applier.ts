@@ -32,7 +32,7 @@ class RemoteEntry implements AppliedEntry {
   reject(): void {}
 }
 
-interface ApplierOptions extends NodeContext {
+interface ApplierOptions extends Pick<NodeContext, 'stateMachine' | 'onFailure' | 'defer'> {
   readonly applied: LogPosition
   /** Looks up the proposal for an entry that has no attachment. */
   readonly proposalOf: (entry: Entry) => PendingProposal | undefined
@@ -195,16 +195,21 @@ function isConfigurationChange({ kind }: Entry): boolean {
   return kind === 'configuration'
 }
 
+type MembershipOptions = Pick<
+  NodeContext,
+  'memberId' | 'raft' | 'log' | 'stateMachine' | 'onRemoved'
+>
+
 /** Applies membership changes and detects this member's removal. */
 export class Membership {
-  readonly #options: NodeContext
+  readonly #options: MembershipOptions
   #configuration: Configuration
   /** The last snapshot whose installation began, until a later change supersedes it. */
   #snapshot: SnapshotMetadata | undefined
   #wasMember: boolean
   #removed = false
 
-  constructor(options: NodeContext) {
+  constructor(options: MembershipOptions) {
     this.#options = options
     this.#configuration = options.raft.configuration
     this.#wasMember = isMember(this.#configuration, options.memberId)

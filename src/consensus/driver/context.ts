@@ -9,7 +9,7 @@ import type { StateMachine } from './state-machine.js'
 import type { Transport } from './transport.js'
 import type { StateStorage } from './write-throttle.js'
 
-/** What the components of one node share. */
+/** What the components of one node share. Each declares the part that it uses. */
 export interface NodeContext extends NodeSettings {
   readonly memberId: MemberId
   readonly raft: Raft
@@ -23,7 +23,7 @@ export interface NodeContext extends NodeSettings {
   /** The default timeout for requests. */
   readonly timeoutMs: number
   readonly stateMachine: StateMachine
-  readonly stateStorage?: StateStorage
+  readonly stateStorage?: StateStorage | undefined
   /** Schedules the Ready loop. */
   readonly onWork: () => void
   /** Undefined if there are no other members. */

@@ -11,20 +11,25 @@ interface ProposalIds {
   readonly counters: readonly number[]
 }
 
+type ForwardedProposalsOptions = Pick<
+  NodeContext,
+  'memberId' | 'raft' | 'limits' | 'stateMachine' | 'transport'
+>
+
 /**
  * Handles proposals forwarded to this leader. Messages may be duplicated; each is accepted at most
  * once, and only in its own term. A rejection guarantees that no copy was or will be accepted.
  * Without that guarantee, no reply is sent.
  */
 export class ForwardedProposals {
-  readonly #options: NodeContext
+  readonly #options: ForwardedProposalsOptions
   readonly #duplicates = new DuplicateFilter()
   /** The term at startup. Proposals accepted before the restart are not remembered. */
   readonly #startTerm: number
   /** The highest term seen in a message. */
   #seenTerm: number
 
-  constructor(options: NodeContext) {
+  constructor(options: ForwardedProposalsOptions) {
     this.#options = options
     this.#startTerm = options.raft.status().term
     this.#seenTerm = this.#startTerm

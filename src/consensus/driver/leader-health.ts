@@ -60,7 +60,17 @@ export class ServingClock implements Clock {
   }
 }
 
-interface LeaderHealthOptions extends NodeContext {
+interface LeaderHealthOptions
+  extends Pick<
+    NodeContext,
+    | 'memberId'
+    | 'raft'
+    | 'clock'
+    | 'onBackgroundError'
+    | 'tickMs'
+    | 'electionTicks'
+    | 'heartbeatTicks'
+  > {
   /** Called once per election timeout while the leader's disk is stalled and a quorum's is not. */
   readonly onDiskStalled: () => void
 }

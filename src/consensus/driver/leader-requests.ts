@@ -18,7 +18,8 @@ const maxHandledRequests = 4096
 
 export type RequestHandler = (request: Buffer, signal: CancelSignal) => Promise<Buffer>
 
-interface LeaderRequestsOptions extends NodeContext {
+interface LeaderRequestsOptions
+  extends Pick<NodeContext, 'memberId' | 'raft' | 'clock' | 'timeoutMs' | 'transport' | 'tickMs'> {
   readonly conditions: LeaderConditions
 }
 

@@ -13,7 +13,18 @@ import type { NodeContext } from './context.js'
 import type { WaitOptions } from './options.js'
 import { PendingRequest, PendingRequests } from './pending-requests.js'
 
-interface ElectionsOptions extends NodeContext {
+interface ElectionsOptions
+  extends Pick<
+    NodeContext,
+    | 'memberId'
+    | 'raft'
+    | 'clock'
+    | 'timeoutMs'
+    | 'tickMs'
+    | 'electionTicks'
+    | 'heartbeatTicks'
+    | 'initialElectionTickAdvance'
+  > {
   readonly conditions: LeaderConditions
   /** Called when Raft has pending work. */
   readonly onWork: () => void
@@ -106,7 +117,8 @@ export class Elections {
 
   transfer(to: MemberId, options: WaitOptions): Promise<void> {
     const { signal, timeoutMs = this.#options.timeoutMs } = options
-    return transferLeadership(to, { ...this.#options, signal, timeoutMs })
+    const { raft, clock, conditions, onWork } = this.#options
+    return transferLeadership(to, { raft, clock, conditions, onWork, signal, timeoutMs })
   }
 
   /**

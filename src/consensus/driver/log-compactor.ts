@@ -11,7 +11,19 @@ const shrinkIntervalMs = 2000
 /** Segments kept only for lagging followers take at most this share of the free space. */
 const maxFreeShare = 1 / 8
 
-interface LogCompactorOptions extends NodeContext {
+interface LogCompactorOptions
+  extends Pick<
+    NodeContext,
+    | 'raft'
+    | 'log'
+    | 'space'
+    | 'snapshots'
+    | 'clock'
+    | 'stateMachine'
+    | 'onFailure'
+    | 'snapshotThresholdBytes'
+    | 'catchUpBytes'
+  > {
   readonly lastSnapshotBytes: number
   readonly retention: LogRetention
   /** The oldest index from which a follower resumes after a snapshot, or Infinity. */

@@ -14,7 +14,18 @@ const probeIntervalMs = 300
 /** After this long without progress, Raft takes over and waits for the follower to respond. */
 const progressTimeoutMs = 10_000
 
-interface LogSenderOptions extends NodeContext {
+interface LogSenderOptions
+  extends Pick<
+    NodeContext,
+    | 'memberId'
+    | 'raft'
+    | 'log'
+    | 'clock'
+    | 'transport'
+    | 'catchUpBytes'
+    | 'onBackgroundError'
+    | 'onFailure'
+  > {
   /** Called for a follower whose entries cannot be read from the WAL. */
   readonly sendSnapshot: (to: MemberId) => void
 }

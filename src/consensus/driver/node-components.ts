@@ -52,48 +52,35 @@ export class NodeComponents implements ReadyHost {
   readonly #forwardedReads: ForwardedReads
 
   constructor(context: NodeContext & BootstrappedNode) {
-    const { memberId, raft, clock, run, transport, defer } = context
+    const { memberId, raft, clock, timeoutMs, transport, tickMs, defer, onWork } = context
+    const conditions = new LeaderConditions(raft, clock)
     this.#context = context
-    this.proposals = new Proposals({ ...context, encoder: new ProposalEncoder(memberId, run) })
+    this.conditions = conditions
+    this.proposals = this.#createProposals(context)
     this.reads = new LinearizableReads(context)
     this.commitReads = new LinearizableReads(context)
-    this.conditions = new LeaderConditions(raft, clock)
-    this.snapshotSender = new SnapshotSender({
-      ...context,
-      appliedIfIdle: () => (this.applier.isIdle ? this.applier.applied : undefined),
-      onEnded: () => this.loop.schedule(),
-    })
-    this.logSender = new LogSender({
-      ...context,
-      sendSnapshot: (to) => {
-        this.loop.guard(() => this.snapshotSender.request([to]))
-        this.loop.run()
-      },
-    })
-    this.snapshotReceiver = new SnapshotReceiver({
-      ...context,
-      step: (request) => {
-        this.loop.guard(() => context.raft.step(request))
-        this.loop.schedule()
-      },
-      onStaged: () => this.loop.schedule(),
-    })
-    const oldestNeededIndex = () => this.snapshotSender.oldestNeededIndex
-    this.compactor = new LogCompactor({ ...context, oldestNeededIndex })
+    this.snapshotSender = this.#createSnapshotSender(context)
+    this.logSender = this.#createLogSender(context)
+    this.snapshotReceiver = this.#createSnapshotReceiver(context)
+    this.compactor = this.#createCompactor(context)
     this.membership = new Membership(context)
     this.applier = this.#createApplier(context)
     this.#forwardedReads = new ForwardedReads(context)
     this.#forwardedProposals = new ForwardedProposals(context)
-    const onDiskStalled = () => void this.elections.tryTransfer()
-    this.health = new LeaderHealth({ ...context, onDiskStalled })
+    this.health = this.#createHealth(context)
     const scheduler = new ReadyScheduler(defer)
     this.loop = new ReadyLoop(this, { memberId, raft, transport, scheduler })
-    const onWork = () => this.loop.schedule()
-    const { conditions } = this
     this.commitUpdates = new CommitUpdateTimer(raft, clock, onWork)
-    const guard = (step: () => void) => this.loop.guard(step)
-    this.elections = new Elections({ ...context, conditions, onWork, guard })
-    this.leaderRequests = new LeaderRequests({ ...context, conditions })
+    this.elections = this.#createElections(context)
+    this.leaderRequests = new LeaderRequests({
+      memberId,
+      raft,
+      clock,
+      timeoutMs,
+      transport,
+      tickMs,
+      conditions,
+    })
     context.stall.listen({ stalled: (error) => this.outOfSpace(error), resumed: onWork })
   }
 
@@ -254,9 +241,117 @@ export class NodeComponents implements ReadyHost {
     }
   }
 
+  #createProposals(context: NodeContext): Proposals {
+    return new Proposals({
+      memberId: context.memberId,
+      raft: context.raft,
+      stall: context.stall,
+      clock: context.clock,
+      limits: context.limits,
+      timeoutMs: context.timeoutMs,
+      stateStorage: context.stateStorage,
+      onWork: context.onWork,
+      transport: context.transport,
+      encoder: new ProposalEncoder(context.memberId, context.run),
+    })
+  }
+
+  #createSnapshotSender(context: NodeContext): SnapshotSender {
+    return new SnapshotSender({
+      raft: context.raft,
+      clock: context.clock,
+      stateMachine: context.stateMachine,
+      transport: context.transport,
+      onBackgroundError: context.onBackgroundError,
+      appliedIfIdle: () => (this.applier.isIdle ? this.applier.applied : undefined),
+      onEnded: context.onWork,
+    })
+  }
+
+  #createLogSender(context: NodeContext): LogSender {
+    return new LogSender({
+      memberId: context.memberId,
+      raft: context.raft,
+      log: context.log,
+      clock: context.clock,
+      transport: context.transport,
+      catchUpBytes: context.catchUpBytes,
+      onBackgroundError: context.onBackgroundError,
+      onFailure: context.onFailure,
+      sendSnapshot: (to) => {
+        this.loop.guard(() => this.snapshotSender.request([to]))
+        this.loop.run()
+      },
+    })
+  }
+
+  #createSnapshotReceiver(context: NodeContext): SnapshotReceiver {
+    return new SnapshotReceiver({
+      raft: context.raft,
+      snapshots: context.snapshots,
+      clock: context.clock,
+      stateMachine: context.stateMachine,
+      onDropped: context.onDropped,
+      step: (request) => {
+        this.loop.guard(() => context.raft.step(request))
+        this.loop.schedule()
+      },
+      onStaged: context.onWork,
+    })
+  }
+
+  #createCompactor(context: NodeContext & BootstrappedNode): LogCompactor {
+    return new LogCompactor({
+      raft: context.raft,
+      log: context.log,
+      space: context.space,
+      snapshots: context.snapshots,
+      clock: context.clock,
+      stateMachine: context.stateMachine,
+      onFailure: context.onFailure,
+      snapshotThresholdBytes: context.snapshotThresholdBytes,
+      catchUpBytes: context.catchUpBytes,
+      lastSnapshotBytes: context.lastSnapshotBytes,
+      retention: context.retention,
+      oldestNeededIndex: () => this.snapshotSender.oldestNeededIndex,
+    })
+  }
+
+  #createHealth(context: NodeContext): LeaderHealth {
+    return new LeaderHealth({
+      memberId: context.memberId,
+      raft: context.raft,
+      clock: context.clock,
+      onBackgroundError: context.onBackgroundError,
+      tickMs: context.tickMs,
+      electionTicks: context.electionTicks,
+      heartbeatTicks: context.heartbeatTicks,
+      onDiskStalled: () => void this.elections.tryTransfer(),
+    })
+  }
+
+  #createElections(context: NodeContext): Elections {
+    return new Elections({
+      memberId: context.memberId,
+      raft: context.raft,
+      clock: context.clock,
+      timeoutMs: context.timeoutMs,
+      tickMs: context.tickMs,
+      electionTicks: context.electionTicks,
+      heartbeatTicks: context.heartbeatTicks,
+      initialElectionTickAdvance: context.initialElectionTickAdvance,
+      conditions: this.conditions,
+      onWork: context.onWork,
+      guard: (step) => this.loop.guard(step),
+    })
+  }
+
   #createApplier(context: NodeContext & BootstrappedNode): Applier {
     return new Applier({
-      ...context,
+      stateMachine: context.stateMachine,
+      onFailure: context.onFailure,
+      defer: context.defer,
+      applied: context.applied,
       proposalOf: (entry) => this.proposals.proposalOf(entry),
       applyConfigurationChanges: (entries) => this.membership.applyChanges(entries),
       onApplied: ({ index, term }) => {

@@ -32,7 +32,19 @@ const maxMessageCount = 1024
 /** Only an embedding program can reach this. The memory budget holds other clients back earlier. */
 const maxPendingBytes = 4 * 1024 ** 3
 
-interface ProposalsOptions extends NodeContext {
+interface ProposalsOptions
+  extends Pick<
+    NodeContext,
+    | 'memberId'
+    | 'raft'
+    | 'stall'
+    | 'clock'
+    | 'limits'
+    | 'timeoutMs'
+    | 'stateStorage'
+    | 'onWork'
+    | 'transport'
+  > {
   readonly encoder: ProposalEncoder
 }
 

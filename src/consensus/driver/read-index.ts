@@ -11,6 +11,11 @@ type ReadIndexResponse = Extract<NodeMessage, { type: 'read-index-response' }>
 
 type PendingRead = PendingRequest<void>
 
+type LinearizableReadsOptions = Pick<
+  NodeContext,
+  'memberId' | 'clock' | 'timeoutMs' | 'transport' | 'run' | 'nextId' | 'electionTicks'
+>
+
 /**
  * Serves local linearizable reads. Waiting reads share one ReadIndex round, in which the leader
  * confirms its leadership with a quorum and returns its commit index. They resolve once that index
@@ -20,7 +25,7 @@ type PendingRead = PendingRequest<void>
  * confirm newer reads.
  */
 export class LinearizableReads {
-  readonly #options: NodeContext
+  readonly #options: LinearizableReadsOptions
   readonly #pending = new PendingRequests<PendingRead>({
     count: maxWaitingRequests,
     bytes: Number.POSITIVE_INFINITY,
@@ -32,7 +37,7 @@ export class LinearizableReads {
   #ticksSinceRequest: number | undefined
   #confirmed: { readonly index: number; readonly reads: PendingRead[] }[] = []
 
-  constructor(options: NodeContext) {
+  constructor(options: LinearizableReadsOptions) {
     this.#options = options
   }
 
@@ -150,12 +155,14 @@ function isPending({ settled }: PendingRead): boolean {
 
 type ReadIndexRequest = Extract<NodeMessage, { type: 'read-index-request' }>
 
+type ForwardedReadsOptions = Pick<NodeContext, 'memberId' | 'raft' | 'transport' | 'nextId'>
+
 /** ReadIndex rounds run on behalf of other members. Raft limits their number. */
 export class ForwardedReads {
-  readonly #options: NodeContext
+  readonly #options: ForwardedReadsOptions
   readonly #rounds = new Map<number, ReadIndexRequest>()
 
-  constructor(options: NodeContext) {
+  constructor(options: ForwardedReadsOptions) {
     this.#options = options
   }
 

@@ -7,7 +7,8 @@ import type { RestoredState } from '../state-machine.js'
 import type { SnapshotRequest } from '../transport.js'
 import { decodeSnapshotStream, encodeSnapshotMetadata } from './snapshot-store.js'
 
-interface SnapshotReceiverOptions extends NodeContext {
+interface SnapshotReceiverOptions
+  extends Pick<NodeContext, 'raft' | 'snapshots' | 'clock' | 'stateMachine' | 'onDropped'> {
   /** Passes a `snapshot-request` to Raft without its data. */
   readonly step: (request: SnapshotRequest) => void
   /**

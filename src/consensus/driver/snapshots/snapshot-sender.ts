@@ -18,7 +18,8 @@ const retryDelayMs = 1_000
  */
 const progressTimeoutMs = 60_000
 
-interface SnapshotSenderOptions extends NodeContext {
+interface SnapshotSenderOptions
+  extends Pick<NodeContext, 'raft' | 'clock' | 'stateMachine' | 'transport' | 'onBackgroundError'> {
   /** The last applied entry; undefined while entries are being applied. */
   readonly appliedIfIdle: () => LogPosition | undefined
   /** Called when a transfer finishes, after which Raft may have pending work. */
