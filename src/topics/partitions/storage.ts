@@ -22,6 +22,7 @@ import type {
 } from '../../consensus/wal/shared-log.js'
 import { TransferQueue } from './catch-up.js'
 import type { ReplicaDamage } from './damage.js'
+import { GroupLog } from './group-log.js'
 import { RecordFiles } from './records/record-files.js'
 import { MemoryRecordStore, type RecordBatch } from './records/record-store.js'
 import { Records } from './records/records.js'
@@ -39,7 +40,6 @@ import {
 } from './recovery/salvage.js'
 import { type Pace, startScrub } from './recovery/scrub.js'
 import {
-  GroupLog,
   hasRemains,
   namesIn,
   readRemains,

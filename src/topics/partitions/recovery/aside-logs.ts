@@ -1,9 +1,10 @@
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { isNoSpace } from '../../../base/disk/io-errors.js'
 import { asDiskError } from '../../../consensus/wal/disk-io.js'
+import type { GroupLog } from '../group-log.js'
 import type { Inventory } from './inventory.js'
 import type { KeptCopies } from './kept-copies.js'
-import { asideNumberOf, type GroupLog, namesIn, readAsideLog } from './set-aside.js'
+import { asideNumberOf, namesIn, readAsideLog } from './set-aside.js'
 
 /** The shared logs that were set aside. Each stays in place while a damaged replica may need it. */
 export class AsideLogs {

@@ -8,10 +8,10 @@ import {
   setAsideFolderName,
 } from '../../../base/disk/set-aside.js'
 import { toHexId } from '../../../base/ids.js'
+import type { GroupLog } from '../group-log.js'
 import {
   asideNumberOf,
   encodeRemains,
-  type GroupLog,
   lastAsideNumber,
   namesIn,
   remainsName,

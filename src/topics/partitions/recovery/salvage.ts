@@ -3,12 +3,13 @@ import type { FileSystem } from '../../../base/disk/file-system.js'
 import { asBuffer } from '../../../base/encoding/bytes.js'
 import { invariant } from '../../../base/errors/errors.js'
 import type { Entry } from '../../../consensus/raft/index.js'
+import type { GroupLog } from '../group-log.js'
 import { readDamagedFile, sizeOfDamagedFile } from '../records/read-errors.js'
 import { countRecords, encodeGap, headerOf, isGap } from '../records/record-batch.js'
 import { intactBatchesIn, RecordFiles } from '../records/record-files.js'
 import { endOffsetOf, type RecordBatch } from '../records/record-store.js'
 import { Records } from '../records/records.js'
-import { asideNumberOf, type GroupLog, namesIn, setRecordsAside } from './set-aside.js'
+import { asideNumberOf, namesIn, setRecordsAside } from './set-aside.js'
 
 /** What the other replicas of a lost partition contribute. */
 export interface SalvageExtras {

@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { type FileSystem, replaceFile } from '../../../base/disk/file-system.js'
-import { type Entry, initialHardState } from '../../../consensus/raft/index.js'
 import { makeDurableDirectory } from '../../../consensus/wal/disk-io.js'
 import {
   ByteReader,
@@ -14,11 +13,8 @@ import {
 } from '../../../consensus/wal/format.js'
 import { segmentNamePattern } from '../../../consensus/wal/segment.js'
 import { intactFramesIn } from '../../../consensus/wal/segment-scan.js'
-import {
-  type GroupCheckpoint,
-  type RecoveredGroup,
-  readSections,
-} from '../../../consensus/wal/shared-log.js'
+import { readSections } from '../../../consensus/wal/shared-log.js'
+import { GroupLog } from '../group-log.js'
 import { readDamagedFile } from '../records/read-errors.js'
 import { recordFilePattern } from '../records/record-files.js'
 
@@ -26,46 +22,6 @@ import { recordFilePattern } from '../records/record-files.js'
 const asidePattern = /\.(\d+)\.aside$/
 /** A damaged replica's part of the log. Its presence shows that the records have been set aside. */
 export const remainsName = 'log.aside'
-
-/** What is known of a group's log. Read from a damaged log, its entries may have gaps. */
-export class GroupLog {
-  checkpoint: GroupCheckpoint | undefined
-  currentHardState = initialHardState
-  /** The entries after the checkpoint, in index order. */
-  entries: Entry[] = []
-
-  static of({ checkpoint, hardState, entries }: RecoveredGroup): GroupLog {
-    const log = new GroupLog()
-    log.checkpoint = checkpoint
-    log.currentHardState = hardState
-    log.entries = [...entries]
-    return log
-  }
-
-  get lastIndex(): number {
-    return this.entries.at(-1)?.index ?? this.checkpoint?.snapshot.index ?? 0
-  }
-
-  checkpointed(checkpoint: GroupCheckpoint, replacesLog: boolean): void {
-    this.checkpoint = checkpoint
-    const { index } = checkpoint.snapshot
-    this.entries = replacesLog ? [] : this.entries.filter((entry) => entry.index > index)
-  }
-
-  entry(entry: Entry): void {
-    while ((this.entries.at(-1)?.index ?? -1) >= entry.index) this.entries.pop()
-    if (entry.index > (this.checkpoint?.snapshot.index ?? 0)) this.entries.push(entry)
-  }
-
-  hardState(hardState: RecoveredGroup['hardState']): void {
-    this.currentHardState = hardState
-  }
-
-  /** Partition logs have no snapshot or configuration records. */
-  snapshot(): void {}
-
-  configuration(): void {}
-}
 
 /** Returns no names if the folder is missing. */
 export async function namesIn(fileSystem: FileSystem, folder: string): Promise<string[]> {
