@@ -8,7 +8,8 @@ import {
   type SnapshotMetadata,
 } from '../raft/index.js'
 import type { NodeContext } from './context.js'
-import { PendingProposal, payloadOf, proposalDataOf } from './proposals.js'
+import { payloadOf, proposalDataOf } from './proposals/envelope.js'
+import { PendingProposal } from './proposals/proposals.js'
 import type { AppliedEntry } from './state-machine.js'
 
 /** Larger batches would delay heartbeats and other callers. */

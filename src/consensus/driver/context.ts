@@ -4,10 +4,10 @@ import type { MemberId, Raft } from '../raft/index.js'
 import type { LogStorage } from '../wal/log-storage.js'
 import type { WriteStall } from '../wal/write-stall.js'
 import type { NodeSettings, ProposalLimits, RaftNodeOptions } from './options.js'
+import type { StateStorage } from './proposals/write-throttle.js'
 import type { SnapshotStore } from './snapshots/snapshot-store.js'
 import type { StateMachine } from './state-machine.js'
 import type { Transport } from './transport.js'
-import type { StateStorage } from './write-throttle.js'
 
 /** What the components of one node share. Each declares the part that it uses. */
 export interface NodeContext extends NodeSettings {

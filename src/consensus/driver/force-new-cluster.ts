@@ -11,7 +11,7 @@ import {
   membersOf,
 } from '../raft/index.js'
 import type { LogStorage, RecoveredLog } from '../wal/log-storage.js'
-import { envelopeOf, ProposalEncoder } from './proposals.js'
+import { envelopeOf, ProposalEncoder } from './proposals/envelope.js'
 
 export interface ForceNewClusterOptions {
   readonly memberId: MemberId

@@ -1,10 +1,11 @@
 export { type Configuration, entriesLost, type MemberChange, membersOf } from '../raft/index.js'
 export { segmentNamePattern } from '../wal/segment.js'
 export { createLogOfRestored, restoredPosition } from './bootstrap.js'
-export { chooseSuccessor } from './leadership.js'
+export { chooseSuccessor } from './leader/leadership.js'
 export type { NodeStorage, ProposeOptions, RaftNodeOptions, WaitOptions } from './options.js'
 export { peekSegmentFormat, peekSnapshotFormat, snapshotChunksFromEnd } from './peek-files.js'
-export { type Envelope, envelopeOf, proposalIdBytes } from './proposals.js'
+export { type Envelope, envelopeOf, proposalIdBytes } from './proposals/envelope.js'
+export { memberClient } from './proposals/write-throttle.js'
 export { RaftNode, type RaftStatus } from './raft-node.js'
 export { snapshotNamePattern } from './snapshots/snapshot-store.js'
 export type {
@@ -15,4 +16,3 @@ export type {
   StateMachine,
 } from './state-machine.js'
 export type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from './transport.js'
-export { memberClient } from './write-throttle.js'

@@ -7,9 +7,9 @@ import type { Clock } from '../../base/time/clock.js'
 import { setImmediate } from '../../base/time/timers.js'
 import type { LogPosition, MemberId } from '../raft/index.js'
 import type { TornTail } from '../wal/log-storage.js'
+import type { StateStorage } from './proposals/write-throttle.js'
 import type { StateMachine } from './state-machine.js'
 import type { PeerMessage, Transport } from './transport.js'
-import type { StateStorage } from './write-throttle.js'
 
 /** Storage for a member's log and, with an in-memory state machine, its snapshots. */
 export interface NodeStorage {

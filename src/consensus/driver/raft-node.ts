@@ -14,8 +14,8 @@ import {
 import type { LogStorage } from '../wal/log-storage.js'
 import type { WriteStall } from '../wal/write-stall.js'
 import { type BootstrappedNode, bootstrap } from './bootstrap.js'
-import type { RequestHandler } from './leader-requests.js'
-import type { RoleListener } from './leadership.js'
+import type { RequestHandler } from './leader/leader-requests.js'
+import type { RoleListener } from './leader/leadership.js'
 import { NodeComponents } from './node-components.js'
 import {
   type NodeSettings,
@@ -31,7 +31,7 @@ import {
   proposalDataOf,
   proposalIdBytes,
   proposalIdOf,
-} from './proposals.js'
+} from './proposals/envelope.js'
 
 /**
  * One member of a Raft group. Connects the Raft core to the WAL, the state machine and the peers.

@@ -20,7 +20,6 @@ import type {
   SharedLog,
   SharedLogOptions,
 } from '../../consensus/wal/shared-log.js'
-import { TransferQueue } from './catch-up.js'
 import type { ReplicaDamage } from './damage.js'
 import { GroupLog } from './group-log.js'
 import { RecordFiles } from './records/record-files.js'
@@ -46,6 +45,7 @@ import {
   setRecordsAside,
   setReplicaAside,
 } from './recovery/set-aside.js'
+import { TransferQueue } from './replica/catch-up.js'
 
 /** Marks quarantined groups. Their data stays in place, because part of it is in the shared log. */
 const quarantineFolder = 'unknown'

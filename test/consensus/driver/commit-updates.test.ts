@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { CommitUpdateTimer } from '../../../src/consensus/driver/commit-updates.js'
 import type { PeerMessage } from '../../../src/consensus/driver/index.js'
 import { envelopeOf } from '../../../src/consensus/driver/index.js'
+import { CommitUpdateTimer } from '../../../src/consensus/driver/leader/commit-updates.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { RaftGroup } from './raft-group.js'
 import { recording } from './transports.js'

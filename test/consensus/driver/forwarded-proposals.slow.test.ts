@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { envelopeOf, type PeerMessage } from '../../../src/consensus/driver/index.js'
-import { proposalIdOf } from '../../../src/consensus/driver/proposals.js'
+import { proposalIdOf } from '../../../src/consensus/driver/proposals/envelope.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { codeOf } from '../../support/test-node.js'
 import { RaftGroup, startWithRepeatedMessages } from './raft-group.js'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Clock } from '../../../src/base/time/clock.js'
-import { ServingClock } from '../../../src/consensus/driver/leader-health.js'
+import { ServingClock } from '../../../src/consensus/driver/leader/leader-health.js'
 import { FakeClock } from '../../support/fake-clock.js'
 
 const intervalMs = 100

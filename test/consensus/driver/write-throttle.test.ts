@@ -4,7 +4,7 @@ import {
   memberClient,
   type ThrottledWrite,
   WriteThrottle,
-} from '../../../src/consensus/driver/write-throttle.js'
+} from '../../../src/consensus/driver/proposals/write-throttle.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 
 const megabyte = 1_000_000

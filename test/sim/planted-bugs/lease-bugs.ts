@@ -1,5 +1,5 @@
 import { RaftNode, type RaftNodeOptions } from '../../../src/consensus/driver/index.js'
-import { LeaderHealth } from '../../../src/consensus/driver/leader-health.js'
+import { LeaderHealth } from '../../../src/consensus/driver/leader/leader-health.js'
 import { Lessor } from '../../../src/store/lease/lessor.js'
 import { patch } from '../check/patch.js'
 import { reliableNetwork } from '../world/network.js'

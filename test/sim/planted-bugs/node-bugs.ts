@@ -1,5 +1,5 @@
 import type { FileHandle } from '../../../src/base/disk/file-system.js'
-import { DuplicateFilter } from '../../../src/consensus/driver/forwarded-proposals.js'
+import { DuplicateFilter } from '../../../src/consensus/driver/proposals/forwarded-proposals.js'
 import { LinearizableReads } from '../../../src/consensus/driver/read-index.js'
 import type { ReadState } from '../../../src/consensus/raft/index.js'
 import { ProgressTracker } from '../../../src/consensus/raft/progress.js'

@@ -3,8 +3,11 @@ import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { WaitOptions } from '../../../consensus/driver/index.js'
-import { LeaderConditions, transferLeadership } from '../../../consensus/driver/leadership.js'
-import { changeRejections } from '../../../consensus/driver/proposals.js'
+import {
+  LeaderConditions,
+  transferLeadership,
+} from '../../../consensus/driver/leader/leadership.js'
+import { changeRejections } from '../../../consensus/driver/proposals/proposals.js'
 import type {
   ChangeResult,
   MemberChange,

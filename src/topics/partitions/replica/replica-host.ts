@@ -13,11 +13,11 @@ import {
   type SoftState,
 } from '../../../consensus/raft/index.js'
 import type { GroupWrite } from '../../../consensus/wal/shared-log.js'
-import type { RecordSender } from '../catch-up.js'
 import type { Records } from '../records/records.js'
 import { type Integrity, lostEntries } from '../recovery/integrity.js'
 import type { PendingAppend, PendingAppends } from './appends.js'
 import type { Campaigns } from './campaigns.js'
+import type { RecordSender } from './catch-up.js'
 import type { Checkpointer } from './checkpointer.js'
 import type { Idleness } from './idleness.js'
 import type { PartitionLeader } from './partition-leader.js'

@@ -5,12 +5,12 @@ import type { Transport, WaitOptions } from '../../../consensus/driver/index.js'
 import type { ReadyScheduler } from '../../../consensus/driver/ready-loop.js'
 import type { Entry, HardState, MemberId, SnapshotMetadata } from '../../../consensus/raft/index.js'
 import type { GroupWrite } from '../../../consensus/wal/shared-log.js'
-import type { TransferQueue } from '../catch-up.js'
 import type { ReplicaDamage } from '../damage.js'
 import type { PartitionSpace } from '../partition-space.js'
 import type { AppendOrigin } from '../records/record-batch.js'
 import type { Records } from '../records/records.js'
 import type { RebuildSources } from '../recovery/rebuild-plan.js'
+import type { TransferQueue } from './catch-up.js'
 
 export interface ReplicaOptions {
   readonly groupId: bigint

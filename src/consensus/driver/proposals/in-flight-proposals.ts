@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../base/errors/error-catalogue.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import type { ErrorCode } from '../../../base/errors/error-catalogue.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 
 interface InFlightProposal {
   readonly counter: number

@@ -1,17 +1,17 @@
-import { FairBudget } from '../../base/budgets/fair-budget.js'
+import { FairBudget } from '../../../base/budgets/fair-budget.js'
 import {
   abortable,
   type CancelSignal,
   type CancelSource,
   readCanceledError,
   withLinkedSource,
-} from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { withDeadline } from '../../base/time/clock.js'
-import { type MemberId, noMember } from '../raft/index.js'
-import type { NodeContext } from './context.js'
+} from '../../../base/cancel-signal.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { withDeadline } from '../../../base/time/clock.js'
+import { type MemberId, noMember } from '../../raft/index.js'
+import type { NodeContext } from '../context.js'
+import type { WaitOptions } from '../options.js'
 import type { LeaderConditions } from './leadership.js'
-import type { WaitOptions } from './options.js'
 
 /** Maximum number of concurrent requests. Further ones wait. */
 const maxHandledRequests = 4096

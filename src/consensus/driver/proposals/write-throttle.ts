@@ -1,6 +1,6 @@
-import { type ClientId, FairQueue, type Ticket } from '../../base/budgets/fair-queue.js'
-import type { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
+import { type ClientId, FairQueue, type Ticket } from '../../../base/budgets/fair-queue.js'
+import type { MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock, Timer } from '../../../base/time/clock.js'
 
 /** The client of a member's own writes, which go first. */
 export const memberClient: ClientId = 'member'

@@ -1,6 +1,6 @@
-import type { Entry, LogPosition, MemberId, Message } from '../raft/index.js'
-import type { CommittedEntries, CommittedReader } from '../wal/log-storage.js'
-import type { NodeContext } from './context.js'
+import type { Entry, LogPosition, MemberId, Message } from '../../raft/index.js'
+import type { CommittedEntries, CommittedReader } from '../../wal/log-storage.js'
+import type { NodeContext } from '../context.js'
 
 type AppendResponse = Extract<Message, { type: 'append-response' }>
 

@@ -1,7 +1,7 @@
-import { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
-import { type MemberId, reachedByQuorum } from '../raft/index.js'
-import type { NodeContext } from './context.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock, Timer } from '../../../base/time/clock.js'
+import { type MemberId, reachedByQuorum } from '../../raft/index.js'
+import type { NodeContext } from '../context.js'
 
 /** Maximum time charged for an isolated stall, unless two heartbeat intervals are longer. */
 const stallChargeMs = 200

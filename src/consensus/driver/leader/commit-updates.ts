@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../base/time/clock.js'
-import type { Raft } from '../raft/index.js'
+import type { Clock, Timer } from '../../../base/time/clock.js'
+import type { Raft } from '../../raft/index.js'
 
 /** Maximum time to wait for new entries to carry the commit index. */
 const maxDelayMs = 5

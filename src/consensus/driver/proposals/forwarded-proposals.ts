@@ -1,7 +1,8 @@
-import { asBuffer } from '../../base/encoding/bytes.js'
-import type { NodeContext } from './context.js'
-import { isOverloaded, payloadOf, proposalIdOf } from './proposals.js'
-import type { NodeMessage } from './transport.js'
+import { asBuffer } from '../../../base/encoding/bytes.js'
+import type { NodeContext } from '../context.js'
+import type { NodeMessage } from '../transport.js'
+import { payloadOf, proposalIdOf } from './envelope.js'
+import { isOverloaded } from './proposals.js'
 
 type ProposalsMessage = Extract<NodeMessage, { type: 'proposals' }>
 type RejectionReason = Extract<NodeMessage, { type: 'proposals-refused' }>['reason']

@@ -1,10 +1,10 @@
-import { CancelSource } from '../../base/cancel-signal.js'
-import { emptyBuffer } from '../../base/encoding/bytes.js'
-import { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock } from '../../base/time/clock.js'
-import type { SnapshotRequest, Transport } from '../../consensus/driver/index.js'
-import type { MemberId } from '../../consensus/raft/index.js'
-import type { Records, RecordTransfer } from './records/records.js'
+import { CancelSource } from '../../../base/cancel-signal.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
+import type { SnapshotRequest, Transport } from '../../../consensus/driver/index.js'
+import type { MemberId } from '../../../consensus/raft/index.js'
+import type { Records, RecordTransfer } from '../records/records.js'
 
 const pieceBytes = 1024 * 1024
 /** A transfer is aborted after this long without progress. */

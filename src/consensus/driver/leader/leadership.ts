@@ -1,6 +1,6 @@
-import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
-import { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
+import { type CancelSignal, readCanceledError } from '../../../base/cancel-signal.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock, Timer } from '../../../base/time/clock.js'
 import {
   type BasicStatus,
   type MemberId,
@@ -8,10 +8,10 @@ import {
   noMember,
   type Raft,
   type Role,
-} from '../raft/index.js'
-import type { NodeContext } from './context.js'
-import type { WaitOptions } from './options.js'
-import { PendingRequest, PendingRequests } from './pending-requests.js'
+} from '../../raft/index.js'
+import type { NodeContext } from '../context.js'
+import type { WaitOptions } from '../options.js'
+import { PendingRequest, PendingRequests } from '../pending-requests.js'
 
 interface ElectionsOptions
   extends Pick<
