@@ -36,7 +36,7 @@ test('a member that is not listening yet rejects requests and snapshots, as on a
       clusterId: 1n,
       peers,
     })
-    void host.listen({ port: 2380 })
+    void host.listen({ host: `m${id}`, port: 2380, isSecure: false })
     return host.transport(1n)
   })
   if (one === undefined || other === undefined) throw new Error('expected two members')

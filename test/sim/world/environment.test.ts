@@ -1,17 +1,24 @@
 import { expect, test } from 'vitest'
+import { silentLogger } from '../../../src/base/logging/logger.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import { MachineDisk, simulatedEnvironment } from './environment.js'
+import { SimulatedNetwork } from './network.js'
 import { SimulatedProcess } from './process.js'
 
 // Tests are not type-checked, so nothing else notices when `MemberDisk` gains a method.
 test('the simulated disk has every method of the real one', () => {
   const clock = new SimulatedClock()
-  const process = new SimulatedProcess(clock, 1)
-  const { disk } = simulatedEnvironment(
-    { clock },
-    { process, disk: new MachineDisk(clock, seededRandom(1)) },
-  )
+  const random = seededRandom(1)
+  const world = { clock, random, network: new SimulatedNetwork(clock, random) }
+  const { disk } = simulatedEnvironment(world, {
+    name: 'm1',
+    process: new SimulatedProcess(clock, 1),
+    disk: new MachineDisk(clock, random),
+    logger: silentLogger,
+    onPeers: () => {},
+    onPort: () => {},
+  })
   expect(Object.keys(disk).sort()).toEqual(Object.keys(systemDisk).sort())
 })
