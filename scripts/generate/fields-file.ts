@@ -1,38 +1,23 @@
 import protobuf from 'protobufjs'
+import { methodRows } from '../../src/wire/methods.js'
 import { fieldKind, messageOf, propertyName } from './field-kind.js'
 import { camelCase, enumName, fullName } from './names.js'
 import type { ProtoFile } from './proto-files.js'
 import { generatedNotice, importLines } from './text.js'
 
-/** Requests that programs pass to the store directly, bypassing wire decoding. */
-const requests: ReadonlySet<string> = new Set([
-  'etcdserverpb.RangeRequest',
-  'etcdserverpb.PutRequest',
-  'etcdserverpb.DeleteRangeRequest',
-  'etcdserverpb.TxnRequest',
-  'etcdserverpb.CompactionRequest',
-  'etcdserverpb.AlarmRequest',
-  'etcdserverpb.DowngradeRequest',
-  'etcdserverpb.HashKVRequest',
-  'etcdserverpb.LeaseGrantRequest',
-  'etcdserverpb.LeaseRevokeRequest',
-  'etcdserverpb.LeaseKeepAliveRequest',
-  'etcdserverpb.LeaseTimeToLiveRequest',
-  'etcdserverpb.WatchCreateRequest',
-  'metastore.v1.ChangesRequest',
-  'metastore.v1.DiffRequest',
-  'metastore.v1.KeyInfoRequest',
-  'metastore.v1.ListHistoryRequest',
-  'metastore.v1.ResolveTimeRequest',
-  'metastore.v1.RollbackRequest',
-])
+/** The argument of an embedded watch stream's `create`, which is only a part of its RPC's request. */
+const watchCreateRequest = 'etcdserverpb.WatchCreateRequest'
 
 /**
- * Generates the module that describes the field types of these requests and their nested messages.
+ * Generates the module that describes the field types of the requests that programs pass to the
+ * embedded store, bypassing wire decoding, and of their nested messages.
  */
 export function fieldsFile(files: readonly ProtoFile[]): string {
   const types = files.flatMap((file) => file.types)
-  const described = new Set(types.filter((type) => requests.has(fullName(type))))
+  const embedded = embeddedMethods(files)
+  const isRequest = (type: protobuf.Type): boolean =>
+    fullName(type) === watchCreateRequest || embedded.some(({ request }) => request === type)
+  const described = new Set(types.filter(isRequest))
   // Iterating over a Set also visits the elements added during the loop.
   for (const type of described) {
     for (const field of type.fieldsArray) {
@@ -48,7 +33,32 @@ export function fieldsFile(files: readonly ProtoFile[]): string {
   })
   const imports = [...importLines(['MessageFields'], '../message-fields.js', 'import type')]
   const tables = [...described].map((type) => tableLines(type).join('\n'))
+  for (const owner of new Set(embedded.map(({ owner }) => owner))) {
+    const entries = embedded
+      .filter((method) => method.owner === owner)
+      .map(({ name, request }) => `  ${name}: ${tableName(request)},`)
+    tables.push([`export const ${owner}Requests = {`, ...entries, '}'].join('\n'))
+  }
   return `${generatedNotice}\n${[...imports, ...modules.flat()].join('\n')}\n\n${tables.join('\n\n')}\n`
+}
+
+interface EmbeddedMethod {
+  /** `store`, or the property of the store that has the method. */
+  readonly owner: string
+  readonly name: string
+  readonly request: protobuf.Type
+}
+
+function embeddedMethods(files: readonly ProtoFile[]): EmbeddedMethod[] {
+  return files
+    .flatMap(({ services }) => services)
+    .flatMap((service) =>
+      service.methodsArray.flatMap(({ name: method, resolvedRequestType: request }) => {
+        const embedded = methodRows.get(`/${fullName(service)}/${method}`)?.embedded
+        const [name, owner = 'store'] = embedded?.split('.').reverse() ?? []
+        return name === undefined || request === null ? [] : [{ owner, name, request }]
+      }),
+    )
 }
 
 function tableLines(type: protobuf.Type): string[] {

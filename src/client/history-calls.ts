@@ -2,6 +2,7 @@ import { readCanceledError } from '../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { type PointInTime as ParsedPoint, parsePointInTime } from '../base/time/point-in-time.js'
 import { HistoryService } from '../wire/generated/services.js'
+import { methodRows } from '../wire/methods.js'
 import type { ClientCallOptions, ClientConnection } from './context.js'
 import type { Method, RpcOptions } from './transport/rpc.js'
 
@@ -18,7 +19,7 @@ export async function callHistory<Request, Response>(
   request: Partial<Request>,
   { signal, reason }: Pick<RpcOptions, 'signal' | 'reason'>,
 ): Promise<Response> {
-  const isRead = method.path !== HistoryService.rollback.path
+  const isRead = methodRows.get(method.path)?.effect === 'read'
   try {
     return await rpc.call(method, request, { signal, reason, repeatable: isRead })
   } catch (error) {

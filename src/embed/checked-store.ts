@@ -8,7 +8,7 @@ import * as fields from '../wire/generated/request-fields.js'
 import type { WatchResponse } from '../wire/index.js'
 import type { MessageFields } from '../wire/message-fields.js'
 import { ArgumentReader, type CheckedOptions } from './argument-reader.js'
-import type { EmbeddedHistory, EmbeddedStore, EmbeddedWatchStream } from './embedded-store.js'
+import type { EmbeddedStore, EmbeddedWatchStream } from './embedded-store.js'
 
 export interface CheckedStoreOptions {
   /** Maximum request size, the same as for network requests. */
@@ -17,11 +17,12 @@ export interface CheckedStoreOptions {
   readonly onSinkFailure: (error: unknown) => void
 }
 
-type ResultOf<Method extends keyof Store> = Store[Method] extends (
-  ...args: never
-) => Promise<infer Result>
-  ? Result
-  : never
+/** The methods of `Service` that `Requests` describes, taking unchecked arguments. */
+type Checked<Service, Requests> = {
+  [Name in keyof Requests & keyof Service]: Service[Name] extends (...args: never) => infer Result
+    ? (request: unknown, options?: unknown) => Result
+    : never
+}
 
 /**
  * Wraps the store for in-process callers, validating and copying their arguments. Network requests
@@ -32,29 +33,11 @@ export function checkedStore(
   { maxRequestBytes, onSinkFailure }: CheckedStoreOptions,
 ): EmbeddedStore {
   const readerFor = (method: string) => new ArgumentReader(method, maxRequestBytes)
-  const unary =
-    <Method extends keyof Store, Request>(method: Method, description: MessageFields<Request>) =>
-    async (request: unknown, options?: unknown): Promise<ResultOf<Method>> => {
-      const reader = readerFor(method)
-      const own = reader.message(request, description)
-      const run = store[method] as (own: Request, options: CallOptions) => Promise<ResultOf<Method>>
-      return withOptions(reader.options(options), (ownOptions) => run.call(store, own, ownOptions))
-    }
   return {
-    range: unary('range', fields.rangeRequestFields),
-    changes: unary('changes', fields.changesRequestFields),
-    history: checkedHistory(store.history, readerFor),
-    put: unary('put', fields.putRequestFields),
-    deleteRange: unary('deleteRange', fields.deleteRangeRequestFields),
-    txn: unary('txn', fields.txnRequestFields),
-    compact: unary('compact', fields.compactionRequestFields),
-    leaseGrant: unary('leaseGrant', fields.leaseGrantRequestFields),
-    leaseRevoke: unary('leaseRevoke', fields.leaseRevokeRequestFields),
-    leaseKeepAlive: unary('leaseKeepAlive', fields.leaseKeepAliveRequestFields),
-    leaseTimeToLive: unary('leaseTimeToLive', fields.leaseTimeToLiveRequestFields),
-    hashKv: unary('hashKv', fields.hashKVRequestFields),
-    alarm: unary('alarm', fields.alarmRequestFields),
-    downgrade: unary('downgrade', fields.downgradeRequestFields),
+    ...checkedMethods(store, fields.storeRequests, readerFor),
+    history: checkedMethods(store.history, fields.historyRequests, (name) =>
+      readerFor(`history.${name}`),
+    ),
     rangeStream(request, options) {
       const reader = readerFor('rangeStream')
       const own = runNow(() => reader.message(request, fields.rangeRequestFields))
@@ -97,30 +80,25 @@ export function checkedStore(
   }
 }
 
-function checkedHistory(
-  history: Store['history'],
+/** Wraps the methods that the method table marks as `embedded`. One that `service` lacks does not compile. */
+function checkedMethods<Requests extends object, Service extends Record<keyof Requests, unknown>>(
+  service: Service,
+  requests: Requests,
   readerFor: (method: string) => ArgumentReader,
-): EmbeddedHistory {
+): Checked<Service, Requests> {
+  type Run = (request: unknown, options: CallOptions) => Promise<unknown>
   const checked =
-    <Request, Response>(
-      name: keyof EmbeddedHistory,
-      description: MessageFields<Request>,
-      run: (request: Request, options: CallOptions) => Promise<Response>,
-    ) =>
-    async (request: unknown, options?: unknown): Promise<Response> => {
-      const reader = readerFor(`history.${name}`)
+    (name: string, description: MessageFields<object>) =>
+    async (request: unknown, options?: unknown): Promise<unknown> => {
+      const reader = readerFor(name)
       const own = reader.message(request, description)
+      const run = service[name as keyof Requests] as Run
       return withOptions(reader.options(options), (ownOptions) =>
-        run.call(history, own, ownOptions),
+        run.call(service, own, ownOptions),
       )
     }
-  return {
-    list: checked('list', fields.listHistoryRequestFields, history.list),
-    info: checked('info', fields.keyInfoRequestFields, history.info),
-    resolve: checked('resolve', fields.resolveTimeRequestFields, history.resolve),
-    diff: checked('diff', fields.diffRequestFields, history.diff),
-    rollback: checked('rollback', fields.rollbackRequestFields, history.rollback),
-  }
+  const entries = Object.entries(requests).map(([name, each]) => [name, checked(name, each)])
+  return Object.fromEntries(entries)
 }
 
 /** Calls `open` on the first iteration, and releases the caller's signal when iteration stops. */

@@ -58,25 +58,8 @@ type FieldInit<Value> = Value extends Uint8Array
         ? MessageInit<Value>
         : Value
 
-/** The methods of {@link Store} whose arguments are checked here. */
-type CheckedMethod =
-  | 'range'
-  | 'rangeStream'
-  | 'changes'
-  | 'history'
-  | 'put'
-  | 'deleteRange'
-  | 'txn'
-  | 'compact'
-  | 'leaseGrant'
-  | 'leaseRevoke'
-  | 'leaseKeepAlive'
-  | 'leaseTimeToLive'
-  | 'hashKv'
-  | 'watch'
-  | 'moveLeader'
-  | 'alarm'
-  | 'downgrade'
+// The signatures are written out, because a mapped type cannot carry the TSDoc of each method, which
+// differs from the store's. Extending `Store` makes the compiler check each one against the original.
 
 /**
  * The in-process API of the key-value store, with etcd's semantics. Methods copy their request, so
@@ -84,7 +67,7 @@ type CheckedMethod =
  * All other errors are MetastoreErrors.
  */
 export interface EmbeddedStore
-  extends Omit<Store, CheckedMethod | 'auth' | 'cluster' | 'health' | 'leased' | 'prefixSizes'> {
+  extends Omit<Store, 'auth' | 'cluster' | 'health' | 'leased' | 'prefixSizes'> {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
    * Streams a range in key order, in responses of about 1 MiB, all at the same revision. The last

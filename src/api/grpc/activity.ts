@@ -4,13 +4,9 @@ import type { Clock } from '../../base/time/clock.js'
 import type { CallContext, Peer } from '../../net/rpc/call-context.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor, MethodInterceptor, StreamObserver } from '../../net/rpc/interceptor.js'
-import {
-  AdminService,
-  KvService,
-  MaintenanceService,
-  WatchService,
-} from '../../wire/generated/services.js'
+import { KvService, WatchService } from '../../wire/generated/services.js'
 import type { TxnRequest, WatchRequest, WatchResponse } from '../../wire/index.js'
+import { methodRows } from '../../wire/methods.js'
 import {
   type ActivityLog,
   type Client,
@@ -18,7 +14,6 @@ import {
   maxPrefixBytes,
   type Watches,
 } from '../activity/index.js'
-import { blocksByDesign } from './call-costs.js'
 import { connectionCaller } from './origin.js'
 
 /** The keys that a request concerns. */
@@ -35,18 +30,16 @@ const noKey = Buffer.alloc(0)
  */
 export function clientAccounting(log: ActivityLog, clock: Clock): Interceptor {
   return ({ path, kind }): MethodInterceptor | undefined => {
-    const { getClientActivity, getPrefixSizes } = AdminService
-    if (path === getClientActivity.path || path === getPrefixSizes.path) return undefined
+    const cost = methodRows.get(path)?.cost
+    if (cost === 'uncounted') return undefined
     if (path === WatchService.watch.path) {
       return { observeStream: (context) => new WatchObserver(log, context) }
     }
     const keysOf = keysFinder(path)
+    const isTimed = cost !== 'waits'
     if (kind !== 'unary') {
-      const isTimed =
-        path === KvService.rangeStream.path || path === MaintenanceService.snapshot.path
       return { observeStream: (context) => observe(log, context, keysOf, isTimed && clock) }
     }
-    const isTimed = !blocksByDesign(path)
     return {
       onEnd(context, _status, _response, request) {
         const { receivedBytes, sentBytes, timing } = context

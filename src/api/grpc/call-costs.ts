@@ -8,6 +8,7 @@ import {
   type RangeResponse,
   type TxnResponse,
 } from '../../wire/index.js'
+import { methodRows } from '../../wire/methods.js'
 import type { CallCost, Stage, Tracing } from './tracing.js'
 
 export interface CallCostsOptions {
@@ -23,14 +24,14 @@ export interface CallCostsOptions {
 
 /**
  * Measures unary requests. Slow ones are logged without keys or values, at most once per method
- * every 30 s. Lock, Election and Topics requests can block by design, so they are never logged.
+ * every 30 s. Methods that can block by design are never logged.
  */
 export function callCosts(options: CallCostsOptions): Interceptor {
   const { clock, slowCallMs, slowApplyMs, tracing } = options
   const logger = options.logger.with({ caller: 'api/grpc/call-costs.ts' })
   return ({ path, kind }) => {
     if (kind !== 'unary') return undefined
-    const mayBeSlow = !blocksByDesign(path)
+    const mayBeSlow = methodRows.get(path)?.cost !== 'waits'
     if (!mayBeSlow && tracing === undefined) return undefined
     const warnings = new RateLimitedLogger(logger, clock)
     return {
@@ -55,11 +56,6 @@ export function callCosts(options: CallCostsOptions): Interceptor {
       },
     }
   }
-}
-
-/** Whether the method's duration says nothing about its cost. */
-export function blocksByDesign(path: string): boolean {
-  return /^\/(?:v3(?:lock|election)pb|metastore\.v1\.Topics)\b/.test(path)
 }
 
 function stagesOf(timing: RequestTiming, endedMs: number): Stage[] {

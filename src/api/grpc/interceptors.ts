@@ -3,8 +3,9 @@ import type { Clock, Timer } from '../../base/time/clock.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Store } from '../../store/store.js'
-import { KvService, MaintenanceService } from '../../wire/generated/services.js'
+import { KvService } from '../../wire/generated/services.js'
 import type { RangeRequest } from '../../wire/index.js'
+import { methodRows } from '../../wire/methods.js'
 import { identity, methodPermissions } from './permissions.js'
 
 export interface MemberInterceptorsOptions {
@@ -34,16 +35,13 @@ function learnerLimits(store: Store): Interceptor {
     if (store.getRaftStatus().state === 'learner') throw new MetastoreError('learner-refuses')
   }
   return ({ path }) => {
-    switch (path) {
-      case MaintenanceService.status.path:
-      case MaintenanceService.snapshot.path:
-        return undefined
-      case KvService.range.path:
-        return {
-          onRequest(request) {
-            if (!(request as RangeRequest).serializable) rejectOnLearner()
-          },
-        }
+    if (methodRows.get(path)?.onLearner) return undefined
+    if (path === KvService.range.path) {
+      return {
+        onRequest(request) {
+          if (!(request as RangeRequest).serializable) rejectOnLearner()
+        },
+      }
     }
     return isEtcdMethod(path) ? { onCall: rejectOnLearner } : undefined
   }

@@ -6,45 +6,8 @@ import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Sender } from '../../net/rpc/request-limits.js'
 import type { Credentials, Store } from '../../store/index.js'
 import { KvService } from '../../wire/generated/services.js'
+import { methodRows } from '../../wire/methods.js'
 import { withOrigin } from './origin.js'
-
-/**
- * Who can call each method when authentication is enabled. `by-keys` leaves the check to the store.
- * Unlisted methods require the root role, and fail a test.
- */
-const allowedTo: Readonly<Record<string, 'everyone' | 'by-keys' | 'users' | 'root'>> = {
-  'etcdserverpb.KV': 'by-keys',
-  'etcdserverpb.Watch': 'by-keys',
-  'etcdserverpb.Lease': 'by-keys',
-  'etcdserverpb.Auth': 'by-keys',
-  'v3lockpb.Lock': 'by-keys',
-  'v3electionpb.Election': 'by-keys',
-  'etcdserverpb.Cluster': 'root',
-  'etcdserverpb.Cluster/MemberList': 'users',
-  'etcdserverpb.Maintenance': 'root',
-  'etcdserverpb.Maintenance/Status': 'users',
-  // The store requires the root role to activate or deactivate an alarm.
-  'etcdserverpb.Maintenance/Alarm': 'users',
-  'grpc.health.v1.Health': 'everyone',
-  'grpc.reflection.v1.ServerReflection': 'everyone',
-  'grpc.reflection.v1alpha.ServerReflection': 'everyone',
-  'metastore.v1.Admin': 'users',
-  'metastore.v1.Admin/GetPrefixSizes': 'root',
-  'metastore.v1.Admin/GetClientActivity': 'root',
-  'metastore.v1.History': 'by-keys',
-  'metastore.v1.Keys': 'by-keys',
-  'metastore.v1.Topics': 'by-keys',
-  'metastore.v1.Topics/RegisterBroker': 'root',
-  'metastore.v1.Topics/UnregisterBroker': 'root',
-  'metastore.v1.Topics/ExportRecords': 'root',
-  'metastore.v1.Topics/ListBrokers': 'users',
-}
-
-/** Returns undefined for an unlisted method. */
-export function allowedCallers(path: string): (typeof allowedTo)[string] | undefined {
-  const [, service = '', method = ''] = path.split('/')
-  return allowedTo[`${service}/${method}`] ?? allowedTo[service]
-}
 
 /** Identifies the caller. A client may use its token on any member as soon as it has logged in on one. */
 export function identity({ auth }: Store): Interceptor {
@@ -69,7 +32,7 @@ export function identity({ auth }: Store): Interceptor {
 /** Enforces permissions for methods that do not access keys. */
 export function methodPermissions({ auth }: Store): Interceptor {
   return ({ path }) => {
-    const allowed = allowedCallers(path) ?? 'root'
+    const allowed = methodRows.get(path)?.callers ?? 'root'
     if (allowed === 'everyone' || allowed === 'by-keys') return undefined
     const required = allowed === 'users' ? 'user' : 'root'
     return { onCall: ({ caller }) => auth.require(required, { caller }) }

@@ -7,6 +7,7 @@ import { parseTimeoutMs } from '../../net/rpc/grpc-timeout.js'
 import type { CallStarter } from '../../net/rpc/host.js'
 import type { RequestLimits, Sender } from '../../net/rpc/request-limits.js'
 import type { CallTransport, ServerCall } from '../../net/rpc/server-call.js'
+import { methodRows } from '../../wire/methods.js'
 import { statusNumbers } from '../grpc/index.js'
 import type { Exchange } from './exchange.js'
 import { BodyError, JsonBody } from './json-body.js'
@@ -18,112 +19,6 @@ export interface GatewayOptions {
   readonly calls: CallStarter
   /** Maximum size of an encoded message. */
   readonly maxReceiveBytes: number
-}
-
-/** Method paths under `/v3/`. The paths of etcd's methods match its gateway. */
-const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'etcdserverpb.KV': {
-    'kv/range': 'Range',
-    'kv/put': 'Put',
-    'kv/deleterange': 'DeleteRange',
-    'kv/txn': 'Txn',
-    'kv/compaction': 'Compact',
-  },
-  'etcdserverpb.Watch': { watch: 'Watch' },
-  'etcdserverpb.Lease': {
-    'lease/grant': 'LeaseGrant',
-    'lease/revoke': 'LeaseRevoke',
-    'lease/keepalive': 'LeaseKeepAlive',
-    'lease/timetolive': 'LeaseTimeToLive',
-    'lease/leases': 'LeaseLeases',
-    'kv/lease/revoke': 'LeaseRevoke',
-    'kv/lease/timetolive': 'LeaseTimeToLive',
-    'kv/lease/leases': 'LeaseLeases',
-  },
-  'etcdserverpb.Cluster': {
-    'cluster/member/add': 'MemberAdd',
-    'cluster/member/remove': 'MemberRemove',
-    'cluster/member/update': 'MemberUpdate',
-    'cluster/member/list': 'MemberList',
-    'cluster/member/promote': 'MemberPromote',
-  },
-  'etcdserverpb.Maintenance': {
-    'maintenance/alarm': 'Alarm',
-    'maintenance/status': 'Status',
-    'maintenance/defragment': 'Defragment',
-    'maintenance/hash': 'Hash',
-    'maintenance/hashkv': 'HashKV',
-    'maintenance/snapshot': 'Snapshot',
-    'maintenance/transfer-leadership': 'MoveLeader',
-    'maintenance/downgrade': 'Downgrade',
-  },
-  'etcdserverpb.Auth': {
-    'auth/enable': 'AuthEnable',
-    'auth/disable': 'AuthDisable',
-    'auth/status': 'AuthStatus',
-    'auth/authenticate': 'Authenticate',
-    'auth/user/add': 'UserAdd',
-    'auth/user/get': 'UserGet',
-    'auth/user/list': 'UserList',
-    'auth/user/delete': 'UserDelete',
-    'auth/user/changepw': 'UserChangePassword',
-    'auth/user/grant': 'UserGrantRole',
-    'auth/user/revoke': 'UserRevokeRole',
-    'auth/role/add': 'RoleAdd',
-    'auth/role/get': 'RoleGet',
-    'auth/role/list': 'RoleList',
-    'auth/role/delete': 'RoleDelete',
-    'auth/role/grant': 'RoleGrantPermission',
-    'auth/role/revoke': 'RoleRevokePermission',
-  },
-  'metastore.v1.Admin': {
-    'metastore/raft/status': 'GetRaftStatus',
-    'metastore/cluster/status': 'GetClusterStatus',
-    'metastore/top/prefixes': 'GetPrefixSizes',
-    'metastore/top/clients': 'GetClientActivity',
-  },
-  'metastore.v1.History': {
-    'metastore/history/list': 'List',
-    'metastore/history/info': 'Info',
-    'metastore/history/resolve': 'Resolve',
-    'metastore/history/diff': 'Diff',
-    'metastore/history/rollback': 'Rollback',
-  },
-  'metastore.v1.Keys': {
-    'metastore/keys/list': 'List',
-    'metastore/keys/page': 'Page',
-    'metastore/keys/changes': 'Changes',
-    'metastore/keys/search': 'Search',
-    'metastore/keys/leased': 'Leased',
-  },
-  'metastore.v1.Topics': {
-    'metastore/brokers/register': 'RegisterBroker',
-    'metastore/brokers/unregister': 'UnregisterBroker',
-    'metastore/brokers/list': 'ListBrokers',
-    'metastore/topics/create': 'CreateTopic',
-    'metastore/topics/delete': 'DeleteTopic',
-    'metastore/topics/describe': 'DescribeTopic',
-    'metastore/topics/list': 'ListTopics',
-    'metastore/topics/config/alter': 'AlterTopicConfig',
-    'metastore/topics/partitions/create': 'CreatePartitions',
-    'metastore/topics/partitions/reassign': 'ReassignPartitions',
-    'metastore/topics/partitions/reassignments': 'ListReassignments',
-    'metastore/topics/partitions/elect': 'ElectPreferredLeaders',
-    'metastore/topics/partitions/quorum': 'DescribeQuorum',
-    'metastore/topics/partitions/accept-loss': 'AcceptDataLoss',
-    'metastore/topics/append': 'Append',
-    'metastore/topics/read': 'Read',
-    'metastore/topics/follow': 'Follow',
-    'metastore/topics/wait': 'Wait',
-  },
-  'v3lockpb.Lock': { 'lock/lock': 'Lock', 'lock/unlock': 'Unlock' },
-  'v3electionpb.Election': {
-    'election/campaign': 'Campaign',
-    'election/proclaim': 'Proclaim',
-    'election/leader': 'Leader',
-    'election/observe': 'Observe',
-    'election/resign': 'Resign',
-  },
 }
 
 /** HTTP status by gRPC code, as in etcd's gateway. */
@@ -150,13 +45,12 @@ export class Gateway {
 
   constructor(options: GatewayOptions) {
     this.#options = options
-    const served = new Map([...options.calls.methods()].map(({ method }) => [method.path, method]))
-    for (const [service, paths] of Object.entries(methodPaths)) {
-      for (const [path, name] of Object.entries(paths)) {
-        const method = this.#messages.method(`/${service}/${name}`)
-        const limits = served.get(`/${service}/${name}`)?.limits
+    for (const served of options.calls.methods()) {
+      const { path, limits } = served.method
+      for (const route of methodRows.get(path)?.routes ?? []) {
+        const method = this.#messages.method(path)
         if (method !== undefined && limits !== undefined)
-          this.#methods.set(path, { method, limits })
+          this.#methods.set(route, { method, limits })
       }
     }
   }

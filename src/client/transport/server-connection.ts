@@ -7,6 +7,7 @@ import type { Clock } from '../../base/time/clock.js'
 import { areTimersFaked, setImmediate } from '../../base/time/timers.js'
 import { closedReason, connectTls, describeTlsFailure } from '../../net/tls/index.js'
 import { AuthService, HealthService } from '../../wire/generated/services.js'
+import { methodRows } from '../../wire/methods.js'
 import { type CallOwner, type CallStream, connectionLost, GrpcCall } from './grpc-call.js'
 import { createGrpcChannel } from './grpc-channel.js'
 import { Liveness } from './liveness.js'
@@ -61,13 +62,6 @@ const probeRequest: CallRequest = {
   metadata: {},
   message: Buffer.alloc(0),
 }
-
-/**
- * Methods that may go to another server while the first still has the request. Even an idempotent
- * write may not, because a frozen server could apply it after later writes.
- */
-const movableMethods =
-  /\/(Authenticate|Range|Watch|LeaseKeepAlive|Read|DescribeTopic|ListTopics|History\/(List|Info|Diff|Resolve))$/
 
 /**
  * One grpc-js connection to one server. It never reconnects, so that its owner chooses the next
@@ -140,7 +134,7 @@ export class ServerConnection {
   /** Fails the open reads, watches and logins with `connection-lost`. Writes keep waiting. */
   abandonReads(): void {
     for (const [call, { path, isRead }] of [...this.#calls]) {
-      if (isRead || movableMethods.test(path)) call.abandon()
+      if (isRead || methodRows.get(path)?.movable) call.abandon()
     }
   }
 

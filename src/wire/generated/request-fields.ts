@@ -253,3 +253,27 @@ export const requestOpFields: MessageFields<RequestOp> = {
     requestTxn: { type: 'message', of: () => txnRequestFields, oneof: 'request' },
   },
 }
+
+export const storeRequests = {
+  range: rangeRequestFields,
+  put: putRequestFields,
+  deleteRange: deleteRangeRequestFields,
+  txn: txnRequestFields,
+  compact: compactionRequestFields,
+  leaseGrant: leaseGrantRequestFields,
+  leaseRevoke: leaseRevokeRequestFields,
+  leaseKeepAlive: leaseKeepAliveRequestFields,
+  leaseTimeToLive: leaseTimeToLiveRequestFields,
+  alarm: alarmRequestFields,
+  hashKv: hashKVRequestFields,
+  downgrade: downgradeRequestFields,
+  changes: changesRequestFields,
+}
+
+export const historyRequests = {
+  list: listHistoryRequestFields,
+  info: keyInfoRequestFields,
+  resolve: resolveTimeRequestFields,
+  diff: diffRequestFields,
+  rollback: rollbackRequestFields,
+}

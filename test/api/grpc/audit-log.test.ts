@@ -1,8 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { type AuditEvent, AuditLog } from '../../../src/api/grpc/audit/audit-log.js'
-import { auditClassOf } from '../../../src/api/grpc/audit/audit-methods.js'
-import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
-import * as services from '../../../src/wire/generated/services.js'
 import { TxnRequest, TxnResponse } from '../../../src/wire/index.js'
 
 const bytes = (text: string) => Buffer.from(text)
@@ -15,15 +12,6 @@ function textOf(event: AuditEvent): string {
 
 const lineOf = (event: AuditEvent) => JSON.parse(textOf(event))
 const keysOf = (key: Buffer) => lineOf({ action: 'KV.Put', request: { key } }).keys
-
-test('every client method is classified as a change or a read', () => {
-  const paths = Object.values(services)
-    .flatMap((service) => Object.values<MethodDescriptor<unknown, unknown>>(service))
-    .map(({ path }) => path)
-    .filter((path) => !path.startsWith('/metastore.v1.Peer/'))
-  expect(paths.filter((path) => auditClassOf(path) === undefined)).toEqual([])
-  expect(auditClassOf('/etcdserverpb.KV/Invented')).toBeUndefined()
-})
 
 test.for<[string, object, object?]>([
   ['KV.Put', { key: bytes('k'), value: bytes('secret') }, { prevKv: { value: bytes('secret') } }],

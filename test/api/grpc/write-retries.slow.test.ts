@@ -1,7 +1,6 @@
 import { castGrpcError, isRecoverableError } from 'etcd3'
 import { describe, expect, test, vi } from 'vitest'
 import { errorMapping, memberServices, statusNumbers } from '../../../src/api/grpc/index.js'
-import { isWrite } from '../../../src/api/grpc/write-outcomes.js'
 import { WebServer, WorkCounts } from '../../../src/api/http/index.js'
 import { abortable, writeCanceledError } from '../../../src/base/cancel-signal.js'
 import type { ErrorCode } from '../../../src/base/errors/error-catalogue.js'
@@ -15,10 +14,10 @@ import { RemoteStore } from '../../../src/client/transport/remote-store.js'
 import { freePort } from '../../../src/embed/testing/free-ports.js'
 import { type CallEnd, ClientConnection } from '../../../src/net/rpc/client-connection.js'
 import type { CallStarter, Host } from '../../../src/net/rpc/host.js'
-import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import type { CallOptions } from '../../../src/store/index.js'
 import * as services from '../../../src/wire/generated/services.js'
 import { PutRequest } from '../../../src/wire/index.js'
+import { methodRows } from '../../../src/wire/methods.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { type HostKind, hostKinds, newHost } from '../../support/hosts.js'
 import { openMemberStore } from '../../support/member-store.js'
@@ -62,23 +61,9 @@ function endOf(code: ErrorCode, path: string, reason?: ErrorCode): CallEnd {
 /** By default etcd3 retries every request on UNAVAILABLE, which includes broken connections. */
 const onlyEtcd3 = ['etcd3']
 
-const unaryPaths = Object.values(services)
-  .flatMap((service) => Object.values<MethodDescriptor<unknown, unknown>>(service))
-  .filter(({ kind }) => kind === 'unary')
-  .map(({ path }) => path)
+const writePaths = [...methodRows].flatMap(([path, { effect }]) => (effect === 'write' ? path : []))
 
 describe('write status codes', () => {
-  test('every unary method is classified as a write or as safe to retry', () => {
-    const others = unaryPaths.filter((path) => !isWrite(path)).map((path) => path.split('/')[2])
-    expect(others.sort().join(' ')).toBe(
-      'AuthStatus Authenticate Campaign Changes Check DescribeQuorum DescribeTopic Diff ExportRecords ' +
-        'GetClientActivity GetClusterStatus GetPrefixSizes GetRaftStatus ' +
-        'Hash HashKV Info Leader LeaseLeases LeaseTimeToLive Leased List List ' +
-        'ListBrokers ListReassignments ListTopics Lock MemberList Page Range Read Resolve RoleGet RoleList ' +
-        'Search Status UserGet UserList Wait',
-    )
-  })
-
   test.for<ErrorCode>([
     'server-stopped',
     'request-timed-out',
@@ -88,7 +73,7 @@ describe('write status codes', () => {
     'context-canceled',
     'deadline-exceeded',
   ])('%s is UNAVAILABLE for every write, and not retried as safe', (code) => {
-    for (const path of unaryPaths.filter(isWrite)) {
+    for (const path of writePaths) {
       for (const reason of [undefined, 'server-stopped', 'deadline-exceeded'] as const) {
         const end = endOf(code, path, reason)
         expect([path, reason, end.code]).toEqual([path, reason, statusNumbers.Unavailable])

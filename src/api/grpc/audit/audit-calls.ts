@@ -8,9 +8,10 @@ import type { Sender } from '../../../net/rpc/request-limits.js'
 import { ServerCall } from '../../../net/rpc/server-call.js'
 import { WatchService } from '../../../wire/generated/services.js'
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../../../wire/index.js'
+import { methodRows } from '../../../wire/methods.js'
 import { credentialsOf } from '../permissions.js'
 import { type AuditLog, type AuditOrigin, denials } from './audit-log.js'
-import { actionOf, auditClassOf } from './audit-methods.js'
+import { actionOf } from './audit-methods.js'
 
 type Services = Pick<HostOptions, 'routes' | 'interceptors'>
 
@@ -30,7 +31,7 @@ export function withAudit({ routes, interceptors = [] }: Services, log: AuditLog
 function auditInterceptor(log: AuditLog, requests: Requests): Interceptor {
   return ({ path, kind }) => {
     const action = actionOf(path)
-    const isRead = auditClassOf(path) === 'read'
+    const isRead = methodRows.get(path)?.effect === 'read'
     const onRequest = (request: unknown, context: CallContext) =>
       void requests.set(context, request)
     const onEnd = (context: CallContext, status: CallStatus, response?: unknown) => {

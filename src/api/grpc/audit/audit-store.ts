@@ -1,30 +1,33 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { inProcessPeer } from '../../../net/rpc/in-process-peer.js'
 import type { CallOptions, Store } from '../../../store/store.js'
+import { methodRows } from '../../../wire/methods.js'
 import type { AuditLog } from './audit-log.js'
+import { actionOf } from './audit-methods.js'
 
 /** The action of each changing method, and how to find the request in its first argument. */
 type Actions = Readonly<Record<string, (argument: never) => [action: string, request: unknown]>>
 
-const as =
-  (action: string) =>
-  (request: unknown): [string, unknown] => [action, request]
+/** The changing methods of the method table whose embedded name is directly under `prefix`. */
+function actionsUnder(prefix: string): Actions {
+  const entries = [...methodRows].flatMap(([path, { effect, embedded }]) => {
+    const name = embedded?.startsWith(prefix) ? embedded.slice(prefix.length) : undefined
+    if (effect === 'read' || name === undefined || name.includes('.')) return []
+    const action = actionOf(path)
+    return [[name, (request: unknown) => [action, request]]]
+  })
+  return Object.fromEntries(entries)
+}
 
 const storeActions: Actions = {
-  put: as('KV.Put'),
-  deleteRange: as('KV.DeleteRange'),
-  txn: as('KV.Txn'),
-  compact: as('KV.Compact'),
-  leaseGrant: as('Lease.LeaseGrant'),
-  leaseRevoke: as('Lease.LeaseRevoke'),
-  alarm: as('Maintenance.Alarm'),
-  downgrade: as('Maintenance.Downgrade'),
+  ...actionsUnder(''),
+  // These take other arguments than their RPC's request.
   defragment: () => ['Maintenance.Defragment', undefined],
   moveLeader: (targetId: bigint) => ['Maintenance.MoveLeader', { targetId }],
 }
 
 const serviceActions: Readonly<Record<string, Actions>> = {
-  history: { rollback: as('History.Rollback') },
+  history: actionsUnder('history.'),
   auth: {
     change(change: object) {
       const [field = '', request] = Object.entries(change).find(([, value]) => value) ?? []
