@@ -274,11 +274,12 @@ export class Raft {
   }
 
   /**
-   * Returns all entries after `index`, including uncommitted ones. `index` must not be compacted.
+   * Returns all entries after `index`, including uncommitted ones, but none that a snapshot has
+   * replaced. While one is being installed, the applied index lies before the start of the log.
    */
   entriesAfter(index: number): Entry[] {
     const { log } = this.#member
-    return log.slice(index + 1, log.lastIndex, Number.POSITIVE_INFINITY)
+    return log.slice(Math.max(index + 1, log.firstIndex), log.lastIndex, Number.POSITIVE_INFINITY)
   }
 
   get configuration(): Configuration {

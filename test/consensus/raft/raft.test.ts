@@ -14,6 +14,29 @@ function entry(index: number, term: number, text = ''): Entry {
   return { index, term, kind: 'normal', data: Buffer.from(text) }
 }
 
+describe('the entries after the applied index', () => {
+  it('leave out those of a snapshot that is still being installed', () => {
+    const configuration = configurationOf([1n, 2n])
+    const raft = new Raft({ ...raftOptions(), id: 1n, configuration })
+    const address = { from: 2n, to: 1n, term: 1 }
+    const entries = [entry(6, 1)]
+    raft.step({
+      ...address,
+      type: 'snapshot-request',
+      snapshot: { index: 5, term: 1, configuration },
+    })
+    raft.step({
+      ...address,
+      type: 'append-request',
+      previousIndex: 5,
+      previousTerm: 1,
+      commit: 5,
+      entries,
+    })
+    expect(raft.entriesAfter(raft.logStatus.applied)).toEqual(entries)
+  })
+})
+
 describe('proposals', () => {
   it('keep their attachment, and are not copied on the way to storage and state machine', () => {
     const raft = leader()
