@@ -5,7 +5,7 @@ import { fieldsFile } from './fields-file.js'
 import { messageFile } from './message-file.js'
 import { fullName } from './names.js'
 import { loadProtoFile, loadProtoFiles, type ProtoFile } from './proto-files.js'
-import { servicesFile } from './services-file.js'
+import { serviceFiles } from './services-file.js'
 
 const deprecatedProto = fileURLToPath(new URL('deprecated-messages.proto', import.meta.url))
 const messageDirectory = 'src/wire/generated'
@@ -33,10 +33,10 @@ export function generate(protoDirectory: string): Map<string, string> {
   texts.set(`${descriptorDirectory}/descriptors.ts`, descriptorsFile(protoFiles))
   for (const directory of serviceDirectories) {
     const messages = posix.relative(directory, 'src/wire/index.js')
-    texts.set(
-      `${directory}/services.ts`,
-      servicesFile(protoFiles, servedBy(protoFiles, directory), messages),
-    )
+    const services = servedBy(protoFiles, directory)
+    for (const [name, text] of serviceFiles(protoFiles, services, messages)) {
+      texts.set(`${directory}/${name}`, text)
+    }
   }
   return texts
 }

@@ -3,41 +3,61 @@ import { camelCase, fullName, namespaceName, pascalCase } from './names.js'
 import type { ProtoFile } from './proto-files.js'
 import { generatedNotice, importLines, indented } from './text.js'
 
-/** Generates the module with each service's method descriptors. It imports codecs from `messages`. */
-export function servicesFile(
+/**
+ * Generates a module for each service, and `services.ts`, which exports them all. Separate modules
+ * and a constant for each method let the client load only the codecs that it uses. `messages` is the
+ * specifier of the module with the codecs.
+ */
+export function serviceFiles(
   files: readonly ProtoFile[],
   services: readonly protobuf.Service[],
   messages: string,
-): string {
+): Map<string, string> {
   const typeNames = files.flatMap((file) => file.types.map((type) => type.name))
   const isUnique = (name: string): boolean =>
     typeNames.indexOf(name) === typeNames.lastIndexOf(name)
+  const texts = new Map<string, string>()
+  const exports = services.map((service) => {
+    const name = serviceName(service, isUnique)
+    const module = name.replace(/(?<!^)[A-Z]/g, '-$&').toLowerCase()
+    texts.set(`${module}.ts`, serviceFile(service, isUnique, messages))
+    return `export { ${name} } from './${module}.js'`
+  })
+  return texts.set('services.ts', `${generatedNotice}\n${exports.sort().join('\n')}\n`)
+}
+
+function serviceFile(
+  service: protobuf.Service,
+  isUnique: (name: string) => boolean,
+  messages: string,
+): string {
   const used = new Set<string>()
   const codec = (type: protobuf.Type): string => {
     const space = namespaceName(type)
     used.add(isUnique(type.name) ? type.name : space)
     return isUnique(type.name) ? type.name : `${space}.${type.name}`
   }
-  const tables = services.map((service) => serviceLines(service, isUnique, codec).join('\n'))
-  const imports = importLines([...used], messages)
-  return `${generatedNotice}\n${imports.join('\n')}\n\n${tables.join('\n\n')}\n`
+  const methods = service.methodsArray.flatMap((method) => methodLines(method, codec))
+  const names = service.methodsArray.map(({ name }) => camelCase(name))
+  const lines = [
+    generatedNotice,
+    ...importLines([...used], messages),
+    '',
+    ...methods,
+    `export const ${serviceName(service, isUnique)} = {`,
+    ...indented(names.map((name) => `${name}: ${name}Method,`)),
+    '} as const',
+  ]
+  return `${lines.join('\n')}\n`
 }
 
-function serviceLines(
-  service: protobuf.Service,
-  isUnique: (name: string) => boolean,
-  codec: (type: protobuf.Type) => string,
-): string[] {
+function serviceName(service: protobuf.Service, isUnique: (name: string) => boolean): string {
   const first = service.methodsArray[0]?.resolvedRequestType
   const version =
     first == null || isUnique(first.name)
       ? ''
       : pascalCase(namespaceName(first)).replace(/.*V/, 'V')
-  return [
-    `export const ${pascalCase(service.name)}${version}Service = {`,
-    ...indented(service.methodsArray.flatMap((method) => methodLines(method, codec))),
-    '} as const',
-  ]
+  return `${pascalCase(service.name)}${version}Service`
 }
 
 function methodLines(method: protobuf.Method, codec: (type: protobuf.Type) => string): string[] {
@@ -46,12 +66,13 @@ function methodLines(method: protobuf.Method, codec: (type: protobuf.Type) => st
     throw new Error(`${method.fullName} is not resolved`)
   }
   return [
-    `${camelCase(method.name)}: {`,
+    `export const ${camelCase(method.name)}Method = {`,
     `  path: '/${fullName(parent)}/${method.name}',`,
     `  kind: '${kindOf(method)}',`,
     `  request: ${codec(request)},`,
     `  response: ${codec(response)},`,
-    '},',
+    '} as const',
+    '',
   ]
 }
 

@@ -1,12 +1,12 @@
 import { hasCode } from '../../base/errors/errors.js'
 import { pause, systemClock } from '../../base/time/clock.js'
-import { MaintenanceService } from '../../wire/generated/services.js'
+import { snapshotMethod } from '../../wire/generated/maintenance-service.js'
 import { SnapshotRequest, SnapshotResponse } from '../../wire/index.js'
 import { type ConnectOptions, remoteStoreOptions } from '../connect.js'
 import { Channel, callOn, type Link } from '../transport/channel.js'
 import { responsesOf } from '../transport/open-call.js'
 
-const { path } = MaintenanceService.snapshot
+const { path } = snapshotMethod
 
 /**
  * Streams a snapshot from the first reachable server, with backpressure: the file in chunks, then

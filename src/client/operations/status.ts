@@ -1,7 +1,8 @@
 import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
-import { ClusterService, MaintenanceService } from '../../wire/generated/services.js'
+import { memberListMethod } from '../../wire/generated/cluster-service.js'
+import { statusMethod } from '../../wire/generated/maintenance-service.js'
 import type { Member, MemberListResponse, StatusResponse } from '../../wire/index.js'
 import type { Method, Rpc } from '../transport/rpc.js'
 import { checkOptions } from '../values.js'
@@ -80,7 +81,7 @@ class Survey {
 
   async #listMembers(endpoint: string): Promise<MemberListResponse> {
     try {
-      return await this.#call(endpoint, ClusterService.memberList)
+      return await this.#call(endpoint, memberListMethod)
     } catch (error) {
       if (!hasCode(error, 'learner-refuses')) throw error
       const message = `${endpoint} is a learner, which does not list the members: add the endpoint of a voting member`
@@ -106,7 +107,7 @@ class Survey {
   }
 
   #statusAt(endpoint: string): Promise<StatusResponse> {
-    const status = this.#statuses.get(endpoint) ?? this.#call(endpoint, MaintenanceService.status)
+    const status = this.#statuses.get(endpoint) ?? this.#call(endpoint, statusMethod)
     this.#statuses.set(endpoint, status)
     return status
   }

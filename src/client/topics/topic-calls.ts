@@ -4,7 +4,18 @@ import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-import { TopicsService } from '../../wire/generated/services.js'
+import {
+  alterTopicConfigMethod,
+  appendMethod,
+  createPartitionsMethod,
+  createTopicMethod,
+  deleteTopicMethod,
+  describeQuorumMethod,
+  describeTopicMethod,
+  listTopicsMethod,
+  readMethod,
+  waitMethod,
+} from '../../wire/generated/topics-service.js'
 import { type ReadRequest, Topic } from '../../wire/index.js'
 import type { ClientConnection } from '../context.js'
 import type { Method, Rpc, RpcOptions } from '../transport/rpc.js'
@@ -17,20 +28,20 @@ type Signal = CancelSignal | undefined
 
 /** The methods of metastore.v1.Topics that the client uses. */
 export class TopicCalls {
-  readonly create = this.#method(TopicsService.createTopic, waitsForPartitions)
+  readonly create = this.#method(createTopicMethod, waitsForPartitions)
   // A repeated delete could remove a topic that was created in between.
-  readonly delete = this.#method(TopicsService.deleteTopic, {
+  readonly delete = this.#method(deleteTopicMethod, {
     ...waitsForPartitions,
     repeatable: false,
   })
-  readonly grow = this.#method(TopicsService.createPartitions, waitsForPartitions)
-  readonly alter = this.#method(TopicsService.alterTopicConfig)
-  readonly list = this.#method(TopicsService.listTopics)
-  readonly append = this.#method(TopicsService.append)
-  readonly read = this.#method(TopicsService.read)
-  readonly wait = this.#method(TopicsService.wait)
-  readonly quorum = this.#method(TopicsService.describeQuorum)
-  readonly #describe = this.#method(TopicsService.describeTopic)
+  readonly grow = this.#method(createPartitionsMethod, waitsForPartitions)
+  readonly alter = this.#method(alterTopicConfigMethod)
+  readonly list = this.#method(listTopicsMethod)
+  readonly append = this.#method(appendMethod)
+  readonly read = this.#method(readMethod)
+  readonly wait = this.#method(waitMethod)
+  readonly quorum = this.#method(describeQuorumMethod)
+  readonly #describe = this.#method(describeTopicMethod)
   readonly #rpc: Pick<Rpc, 'call'>
 
   constructor(rpc: Pick<Rpc, 'call'>) {

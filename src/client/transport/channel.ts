@@ -5,7 +5,7 @@ import { systemRandom } from '../../base/random.js'
 import { reasonHeader } from '../../base/reason.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { mentionsTlsFailure } from '../../net/tls/index.js'
-import { AuthService } from '../../wire/generated/services.js'
+import { authenticateMethod } from '../../wire/generated/auth-service.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../../wire/index.js'
 import { Dialer, type DialerOptions } from './dialer.js'
 import { lacksCredentials, startAdvice, withDenialContext } from './error-context.js'
@@ -227,7 +227,7 @@ async function logIn(
   const request = { name: user, password }
   try {
     const link = { connection, metadata: callMetadata }
-    const start = callOn(link, AuthService.authenticate.path, AuthenticateRequest.encode(request))
+    const start = callOn(link, authenticateMethod.path, AuthenticateRequest.encode(request))
     // Never canceled, because all users of the connection share this login.
     const { token } = await responseOf(start, undefined).then(
       (response) => AuthenticateResponse.decode(response),

@@ -8,7 +8,8 @@ import {
 import { type Credentials, isStaleAuth, isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
-import { AuthService, KvService, LeaseService } from '../../wire/generated/services.js'
+import { authenticateMethod } from '../../wire/generated/auth-service.js'
+import { KvService, LeaseService } from '../../wire/generated/services.js'
 import {
   type DeleteRangeRequest,
   type DeleteRangeResponse,
@@ -218,7 +219,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     if (this.#closing.aborted) throw new MetastoreError('client-closed')
     return new RemoteStore({
       ...this.#optionsFor(endpoint),
-      authenticateElsewhere: (request) => this.#read(AuthService.authenticate, request),
+      authenticateElsewhere: (request) => this.#read(authenticateMethod, request),
     })
   }
 

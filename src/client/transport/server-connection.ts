@@ -6,7 +6,8 @@ import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import { areTimersFaked, setImmediate } from '../../base/time/timers.js'
 import { closedReason, connectTls, describeTlsFailure } from '../../net/tls/index.js'
-import { AuthService, HealthService } from '../../wire/generated/services.js'
+import { authenticateMethod } from '../../wire/generated/auth-service.js'
+import { HealthService } from '../../wire/generated/services.js'
 import { methodRows } from '../../wire/methods.js'
 import { type CallOwner, type CallStream, connectionLost, GrpcCall } from './grpc-call.js'
 import { createGrpcChannel } from './grpc-channel.js'
@@ -125,7 +126,7 @@ export class ServerConnection {
     const stream = createCall(channel, path)
     const call = new GrpcCall(stream, this.#metadataOf(metadata), receiver, this.#callOwner)
     this.#calls.set(call, request)
-    if (path === AuthService.authenticate.path) this.#login = call
+    if (path === authenticateMethod.path) this.#login = call
     if (message !== undefined) call.send(message)
     if (!staysOpen) stream.halfClose()
     return call

@@ -1,0 +1,46 @@
+// Generated from proto/ by `npm run generate`. Do not edit.
+import {
+  GetClientActivityRequest,
+  GetClientActivityResponse,
+  GetClusterStatusRequest,
+  GetClusterStatusResponse,
+  GetPrefixSizesRequest,
+  GetPrefixSizesResponse,
+  GetRaftStatusRequest,
+  GetRaftStatusResponse,
+} from '../index.js'
+
+export const getRaftStatusMethod = {
+  path: '/metastore.v1.Admin/GetRaftStatus',
+  kind: 'unary',
+  request: GetRaftStatusRequest,
+  response: GetRaftStatusResponse,
+} as const
+
+export const getClusterStatusMethod = {
+  path: '/metastore.v1.Admin/GetClusterStatus',
+  kind: 'unary',
+  request: GetClusterStatusRequest,
+  response: GetClusterStatusResponse,
+} as const
+
+export const getPrefixSizesMethod = {
+  path: '/metastore.v1.Admin/GetPrefixSizes',
+  kind: 'unary',
+  request: GetPrefixSizesRequest,
+  response: GetPrefixSizesResponse,
+} as const
+
+export const getClientActivityMethod = {
+  path: '/metastore.v1.Admin/GetClientActivity',
+  kind: 'unary',
+  request: GetClientActivityRequest,
+  response: GetClientActivityResponse,
+} as const
+
+export const AdminService = {
+  getRaftStatus: getRaftStatusMethod,
+  getClusterStatus: getClusterStatusMethod,
+  getPrefixSizes: getPrefixSizesMethod,
+  getClientActivity: getClientActivityMethod,
+} as const

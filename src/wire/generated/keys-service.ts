@@ -1,0 +1,56 @@
+// Generated from proto/ by `npm run generate`. Do not edit.
+import {
+  ChangesRequest,
+  ChangesResponse,
+  LeasedRequest,
+  LeasedResponse,
+  ListKeysRequest,
+  ListKeysResponse,
+  PageRequest,
+  PageResponse,
+  SearchRequest,
+  SearchResponse,
+} from '../index.js'
+
+export const listMethod = {
+  path: '/metastore.v1.Keys/List',
+  kind: 'unary',
+  request: ListKeysRequest,
+  response: ListKeysResponse,
+} as const
+
+export const pageMethod = {
+  path: '/metastore.v1.Keys/Page',
+  kind: 'unary',
+  request: PageRequest,
+  response: PageResponse,
+} as const
+
+export const changesMethod = {
+  path: '/metastore.v1.Keys/Changes',
+  kind: 'unary',
+  request: ChangesRequest,
+  response: ChangesResponse,
+} as const
+
+export const searchMethod = {
+  path: '/metastore.v1.Keys/Search',
+  kind: 'unary',
+  request: SearchRequest,
+  response: SearchResponse,
+} as const
+
+export const leasedMethod = {
+  path: '/metastore.v1.Keys/Leased',
+  kind: 'unary',
+  request: LeasedRequest,
+  response: LeasedResponse,
+} as const
+
+export const KeysService = {
+  list: listMethod,
+  page: pageMethod,
+  changes: changesMethod,
+  search: searchMethod,
+  leased: leasedMethod,
+} as const
