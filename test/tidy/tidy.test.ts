@@ -8,7 +8,8 @@ import { unusedExports } from './unused-exports.js'
 const mayImport: Record<string, readonly string[]> = {
   base: [],
   wire: [],
-  transfer: [],
+  'transfer/keys': [],
+  transfer: ['transfer/keys'],
   'net/dns': [],
   'net/http2': [],
   'net/tls': [],
@@ -18,7 +19,7 @@ const mayImport: Record<string, readonly string[]> = {
   'consensus/driver': ['consensus/wal', 'consensus/raft'],
   'consensus/peers': ['consensus/driver', 'consensus/raft', 'net/dns', 'net/rpc', 'wire'],
   'client/concurrency': ['wire'],
-  client: ['client/concurrency', 'net/rpc', 'net/tls', 'wire'],
+  client: ['transfer/keys', 'client/concurrency', 'net/rpc', 'net/tls', 'wire'],
   'store/engine': [],
   'store/mvcc': ['store/engine', 'wire'],
   'store/watch': ['store/mvcc', 'wire'],
@@ -72,7 +73,7 @@ const mayImport: Record<string, readonly string[]> = {
   ],
   embed: ['member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
   'embed/testing': ['embed', 'member', 'consensus/driver', 'consensus/raft'],
-  cli: ['member', 'transfer', 'topics/backup', 'client', 'net/dns', 'wire'],
+  cli: ['member', 'transfer', 'transfer/keys', 'topics/backup', 'client', 'net/dns', 'wire'],
   ui: ['transfer'],
 }
 /** Files that use nothing from Node, so the web UI may import them too. */
@@ -83,7 +84,7 @@ const portable = [
   'src/base/time/written-date.ts',
   'src/base/encoding/quoting.ts',
 ]
-const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch', 'transfer']
+const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch', 'transfer', 'transfer/keys']
 const impureNames = [
   'Date',
   'performance',

@@ -1,0 +1,6 @@
+// Maps keys to nested objects and to environment variables. The client imports this module, so it
+// loads no parser.
+
+export { describeProblems, type KeyProblem } from './key-problems.js'
+export { type KeyTree, maxKeyDepth, nestKeys, toObject } from './key-tree.js'
+export { untypedText, variableNames } from './variables.js'
