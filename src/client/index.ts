@@ -6,6 +6,8 @@ export {
   type WatchOptions,
 } from './client.js'
 export { readPages, Watch } from './concurrency/index.js'
+export { LivePrefixes } from './config/live-prefixes.js'
+export type { PrefixEntry, PrefixSnapshot } from './config/prefix-snapshot.js'
 export {
   type ClientTlsOptions,
   type ConnectOptions,

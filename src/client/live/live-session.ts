@@ -1,7 +1,13 @@
 import { abortable, type CancelSource } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-import { type Event, EventType, type KeyValue, type RangeRequest } from '../../wire/index.js'
+import {
+  type Event,
+  EventType,
+  type KeyValue,
+  type RangeRequest,
+  type RangeResponse,
+} from '../../wire/index.js'
 import { byRevision } from '../by-revision.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import { readPages } from '../concurrency/index.js'
@@ -133,13 +139,11 @@ export class LiveSession {
    * Whether the copy equals the range at `revision`. Costs a scan, but works behind
    * `etcd grpc-proxy`, and while another watch on the stream is behind or starts in the future.
    */
-  async #isUnchangedAt(revision: number): Promise<boolean> {
+  #isUnchangedAt(revision: number): Promise<boolean> {
     const { calls, range } = this.#options
-    const keyCount = this.#keyCount
-    const request = { ...range, revision, minModRevision: this.#reached + 1, keysOnly: true }
-    // `count` ignores the revision filter, so it reveals deletions.
-    const { kvs, count } = await calls.range({ ...request, limit: 1 }, { signal: this.#source })
-    return kvs.length === 0 && count === keyCount
+    const read = (request: Partial<RangeRequest>) =>
+      calls.range({ ...request, revision }, { signal: this.#source })
+    return isUnchanged(read, range, this.#reached, this.#keyCount)
   }
 
   /** Returns the cluster's revision, confirmed by a quorum. */
@@ -152,6 +156,23 @@ export class LiveSession {
   #setInSync(inSync: boolean): void {
     if (!this.#source.aborted) this.#options.setInSync(inSync)
   }
+}
+
+/** Whether `read` finds the range as it was at revision `since`, when it had `keyCount` keys. */
+export async function isUnchanged(
+  read: (request: Partial<RangeRequest>) => Promise<RangeResponse>,
+  range: Required<KeyRange>,
+  since: number,
+  keyCount: number,
+): Promise<boolean> {
+  // `count` ignores the revision filter, so it reveals deletions.
+  const { kvs, count } = await read({
+    ...range,
+    minModRevision: since + 1,
+    keysOnly: true,
+    limit: 1,
+  })
+  return kvs.length === 0 && count === keyCount
 }
 
 function keysAddedBy(events: readonly Event[]): number {

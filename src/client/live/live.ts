@@ -4,11 +4,7 @@ import {
   readCanceledError,
   withLinkedSource,
 } from '../../base/cancel-signal.js'
-import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode } from '../../base/errors/errors.js'
-import { systemRandom } from '../../base/random.js'
-import { backoffMs } from '../../base/time/backoff.js'
-import { pause } from '../../base/time/clock.js'
 import type { ClientContext, Entry } from '../context.js'
 import { KeyError } from '../key-error.js'
 import type { KeyRange } from '../keys.js'
@@ -16,10 +12,7 @@ import { checkOptions, type UnreadableValueError } from '../values.js'
 import { LiveCopy, type Update } from './live-copy.js'
 import { LiveEmitter, type LiveError, notify, report } from './live-emitter.js'
 import { LiveSession } from './live-session.js'
-
-const backoff = { firstMs: 50, maxMs: 2000 }
-/** Attempts at a first load that is interrupted by a disconnect, overload or a compaction. */
-const maxFirstLoads = 5
+import { failsFirstLoad, isOutage, Reloads } from './reloads.js'
 
 export interface LiveOptions {
   /** Aborting cancels the first load, or closes the map. */
@@ -141,33 +134,21 @@ export class LiveMap<Value>
    * @throws MetastoreError if the first load fails, or the client or embedded server is closed
    */
   async #follow(onLoaded: () => void): Promise<void> {
-    const { clock } = this.#context.connection
-    let reported: string | undefined
-    for (let failures = 0; !this.#closed.aborted; failures++) {
-      const startMs = clock.nowMs()
+    const reloads = new Reloads(this.#context.connection.clock, this.#closed)
+    while (!this.#closed.aborted) {
       const error = await this.#runSession(() => {
-        reported = undefined
+        reloads.succeeded()
         onLoaded()
       })
       if (this.#closed.aborted) return
-      if (this.#isFinal(error, failures + 1)) throw error
+      if (hasCode(error, 'client-closed')) throw error
+      if (this.revision === 0 && failsFirstLoad(error, reloads.attempts)) throw error
       this.#setInSync(false)
-      if (!isOutage(error) && String(error) !== reported) {
+      if (reloads.isNew(error) && !isOutage(error)) {
         report(this, new KeyError(this.#prefix, error, 'prefix'))
       }
-      reported = String(error)
-      if (this.revision > 0 && clock.nowMs() - startMs > backoff.maxMs) failures = 0
-      await pause(clock, backoffMs(backoff, failures, systemRandom), this.#closed)
+      await reloads.wait(this.revision > 0)
     }
-  }
-
-  #isFinal(error: unknown, attempts: number): boolean {
-    if (hasCode(error, 'client-closed')) return true
-    if (this.revision > 0) return false
-    return (
-      attempts >= maxFirstLoads ||
-      !hasCode(error, 'compacted', 'connection-lost', 'too-many-requests')
-    )
   }
 
   #runSession(onInSync: () => void): Promise<unknown> {
@@ -219,11 +200,4 @@ export class LiveMap<Value>
     this.#inSync = inSync
     notify(this, 'sync', inSync)
   }
-}
-
-/** Whether a reload is expected to cure `error`, so that `inSync` says all there is to say. */
-function isOutage(error: unknown): boolean {
-  // A server cancels a watch when the permission for it is missing, which users need to hear of.
-  if (hasCode(error, 'watch-canceled')) return false
-  return isTemporary(error) || hasCode(error, 'compacted', 'future-revision')
 }

@@ -1,0 +1,128 @@
+import { createHash } from 'node:crypto'
+import { readFile, stat } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
+import { systemFileSystem } from '../../base/disk/file-system.js'
+import { publishFile } from '../../base/disk/publish-file.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { configurationError, messageOf } from '../../base/errors/errors.js'
+import { currentFormat } from '../../base/formats.js'
+import type { PrefixSnapshot } from './prefix-snapshot.js'
+
+const format = currentFormat('configCache')
+
+/** Keys and values are Latin-1 strings, which keeps any bytes intact and ASCII readable. */
+interface CachedData {
+  readonly prefixes: readonly string[]
+  readonly revision: number
+  readonly layers: readonly (readonly [key: string, value: string, modRevision: number])[][]
+}
+
+/** The file with the last good snapshot. Its failures are reported, and never thrown. */
+export class SnapshotCache {
+  readonly #path: string
+  readonly #prefixes: readonly string[]
+  readonly #onError: (error: Error) => void
+  #pending: PrefixSnapshot | undefined
+  #writing: Promise<void> | undefined
+  #hasFailed = false
+
+  constructor(path: string, prefixes: readonly Buffer[], onError: (error: Error) => void) {
+    this.#path = resolve(path)
+    this.#prefixes = prefixes.map((prefix) => prefix.toString('latin1'))
+    this.#onError = onError
+  }
+
+  /** Whether the last write failed. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
+  }
+
+  async read(): Promise<PrefixSnapshot | undefined> {
+    try {
+      if (!(await stat(this.#path)).isFile()) throw new Error('it is not a regular file')
+      return decode(await readFile(this.#path, 'utf8'), this.#prefixes)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.reportIgnored(error)
+      return undefined
+    }
+  }
+
+  reportIgnored(cause: unknown): void {
+    this.#report('ignoring', cause)
+  }
+
+  /** Saves in the background. Of the snapshots that arrive during a write, only the last is saved. */
+  save(snapshot: PrefixSnapshot): void {
+    this.#pending = snapshot
+    this.#writing ??= this.#writePending()
+  }
+
+  async flush(): Promise<void> {
+    await this.#writing
+  }
+
+  async #writePending(): Promise<void> {
+    for (let snapshot = this.#pending; snapshot !== undefined; snapshot = this.#pending) {
+      this.#pending = undefined
+      try {
+        await systemFileSystem.makeDirectory(dirname(this.#path))
+        await publishFile(this.#path, encode(snapshot, this.#prefixes), { mode: 0o600 })
+        this.#hasFailed = false
+      } catch (error) {
+        if (!this.#hasFailed) this.#report('cannot write', error)
+        this.#hasFailed = true
+      }
+    }
+    this.#writing = undefined
+  }
+
+  #report(action: string, cause: unknown): void {
+    const message = `${action} the cache file ${quote(this.#path)}: ${messageOf(cause)}`
+    this.#onError(configurationError(message, cause))
+  }
+}
+
+function encode({ revision, layers }: PrefixSnapshot, prefixes: readonly string[]): string {
+  const data: CachedData = {
+    prefixes,
+    revision,
+    layers: layers.map((layer) =>
+      layer.map(({ key, value, modRevision }) => [
+        key.toString('latin1'),
+        value.toString('latin1'),
+        modRevision,
+      ]),
+    ),
+  }
+  const text = JSON.stringify(data)
+  return `{"format":${format},"sha256":"${digestOf(text)}","data":${text}}\n`
+}
+
+function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {
+  let file: { format?: unknown; sha256?: unknown; data?: CachedData } | null = null
+  try {
+    file = JSON.parse(text)
+  } catch {
+    // The parser's message quotes the file, which may hold secrets.
+  }
+  if (typeof file?.format === 'number' && file.format > format) {
+    throw new Error('it was written by a newer release of metastore')
+  }
+  const data = file?.data
+  if (!data || file?.sha256 !== digestOf(JSON.stringify(data))) throw new Error('it is damaged')
+  if (JSON.stringify(data.prefixes) !== JSON.stringify(prefixes)) {
+    throw new Error(`it belongs to another prefix (${quote(data.prefixes.join(', '))})`)
+  }
+  const layers = data.layers.map((layer) =>
+    layer.map(([key, value, modRevision]) => ({
+      key: Buffer.from(key, 'latin1'),
+      value: Buffer.from(value, 'latin1'),
+      modRevision,
+    })),
+  )
+  return { revision: data.revision, fromCache: true, layers }
+}
+
+function digestOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
+}
