@@ -198,10 +198,13 @@ export function withStore<T>(
   return new ProcessRef().during(work(store, flags)).finally(() => store.close())
 }
 
-/** Aborts when the process receives a shutdown signal. */
-export function stopSignal(process: CommandProcess): AbortSignal {
+/** Aborts when the process receives a shutdown signal, or one of `others`. */
+export function stopSignal(
+  process: CommandProcess,
+  others: readonly NodeJS.Signals[] = [],
+): AbortSignal {
   const stop = new AbortController()
-  for (const [name] of stopSignals()) {
+  for (const name of [...stopSignals().map(([each]) => each), ...others]) {
     process.on(name, () =>
       stop.abort(new MetastoreError('request-canceled', `interrupted by ${name}`)),
     )

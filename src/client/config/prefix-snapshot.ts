@@ -3,6 +3,8 @@ export interface PrefixEntry {
   readonly key: Buffer
   readonly value: Buffer
   readonly modRevision: number
+  /** Not cached. */
+  readonly isLeased?: boolean
 }
 
 /** The keys of several prefixes at one revision. */

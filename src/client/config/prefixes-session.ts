@@ -71,8 +71,9 @@ class Layer {
   }
 
   /** Copies the bytes, because a view would keep the whole message in memory. */
-  #put({ key, value, modRevision }: KeyValue): void {
-    const entry = { key: Buffer.from(key), value: Buffer.from(value), modRevision }
+  #put({ key, value, modRevision, lease }: KeyValue): void {
+    const isLeased = lease !== 0n
+    const entry = { key: Buffer.from(key), value: Buffer.from(value), modRevision, isLeased }
     this.entries.set(toByteString(key), entry)
   }
 }
