@@ -1,6 +1,7 @@
 // Parses .env files. dotenv and util.parseEnv skip malformed lines and report no positions.
 
 import { quote } from '../base/encoding/quoting.js'
+import { originalLineBreaks } from '../base/encoding/text-decoding.js'
 import { type FileEntry, ImportError } from './file-entry.js'
 import { encodeText } from './tree.js'
 
@@ -12,8 +13,12 @@ export function isAssignment(line: string): boolean {
   return assignment.test(line)
 }
 
-/** Yields the variables in order. References such as `$HOME` are not expanded. */
-export function* envEntries(text: string): Generator<FileEntry> {
+/**
+ * Yields the variables in order. References such as `$HOME` are not expanded.
+ * @param bytes the file that `text` was decoded from
+ */
+export function* envEntries(text: string, bytes?: Uint8Array): Generator<FileEntry> {
+  let breaks: string[] | undefined
   const endOfLine = (from: number) => {
     const end = text.indexOf('\n', from)
     return end < 0 ? text.length : end
@@ -39,6 +44,13 @@ export function* envEntries(text: string): Generator<FileEntry> {
         if (!blank.test(text.slice(close + 1, end))) {
           const problem = `the value of ${quote(name)} has text after its closing quote at line ${line}`
           throw new ImportError(problem, firstLine)
+        }
+        if (line > firstLine && bytes !== undefined) {
+          // If the assignment ends with a bare LF, a CR inside its quotes is data, as in sh.
+          breaks ??= originalLineBreaks(bytes)
+          const inside = breaks.slice(firstLine - 1, line - 1).values()
+          if (breaks[line - 1] === '\n')
+            value = value.replace(/\n/g, () => inside.next().value ?? '')
         }
         if (text[open] === '"') {
           value = value.replace(/\\([nrt\n"\\$`])/g, (_, code: string) => escapes[code] ?? code)

@@ -11,6 +11,15 @@ export const exportVersion = 1
 /** Characters that YAML forbids, that editors drop, or that a terminal would interpret. */
 const unprintable = /[\x7f-\x9f\u2028-\u202e\u2066-\u2069\ufeff\ufffd-\uffff]/g
 
+export function unicodeEscape(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+}
+
+/** A string that means the same in JSON, TOML and every version of YAML. */
+export function quotedString(text: string): string {
+  return JSON.stringify(text).replace(unprintable, unicodeEscape)
+}
+
 /** An upper bound for one exported entry. */
 const yamlTokensPerKey = 25
 
@@ -63,10 +72,7 @@ export class ExportWriter {
 
   /** A JSON scalar means the same in every version of YAML. */
   #field(name: string, value: string | number | boolean): string {
-    const json = JSON.stringify(value).replace(
-      unprintable,
-      (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-    )
+    const json = typeof value === 'string' ? quotedString(value) : String(value)
     return this.#isJson ? `"${name}": ${json}` : `${name}: ${json}`
   }
 }

@@ -1,6 +1,13 @@
 // Export files, import files and import plans. The command line and the web UI share this module,
 // so it uses nothing from Node.
 
+export {
+  type ConfigFormat,
+  configFormats,
+  ExportError,
+  isConfigFormat,
+  writeConfigFile,
+} from './export/config-file.js'
 export { type ExportFormat, ExportWriter, fitsImport } from './export-file.js'
 export { type FileEntry, ImportError, importLimits } from './file-entry.js'
 export { formatOfName } from './format-detection.js'

@@ -17,7 +17,11 @@ export function fromText(text: string): ByteString {
 
 /** Decodes UTF-8. Returns undefined for invalid UTF-8 and for control bytes that text lacks. */
 export function toText(bytes: ByteString): string | undefined {
-  if (/[^\t\n\r -\xff]/.test(bytes)) return undefined
+  return /[^\t\n\r -\xff]/.test(bytes) ? undefined : decodeUtf8(bytes)
+}
+
+/** Returns undefined for invalid UTF-8. */
+export function decodeUtf8(bytes: ByteString): string | undefined {
   if (!nonAscii.test(bytes)) return bytes
   const array = new Uint8Array(bytes.length)
   for (let at = 0; at < bytes.length; at++) array[at] = bytes.charCodeAt(at)

@@ -37,7 +37,7 @@ test.each([
   ['--engine=', 'memory level'],
   ['--log-format=c', 'console'],
   ['--ui=', 'true false'],
-  ['export p --format ', 'json yaml'],
+  ['export p --format nested-', 'nested-json nested-yaml'],
   ['import f --format ', Object.keys(formatNames).join(' ')],
   ['top --sort h', 'history'],
   ['snapshot restore f --data', '--data-dir'],

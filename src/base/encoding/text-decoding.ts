@@ -14,8 +14,13 @@ export function decodeText(bytes: Uint8Array): string {
   const text = decodeUnicode(bytes, false)
   if (text.includes('\0')) throw new Error('the file contains NUL bytes; save it as UTF-8 text')
   // Concatenated files have byte order marks in the middle, and DOS tools append Ctrl-Z.
-  const lines = text.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '')
+  const lines = text.replace(/\r\n?/g, '\n').replace(/(?<=^|\n)\ufeff+/g, '')
   return lines.endsWith('\x1a') ? lines.slice(0, -1) : lines
+}
+
+/** What each `\n` from {@link decodeText} replaced, in order. */
+export function originalLineBreaks(bytes: Uint8Array): string[] {
+  return decodeUnicode(bytes, false).match(/(?:\r\n?|\n)\ufeff*/g) ?? []
 }
 
 /** Tells a file that really contains {@link undecodable} from one with invalid bytes. */

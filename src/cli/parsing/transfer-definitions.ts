@@ -11,15 +11,21 @@ import {
 export const transferCommands: readonly CommandDefinition[] = [
   {
     name: 'export',
-    summary: 'Write the keys under a prefix to standard output as JSON or YAML',
-    details: 'Reads one revision. Binary keys and values are written as base64.',
+    summary: 'Write the keys under a prefix as JSON, YAML, TOML, .properties or .env',
+    details:
+      'Reads one revision. json and yaml list every key, with binary data as base64. The other ' +
+      'formats are ordinary configuration files, whose names are the keys without the prefix.',
     operands: [['<prefix>', 'Key prefix; "" selects all keys']],
     flags: [
       atFlag,
-      withChoices(flag('--format <name>', 'Output format: json or yaml (default: json)'), [
-        'json',
-        'yaml',
-      ]),
+      withChoices(
+        flag(
+          '--format <name>',
+          'Output format: json, yaml, env, properties, nested-json, nested-yaml or toml (default: json)',
+        ),
+        ['json', 'yaml', 'env', 'properties', 'nested-json', 'nested-yaml', 'toml'],
+      ),
+      flag('--typed', 'Read values as JSON, reversing import --typed'),
       flag('--yaml', 'Same as --format yaml'),
       flag('--json', 'Same as --format json').hideHelp(),
       ...clientFlags,

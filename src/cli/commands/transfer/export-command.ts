@@ -1,12 +1,16 @@
 import { quote } from '../../../base/encoding/quoting.js'
-import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { reservedPrefix } from '../../../base/reserved-prefix.js'
 import {
+  type ConfigFormat,
   type ExportFormat,
   ExportWriter,
   fitsImport,
   fromText,
+  importLimits,
+  isConfigFormat,
   isTransferred,
+  type StoredEntry,
 } from '../../../transfer/index.js'
 import { counted, drained, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
@@ -15,21 +19,15 @@ import { pointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import { readPrefix, type TransferStore } from '../stored-entries.js'
+import { configFileText, exportFormatOf, forTerminal } from './export-format.js'
 
 /** Runs `metastore export`. */
 export async function runExport(command: Subcommand, process: CommandProcess): Promise<void> {
-  const { flags, operands } = command
-  const format = flags.get('format') ?? (flags.has('yaml') ? 'yaml' : 'json')
-  if (format !== 'json' && format !== 'yaml') {
-    throw configurationError(`--format must be json or yaml, not ${quote(format)}`)
-  }
-  if (flags.has(format === 'json' ? 'yaml' : 'json')) {
-    throw configurationError('export: choose either JSON or YAML')
-  }
+  const format = exportFormatOf(command)
   const point = pointOf(command, 'at')
   try {
     await withStore(command, process, async (store) =>
-      write(store, operands[0] ?? '', await revisionOf(store, point), format, process),
+      write(store, await revisionOf(store, point), format, command, process),
     )
   } catch (error) {
     // With --at, running it again would not help.
@@ -41,39 +39,62 @@ export async function runExport(command: Subcommand, process: CommandProcess): P
 
 async function write(
   store: TransferStore,
-  prefixText: string,
   at: number,
-  format: ExportFormat,
+  format: ExportFormat | ConfigFormat,
+  command: Subcommand,
   { stdout, stderr }: CommandProcess,
 ): Promise<void> {
+  const prefixText = command.operands[0] ?? ''
   const prefix = fromText(prefixText)
-  const writer = new ExportWriter(format)
+  const writer = isConfigFormat(format) ? undefined : new ExportWriter(format)
+  /** A configuration file is checked as a whole before any of it is written. */
+  const held: StoredEntry[] = []
   // Output that scrolls past on the terminal is its own progress.
   const progress = stdout.isTTY ? undefined : new ProgressLine(stderr)
   let [keys, bytes, skipped] = [0, 0, 0]
   try {
     for await (const { entries, revision } of readPrefix(store, prefix, at)) {
       const wanted = entries.filter(({ key }) => isTransferred(key, prefix))
-      const start = bytes === 0 ? writer.start(prefix, revision) : ''
-      const text = start + wanted.map((entry) => writer.entry(entry)).join('')
-      stdout.write(text)
       keys += wanted.length
       skipped += entries.length - wanted.length
-      bytes += Buffer.byteLength(text)
+      if (writer === undefined) {
+        for (const entry of wanted) {
+          held.push(entry)
+          bytes += entry.key.length + entry.value.length
+        }
+        checkHeld(keys, bytes)
+      } else {
+        const start = bytes === 0 ? writer.start(prefix, revision) : ''
+        const text = start + wanted.map((entry) => writer.entry(entry)).join('')
+        stdout.write(text)
+        bytes += Buffer.byteLength(text)
+      }
       progress?.show(`exporting: ${counted(keys, 'key')}`)
       await drained(stdout)
     }
   } finally {
     progress?.clear()
   }
-  const end = writer.end()
-  stdout.write(end)
+  const end = isConfigFormat(format)
+    ? await configFileText(held, format, prefix, command, stderr)
+    : (writer?.end() ?? '')
+  stdout.write(stdout.isTTY ? forTerminal(end) : end)
   await drained(stdout)
   if (skipped > 0)
     printProblem(stderr, `skipped ${counted(skipped, 'key')} under ${reservedPrefix}`)
   else if (keys === 0) printProblem(stderr, `no keys start with ${quote(prefixText)}`)
-  if (!fitsImport(format, keys, bytes + end.length)) {
+  if (!isConfigFormat(format) && !fitsImport(format, keys, bytes + end.length)) {
     const advice = format === 'yaml' ? 'JSON or narrower prefixes' : 'narrower prefixes'
     printProblem(stderr, `this export is too large to import as one file; use ${advice}`)
   }
+}
+
+/** Escapes can make a file six times larger, and a string holds at most 512 MiB. */
+const maxHeldBytes = 64 * 1024 ** 2
+
+function checkHeld(keys: number, bytes: number): void {
+  if (keys <= importLimits.keys && bytes <= maxHeldBytes) return
+  throw new Error(
+    `a configuration file is limited to ${importLimits.keys} keys and ${maxHeldBytes / 1024 ** 2} MiB; use --format json or a narrower prefix`,
+  )
 }

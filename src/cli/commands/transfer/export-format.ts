@@ -1,0 +1,50 @@
+import { escapeControls, quote } from '../../../base/encoding/quoting.js'
+import { configurationError } from '../../../base/errors/errors.js'
+import {
+  type ByteString,
+  type ConfigFormat,
+  configFormats,
+  type ExportFormat,
+  isConfigFormat,
+  type StoredEntry,
+  writeConfigFile,
+} from '../../../transfer/index.js'
+import { printProblem } from '../../output/printing.js'
+import type { Subcommand } from '../../parsing/command-definition.js'
+import type { CommandProcess } from '../../serve/serve.js'
+
+/** Reads `--format`, and rejects the flags that contradict it. */
+export function exportFormatOf({ flags }: Subcommand): ExportFormat | ConfigFormat {
+  const format = flags.get('format') ?? (flags.has('yaml') ? 'yaml' : 'json')
+  const others = configFormats.join(', ')
+  if (format !== 'json' && format !== 'yaml' && !isConfigFormat(format)) {
+    throw configurationError(`--format must be one of json, yaml, ${others}, not ${quote(format)}`)
+  }
+  for (const shorthand of ['json', 'yaml']) {
+    if (flags.has(shorthand) && format !== shorthand) {
+      throw configurationError(`export: choose either --${shorthand} or --format ${format}`)
+    }
+  }
+  if (flags.has('typed') && !isConfigFormat(format)) {
+    throw configurationError(`--typed requires --format with one of ${others}`)
+  }
+  return format
+}
+
+/** Returns the whole file, and prints its warnings. */
+export async function configFileText(
+  entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
+  format: ConfigFormat,
+  prefix: ByteString,
+  { flags }: Subcommand,
+  stderr: CommandProcess['stderr'],
+): Promise<string> {
+  const file = await writeConfigFile(entries, { format, prefix, isTyped: flags.has('typed') })
+  for (const warning of file.warnings) printProblem(stderr, `warning: ${warning}`)
+  return file.text
+}
+
+/** A .env file has no escapes for control characters, which a terminal would interpret. */
+export function forTerminal(text: string): string {
+  return text.split('\n').map(escapeControls).join('\n')
+}

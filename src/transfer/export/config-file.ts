@@ -1,0 +1,69 @@
+// Writes keys as an ordinary configuration file, for programs that know nothing of metastore.
+
+import { describeProblems, type KeyProblem } from '../keys/index.js'
+import type { ByteString, StoredEntry } from '../stored-entry.js'
+import { decodeUtf8 } from '../utf8.js'
+import { writeEnv } from './env-writer.js'
+import { writeProperties } from './properties-writer.js'
+import type { Writer, WriterInput } from './writer.js'
+
+/** The nested formats need the JSON parser, which is loaded on first use. */
+const nested = () => import('./nested-writers.js')
+
+const writers = {
+  env: async () => writeEnv,
+  properties: async () => writeProperties,
+  'nested-json': async () => (await nested()).writeJson,
+  'nested-yaml': async () => (await nested()).writeYaml,
+  toml: async () => (await nested()).writeToml,
+} satisfies Record<string, () => Promise<Writer>>
+
+export type ConfigFormat = keyof typeof writers
+
+export const configFormats = Object.keys(writers) as readonly ConfigFormat[]
+
+export function isConfigFormat(name: string): name is ConfigFormat {
+  return Object.hasOwn(writers, name)
+}
+
+/** The format cannot represent some keys. The message names them. */
+export class ExportError extends Error {
+  override readonly name = 'ExportError'
+}
+
+interface ConfigFileOptions {
+  readonly format: ConfigFormat
+  /** Removed from every key. */
+  readonly prefix: ByteString
+  /** Reads each value that is valid JSON as JSON. Otherwise every value is a string. */
+  readonly isTyped: boolean
+}
+
+/** @throws ExportError */
+export async function writeConfigFile(
+  entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
+  { format, prefix, isTyped }: ConfigFileOptions,
+): Promise<{ text: string; warnings: string[] }> {
+  const problems: KeyProblem[] = []
+  const warnings: KeyProblem[] = []
+  const values = new Map<string, string>()
+  const input: WriterInput = {
+    values,
+    isTyped,
+    reject: (reason, ...keys) => problems.push({ keys, reason }),
+    warn: (reason, ...keys) => warnings.push({ keys, reason }),
+  }
+  for (const entry of entries) {
+    const name = entry.key.slice(prefix.length)
+    const [key, value] = [decodeUtf8(name), decodeUtf8(entry.value)]
+    if (key === undefined || value === undefined || key.includes('\0') || value.includes('\0')) {
+      input.reject('binary data (invalid UTF-8 or a NUL byte) needs the json format', key ?? name)
+    } else values.set(key, value)
+  }
+  const text = (await writers[format]())(input)
+  const describe = (list: KeyProblem[]) => describeProblems(list, decodeUtf8(prefix) ?? prefix)
+  if (problems.length > 0) {
+    throw new ExportError(`cannot export as ${format}: ${describe(problems)}`)
+  }
+  return { text, warnings: warnings.length > 0 ? [describe(warnings)] : [] }
+}

@@ -1,0 +1,44 @@
+// There is no .env standard. The shell's rules come first, and among the spellings that it reads
+// correctly, each value gets the one that most other readers also do.
+
+import { variableNames } from '../keys/index.js'
+import { flatValue, type WriterInput } from './writer.js'
+
+/** Shells evaluate these when they are assigned or displayed, which can run `$(...)` in a value. */
+const evaluated =
+  /^(?:BASHPID|HISTCMD|LINENO|MAILCHECK|OPTIND|S?RANDOM|SECONDS|PS[0-4]|PROMPT_COMMAND)$/
+const readOnlyInBash = /^(?:E?UID|PPID|SHELLOPTS|BASHOPTS|BASH_VERSINFO)$/
+
+export function writeEnv(input: WriterInput): string {
+  const { names, problems } = variableNames(input.values.keys())
+  for (const { keys, reason } of problems) input.reject(reason, ...keys)
+  const lines: string[] = []
+  // Node stops at an escaped quote and takes the value's other lines for variables. At the end of
+  // the file, they cannot swallow a real one.
+  const lastLines: string[] = []
+  for (const [key, name] of names) {
+    const value = flatValue(input, key)
+    if (value.includes('\0')) input.reject('a variable cannot hold a NUL character', key)
+    if (evaluated.test(name) && !/^\d*$/.test(value)) {
+      input.reject('a shell would evaluate this variable as code', key)
+    }
+    if (readOnlyInBash.test(name)) input.warn('bash does not allow setting this variable', key)
+    const word = quoted(value)
+    const isEscaped = word.startsWith('"') && word.length > value.length + 2
+    if (isEscaped || value.includes('\r')) input.warn("Node's --env-file misreads the value", key)
+    if (isEscaped && value.includes('`')) input.warn('Docker Compose misreads the value', key)
+    const section = isEscaped && value.includes('"') ? lastLines : lines
+    section.push(`${name}=${word}\n`)
+  }
+  return lines.join('') + lastLines.join('')
+}
+
+function quoted(value: string): string {
+  if (/^[\w@%+=:,./-]+$/.test(value)) return value
+  let backslashes = 0
+  while (value[value.length - 1 - backslashes] === '\\') backslashes++
+  // Compose reads \' as an escape, even where the quote closes the value.
+  if (!value.includes("'") && backslashes % 2 === 0) return `'${value}'`
+  // Node does not unescape \\, so a backslash stays single where no reader takes it for an escape.
+  return `"${value.replace(/["$`]|\\(?![A-Zdeg-mo-qsuw-z1-9 ./])/g, '\\$&')}"`
+}
