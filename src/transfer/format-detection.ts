@@ -9,6 +9,7 @@ import {
   type Reading,
   readAs,
   type Source,
+  textEntries,
   unsupported,
 } from './import-formats.js'
 import { quoteKey } from './utf8.js'
@@ -146,7 +147,7 @@ async function rivalReading(
     const { entries, hasSeparators } = (await import('./properties-file.js')).parseProperties(
       source.text,
     )
-    return hasSeparators ? entries : undefined
+    return hasSeparators ? [...textEntries(entries, source)] : undefined
   } catch (error) {
     if (error instanceof ImportError) return undefined
     throw error

@@ -14,6 +14,8 @@ export interface ImportOptions {
   readonly document?: number | undefined
   /** Prepended to every key. For an export, it replaces the exported prefix. */
   readonly prefix?: ByteString | undefined
+  /** Stores each value as JSON. Exports and other dumps hold stored bytes, which stay as they are. */
+  readonly typed?: boolean | undefined
 }
 
 export interface ImportFile {
@@ -36,8 +38,8 @@ export async function readImportFile(
   bytes: Uint8Array,
   options: ImportOptions = {},
 ): Promise<ImportFile> {
-  const { name = '', format, document, prefix } = options
-  const source = sourceOf(bytes, document)
+  const { name = '', format, document, prefix, typed } = options
+  const source = sourceOf(bytes, document, typed)
   const reading = await (format ? readAs(format, source) : readDetected(name, source))
   const file =
     'leased' in reading ? placeDump(reading, prefix) : placeRelative(reading.entries, prefix)

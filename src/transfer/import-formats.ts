@@ -4,7 +4,7 @@ import { decodeText, isValidUnicode, undecodable } from '../base/encoding/text-d
 import { type Dump, readDump } from './dump-entries.js'
 import { envEntries } from './env-file.js'
 import { type FileEntry, ImportError, importLimits } from './file-entry.js'
-import { nestedEntries } from './nested-entries.js'
+import { nestedEntries, plainValue } from './nested-entries.js'
 import type { Tree } from './tree.js'
 import { fromText } from './utf8.js'
 
@@ -29,6 +29,8 @@ export interface Source {
   /** The first line that is neither blank nor a `#` comment, without its indentation. */
   readonly firstLine: string
   readonly document: number | undefined
+  /** Whether values are read as JSON text. */
+  readonly typed: boolean
 }
 
 /** Keys that are relative to the prefix, or a dump of complete keys. */
@@ -36,7 +38,7 @@ export type Reading =
   | { readonly entries: Iterable<FileEntry>; readonly warnings?: readonly string[] }
   | Dump
 
-export function sourceOf(bytes: Uint8Array, document: number | undefined): Source {
+export function sourceOf(bytes: Uint8Array, document?: number, typed = false): Source {
   checkSize(bytes, importLimits.bytes, '; split it')
   let text: string
   try {
@@ -46,17 +48,50 @@ export function sourceOf(bytes: Uint8Array, document: number | undefined): Sourc
   }
   const firstLine = /^[^\S\n\u2028\u2029]*([^\s#].*)/m.exec(text)?.[1]
   if (firstLine === undefined) throw new ImportError('the file is empty')
-  return { bytes, text, firstLine, document }
+  return { bytes, text, firstLine, document, typed }
 }
 
 export async function readAs(format: ImportFormat, source: Source): Promise<Reading> {
-  const { bytes, text, document = 1 } = source
+  const { text, document = 1 } = source
   if (format !== 'yaml' && document !== 1) {
     throw new ImportError(`there is no document ${document}: only YAML files have several`)
   }
-  if (format === 'properties') return readProperties(source)
-  if (!isDecoded(source)) throw encodingError(lineAt(text, text.indexOf(undecodable)))
-  if (format === 'env') return { entries: envEntries(text) }
+  if (format === 'properties') {
+    const reading = await readProperties(source)
+    return { ...reading, entries: textEntries(reading.entries, source) }
+  }
+  if (format === 'env') return { entries: textEntries(envEntries(decodedText(source)), source) }
+  const root = await readTree(format, source)
+  const dump = readDump(root, () => lineAt(text, text.length - 1))
+  if (dump !== undefined) return dump
+  if (root.kind === 'mapping') return { entries: nestedEntries(root, source.typed) }
+  const found = root.kind === 'list' ? 'an array' : 'a single value'
+  throw new ImportError(`expected keys with values, found ${found}`, root.line)
+}
+
+/** Yields the entries of a format whose only type is text. */
+export function* textEntries(
+  entries: Iterable<FileEntry>,
+  { typed }: Source,
+): Generator<FileEntry> {
+  // JSON escapes only ASCII, so the bytes need no decoding.
+  for (const entry of entries)
+    yield typed ? { ...entry, value: JSON.stringify(entry.value) } : entry
+}
+
+/**
+ * Reads a JSON or YAML file, such as a schema, as JavaScript values.
+ * @throws ImportError
+ */
+export async function readDocument(bytes: Uint8Array, name: string): Promise<unknown> {
+  const source = sourceOf(bytes)
+  const isJson = !/\.ya?ml$/i.test(name) && /^(?:[{[]|\/[/*])/.test(source.firstLine)
+  return plainValue(await readTree(isJson ? 'json' : 'yaml', source))
+}
+
+async function readTree(format: 'json' | 'yaml' | 'toml', source: Source): Promise<Tree> {
+  const { bytes } = source
+  const text = decodedText(source)
   let root: Tree | undefined
   if (format === 'json') root = (await import('./json-tree.js')).parseJsonTree(text)
   else if (format === 'toml') {
@@ -67,11 +102,13 @@ export async function readAs(format: ImportFormat, source: Source): Promise<Read
     root = (await import('./yaml-tree.js')).parseYamlTree(text, source.document)
   }
   if (root === undefined) throw new ImportError('the file is empty')
-  const dump = readDump(root, () => lineAt(text, text.length - 1))
-  if (dump !== undefined) return dump
-  if (root.kind === 'mapping') return { entries: nestedEntries(root) }
-  const found = root.kind === 'list' ? 'an array' : 'a single value'
-  throw new ImportError(`expected keys with values, found ${found}`, root.line)
+  return root
+}
+
+function decodedText(source: Source): string {
+  const { text } = source
+  if (isDecoded(source)) return text
+  throw encodingError(lineAt(text, text.indexOf(undecodable)))
 }
 
 /** Falls back from UTF-8 to ISO 8859-1, as Java's resource bundles do. */

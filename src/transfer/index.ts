@@ -12,7 +12,7 @@ export { type ExportFormat, ExportWriter, fitsImport } from './export-file.js'
 export { type FileEntry, ImportError, importLimits } from './file-entry.js'
 export { formatOfName } from './format-detection.js'
 export { type ImportFile, readImportFile } from './import-file.js'
-export { formatNames, type ImportFormat, isImportFormat } from './import-formats.js'
+export { formatNames, type ImportFormat, isImportFormat, readDocument } from './import-formats.js'
 export {
   type Change,
   defaultTransactionLimits,

@@ -2,15 +2,28 @@ import { Allowance, type FileEntry, ImportError, importLimits } from './file-ent
 import type { ByteString } from './stored-entry.js'
 import { checkDepth, decodeBase64, encodeText, type Mapping, type Tree } from './tree.js'
 
-/** Yields one entry per leaf, joining names with `/`. Arrays and empty objects become JSON text. */
-export function nestedEntries(root: Mapping): Generator<FileEntry> {
-  return new Flattener().entries(root, '', 1)
+/**
+ * Yields one entry per leaf, joining names with `/`. Arrays and empty objects become JSON text,
+ * and so does every other leaf if `typed` is set.
+ */
+export function nestedEntries(root: Mapping, typed: boolean): Generator<FileEntry> {
+  return new Flattener(typed).entries(root, '', 1)
+}
+
+/** Converts a whole document to JavaScript values. */
+export function plainValue(root: Tree): unknown {
+  return JSON.parse(new Flattener(true).json(root, 1, root.line))
 }
 
 /** Checks the limits again, because aliases are expanded here. */
 class Flattener {
   readonly #nodes = new Allowance(importLimits.nodes, 'values')
-  readonly #arrayBytes = new Allowance(importLimits.bytes, 'bytes of keys and values');
+  readonly #arrayBytes = new Allowance(importLimits.bytes, 'bytes of keys and values')
+  readonly #typed: boolean
+
+  constructor(typed: boolean) {
+    this.#typed = typed
+  }
 
   *entries({ fields }: Mapping, path: ByteString, depth: number): Generator<FileEntry> {
     for (const [name, { value, line }] of fields) {
@@ -24,13 +37,14 @@ class Flattener {
   }
 
   #value(tree: Tree, depth: number, line: number): ByteString {
+    if (this.#typed) return encodeText(this.json(tree, depth, line), line)
     if (tree.kind === 'null') return ''
     if (tree.kind === 'binary') return decodeBase64(tree)
     if (tree.kind !== 'list' && tree.kind !== 'mapping') return encodeText(tree.text, tree.line)
-    return encodeText(this.#json(tree, depth, line), line)
+    return encodeText(this.json(tree, depth, line), line)
   }
 
-  #json(tree: Tree, depth: number, line: number): string {
+  json(tree: Tree, depth: number, line: number): string {
     this.#nodes.use(1, line)
     const counted = (text: string): string => {
       this.#arrayBytes.use(text.length, line)
@@ -38,7 +52,7 @@ class Flattener {
     }
     const inner = (child: Tree): string => {
       checkDepth(depth, line)
-      return this.#json(child, depth + 1, line)
+      return this.json(child, depth + 1, line)
     }
     switch (tree.kind) {
       case 'null':
@@ -46,9 +60,12 @@ class Flattener {
       case 'literal':
         return counted(tree.text)
       case 'string':
-        return counted(JSON.stringify(tree.text))
+        return counted((this.#typed && tree.json) || JSON.stringify(tree.text))
       case 'binary':
-        throw new ImportError('an array is stored as JSON, which cannot hold !!binary', tree.line)
+        throw new ImportError(
+          `${this.#typed ? 'a typed value' : 'an array'} is stored as JSON, which cannot hold !!binary`,
+          tree.line,
+        )
       case 'list':
         return `[${tree.items.map(inner).join(',')}]`
       case 'mapping': {

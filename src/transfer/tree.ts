@@ -9,6 +9,8 @@ export interface Scalar {
   /** A `literal` is a number or boolean in JSON's syntax. The text of `binary` is base64. */
   readonly kind: 'string' | 'literal' | 'null' | 'binary'
   readonly text: string
+  /** Set for a YAML number or boolean whose spelling JSON lacks: `0x1F` is `31`. */
+  readonly json?: string | undefined
   readonly line: number
 }
 

@@ -148,11 +148,29 @@ class Converter {
 
 function scalarOf({ source: text, type, tag, anchor }: YamlScalar.Parsed, line: number): Scalar {
   if (tag?.endsWith(':binary')) return { kind: 'binary', text, line }
-  if (type !== 'PLAIN' || tag?.endsWith(':str')) return { kind: 'string', text, line }
+  if (type !== 'PLAIN' || tag?.endsWith(':str')) {
+    const json = /:(?:int|float|bool)$/.test(tag ?? '') ? jsonSpelling(text) : undefined
+    return { kind: 'string', text, json, line }
+  }
   if (anchor && text === '') {
     // Far more likely a password than an anchor for null.
     throw new ImportError('an anchor has no value; quote a value that starts with "&"', line)
   }
   if (nullSpelling.test(text)) return { kind: 'null', text, line }
-  return { kind: jsonLiteral.test(text) ? 'literal' : 'string', text, line }
+  if (jsonLiteral.test(text)) return { kind: 'literal', text, line }
+  return { kind: 'string', text, json: jsonSpelling(text), line }
+}
+
+/**
+ * Respells a YAML 1.2 number or boolean as JSON, keeping every digit. Leaves out leading zeros:
+ * `0644` is octal in YAML 1.1, decimal in 1.2, and often meant as text.
+ */
+function jsonSpelling(text: string): string | undefined {
+  if (/^(?:true|True|TRUE|false|False|FALSE)$/.test(text)) return text.toLowerCase()
+  // Converting to decimal is superlinear, and longer numbers overflow a double anyway.
+  if (/^0(?:x[\da-fA-F]{1,256}|o[0-7]{1,341})$/.test(text)) return String(BigInt(text))
+  const parts = /^(?:\+|(-))?(?=\.?\d)(0|[1-9]\d*)?(\.\d*)?([eE][+-]?\d+)?$/.exec(text)
+  if (parts === null) return undefined
+  const [, sign = '', whole = '0', fraction = '', exponent = ''] = parts
+  return sign + whole + (fraction === '.' ? '.0' : fraction) + exponent
 }

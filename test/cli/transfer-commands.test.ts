@@ -1,4 +1,6 @@
 import { EventEmitter } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
@@ -8,6 +10,7 @@ import { describeChange } from '../../src/cli/output/diff-printing.js'
 import { connectStore } from '../../src/client/index.js'
 import { defaultTransactionLimits, planImport, readImportFile } from '../../src/transfer/index.js'
 import { createMetastore } from '../support/embedded-server.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 async function start(options = {}) {
   const server = await createMetastore(options)
@@ -139,6 +142,49 @@ test.each([
   })
   await expect(applying).rejects.toThrow(`changed ${named} during the import\nnothing was imported`)
   expect(await values()).toEqual({ 'a/same': '1', [key]: 'theirs' })
+})
+
+test('validates the file with the keys that stay, and reports drift', async () => {
+  const { run, put, values } = await start()
+  const folder = await temporaryFolder('schema')
+  onTestFinished(() => folder.remove())
+  const schema = join(folder.path, 'schema.yaml')
+  writeFileSync(schema, 'required: [host]\nadditionalProperties: {type: string}')
+  const load = (flags: string, file = 'pin: "1"') =>
+    run(`import - --format yaml --prefix a/ --schema ${schema} ${flags}`, file)
+  await put('a/host', '1')
+  expect((await load('--typed')).err).toContain('stored key "a/host" must be string')
+  await put('a/host', 'db')
+  expect((await load('--json')).err).toContain('line 1: "a/pin" must be string')
+  expect((await load('--typed --prune')).err).toContain('"a/host" is required')
+  expect((await load('--typed --dry-run --exit-code', 'pin: 1')).code).toBe(1)
+  expect((await load('--typed --exit-code')).code).toBe(2)
+  expect((await load('--typed --dry-run --exit-code')).code).toBe(3)
+  expect(await values()).toEqual({ 'a/host': 'db' })
+  expect((await load('--typed')).code).toBe(0)
+  expect((await load('--typed --dry-run --exit-code')).code).toBe(0)
+  expect(await values()).toEqual({ 'a/host': 'db', 'a/pin': '"1"' })
+})
+
+test.each([
+  ['put', 1],
+  ['delete', 128],
+])('writes nothing after a concurrent %s in a validated prefix', async (change, maxOperations) => {
+  const { store, put, stored, values } = await start()
+  await put('a/kept', '1')
+  const kept = await stored()
+  const limits = { ...defaultTransactionLimits, maxOperations }
+  const file = await readImportFile(Buffer.from('x=1\ny=2'), { prefix: 'a/' })
+  if (change === 'put') await put('a/other', '1')
+  else await store.deleteRange({ key: Buffer.from('a/kept') })
+  const applying = applyImport(store, planImport(file, kept, { limits }), {
+    limits,
+    validated: { prefix: 'a/', revision: 2, kept },
+    signal: new AbortController().signal,
+    onProgress() {},
+  })
+  await expect(applying).rejects.toThrow('changed a key during the import\nnothing was imported')
+  expect(await values('a/x')).toEqual({})
 })
 
 test('a diff line shows where long values differ, and escapes control characters', () => {

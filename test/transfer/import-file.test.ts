@@ -182,3 +182,33 @@ describe.each(['json', 'yaml'] as const)('a %s export', (format) => {
     }
   })
 })
+
+describe('typed', () => {
+  test.each([
+    ['"12345"', '"12345"'],
+    ['9007199254740993', '9007199254740993'],
+    ['1.0', '1.0'],
+    ['0xFFFFFFFFFFFFFFFF', '18446744073709551615'],
+    ['[0o17, +1, -.5, 1., True, "0x1F", !!int "5", !!str 5]', '[15,1,-0.5,1.0,true,"0x1F",5,"5"]'],
+    ['[007, no, .inf, .nan, 2024-01-02, ., +]', '["007","no",".inf",".nan","2024-01-02",".","+"]'],
+    ['', 'null'],
+    ['{}', '{}'],
+    ['|\n  é\n  "b"\n', fromText('"é\\n\\"b\\"\\n"')],
+  ])('stores the YAML value %j as %s', async (value, a) => {
+    expect(await read(`a: ${value}`, { format: 'yaml', typed: true })).toEqual({ a })
+  })
+
+  test.each([
+    ['a.json', '{"a": "1", "b": 1}', { a: '"1"', b: '1' }],
+    ['a.toml', 'a = 0x1F\nb = 07:32:00', { a: '31', b: '"07:32:00"' }],
+    ['.env', 'A=1\nB=', { A: '"1"', B: '""' }],
+    ['a.properties', 'a=\\u00e9\\n', { a: fromText('"é\\n"') }],
+    ['-', exported('json', '', [['a', '"1"']]), { a: '"1"' }],
+  ])('reads %s', async (name, text, values) => {
+    expect(await read(text, { name, typed: true })).toEqual(values)
+  })
+
+  test('asks for the format if the type depends on it', async () => {
+    await expect(read('port = 80', { typed: true })).rejects.toThrow('read "port" differently')
+  })
+})

@@ -45,6 +45,9 @@ export const transferCommands: readonly CommandDefinition[] = [
       flag('--prefix <text>', "Prefix for the file's keys; replaces the prefix of an export"),
       flag('--dry-run', 'Print the changes without making them'),
       flag('--prune', 'Delete the keys under the prefix that the file lacks'),
+      flag('--typed', 'Store each value as JSON, so that "1" and 1 stay distinct'),
+      flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
+      flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
       resultJsonFlag,
       reasonFlag,
       withChoices(

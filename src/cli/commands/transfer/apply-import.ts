@@ -2,7 +2,7 @@ import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { type ByteString, fromByteString, prefixRange } from '../../../base/encoding/bytes.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
-import type { Change, ImportPlan, TransactionLimits } from '../../../transfer/index.js'
+import type { Change, ImportPlan, StoredEntry, TransactionLimits } from '../../../transfer/index.js'
 import {
   Compare,
   CompareResult,
@@ -15,10 +15,17 @@ import {
 import { describeKey } from '../../output/diff-printing.js'
 import { readKeys, type TransferStore } from '../stored-entries.js'
 
+/** A prefix, and the revision at which it was read. */
+interface PrefixRead {
+  readonly prefix: ByteString
+  readonly revision: number
+}
+
 export interface ApplyOptions {
   readonly limits: TransactionLimits
-  /** The prefix that is pruned, and the revision at which it was read. */
-  readonly pruned?: { readonly prefix: ByteString; readonly revision: number } | undefined
+  readonly pruned?: PrefixRead | undefined
+  /** What a schema was checked against. `kept` holds the stored keys that the file lacks. */
+  readonly validated?: (PrefixRead & { readonly kept: readonly StoredEntry[] }) | undefined
   readonly reason?: string | undefined
   /** Stops between transactions, so that the outcome is known. */
   readonly signal: CancelSignal
@@ -46,6 +53,11 @@ export async function applyImport(
     for (const batch of batches) {
       if (options.signal.aborted) throw options.signal.reason
       const request = transactionOf(batch)
+      if (options.validated && applied === 0) {
+        // In a full transaction this replaces the guard of one key, whose puts it covers too.
+        const room = options.limits.maxOperations - 1
+        request.compare = [hasNoPutsSince(options.validated), ...request.compare.slice(0, room)]
+      }
       if (batches.length === 1) request.compare = withSpareGuards(request, plan, options)
       isInDoubt = true
       const { succeeded, header } = await store.txn(request, { reason: options.reason })
@@ -119,22 +131,14 @@ function transactionOf(batch: readonly Change[]): TxnRequest {
 function withSpareGuards(
   request: TxnRequest,
   plan: ImportPlan,
-  { limits, pruned }: ApplyOptions,
+  { limits, pruned, validated }: ApplyOptions,
 ): Compare[] {
   const compare = [...request.compare]
   const guards = plan.unchangedEntries
+    .concat(validated?.kept ?? [])
     .slice(0, limits.maxOperations)
     .map(({ key, modRevision }) => hasRevision(key, modRevision))
-  if (pruned !== undefined) {
-    guards.unshift(
-      Compare.create({
-        ...prefixRange(pruned.prefix),
-        target: CompareTarget.MOD,
-        result: CompareResult.LESS,
-        modRevision: pruned.revision + 1,
-      }),
-    )
-  }
+  if (pruned !== undefined && validated === undefined) guards.unshift(hasNoPutsSince(pruned))
   let bytes = TxnRequest.encode(request).length + overheadBytes.request
   for (const guard of guards) {
     bytes += guard.key.length + guard.rangeEnd.length + overheadBytes.compare
@@ -142,6 +146,11 @@ function withSpareGuards(
     compare.push(guard)
   }
   return compare
+}
+
+function hasNoPutsSince({ prefix, revision }: PrefixRead): Compare {
+  const condition = { target: CompareTarget.MOD, result: CompareResult.LESS }
+  return Compare.create({ ...condition, ...prefixRange(prefix), modRevision: revision + 1 })
 }
 
 function hasRevision(key: ByteString, modRevision: number): Compare {

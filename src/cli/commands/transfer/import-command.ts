@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs'
+import type { ValidateFunction } from 'ajv'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import {
@@ -7,6 +8,7 @@ import {
   fromText,
   ImportError,
   type ImportFile,
+  type ImportPlan,
   importLimits,
   isImportFormat,
   planImport,
@@ -24,6 +26,7 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../client-flags.js'
 import { readKeys, readPrefix, type TransferStore } from '../stored-entries.js'
 import { applyImport, limitAdvice } from './apply-import.js'
+import { schemaProblems } from './schema-check.js'
 
 const formats = Object.keys(formatNames).join('|')
 const hints = {
@@ -31,12 +34,16 @@ const hints = {
   document: '; choose one with --document <number>, counted from 1',
 }
 
+const driftExitCode = 3
+
 /** Runs `metastore import`. */
-export async function runImport(command: Subcommand, process: CommandProcess): Promise<void> {
+export async function runImport(command: Subcommand, process: CommandProcess): Promise<number> {
   const run = new ImportRun(command, process)
   try {
     const file = await run.readFile()
-    await withStore(command, process, (store) => run.load(file, store))
+    const schema = await run.readSchema()
+    const changes = await withStore(command, process, (store) => run.load(file, schema, store))
+    return changes > 0 && command.flags.has('exit-code') ? driftExitCode : 0
   } catch (error) {
     if (error instanceof ImportError) {
       throw new Error(`${run.source}: ${error.message}${error.option ? hints[error.option] : ''}`)
@@ -66,6 +73,11 @@ class ImportRun {
       maxOperations: this.#positive('max-txn-ops', defaultTransactionLimits.maxOperations),
       maxBytes: this.#positive('max-request-bytes', defaultTransactionLimits.maxBytes),
     }
+    if (this.#flags.has('exit-code') && !this.#flags.has('dry-run')) {
+      throw configurationError('--exit-code needs --dry-run')
+    }
+    // An unset shell variable must not turn validation off.
+    if (this.#flags.get('schema') === '') throw configurationError('--schema must not be empty')
   }
 
   get source(): string {
@@ -78,12 +90,16 @@ class ImportRun {
       throw configurationError(`--format must be one of ${formats}, not ${quote(format)}`)
     }
     const document = this.#flags.has('document') ? this.#positive('document', 1) : undefined
-    const bytes = await this.#readBytes()
+    const bytes = await readBytes(
+      this.#path === '-' ? this.#process.stdin : createReadStream(this.#path),
+      importLimits.bytes,
+    )
     this.progress.show(`parsing ${this.source}`)
     const options = {
       name: this.#path,
       format,
       document,
+      typed: this.#flags.has('typed'),
       prefix: prefix && fromText(prefix),
     } as const
     const file = await readImportFile(bytes, options)
@@ -95,10 +111,26 @@ class ImportRun {
     return file
   }
 
-  async load(file: ImportFile, store: TransferStore): Promise<void> {
-    const { stdout } = this.#process
+  async readSchema(): Promise<ValidateFunction | undefined> {
+    const path = this.#flags.get('schema')
+    if (path === undefined) return undefined
+    const { compileSchema } = await import('./schema-file.js')
+    return compileSchema(path, {
+      read: (file, limit) => readBytes(createReadStream(file), limit),
+      warn: (message) => this.#warn(message),
+    })
+  }
+
+  /** Returns the number of changes. */
+  async load(
+    file: ImportFile,
+    schema: ValidateFunction | undefined,
+    store: TransferStore,
+  ): Promise<number> {
     const limits = this.#limits
-    const prefix = this.#flags.has('prune') ? pruningPrefix(file) : undefined
+    const prune = this.#flags.has('prune')
+    // Pruning and validation depend on the whole prefix.
+    const prefix = prune ? pruningPrefix(file) : schema && (file.prefix ?? '')
     const keys = file.entries.map(({ key }) => key)
     const pages = prefix === undefined ? readKeys(store, keys, limits) : readPrefix(store, prefix)
     const current: StoredEntry[] = []
@@ -109,7 +141,9 @@ class ImportRun {
       const read = prefix === undefined ? ++pageCount * limits.maxOperations : current.length
       this.progress.show(`comparing: ${counted(Math.min(read, keys.length), 'key')}`)
     }
-    const plan = planImport(file, current, { prune: prefix !== undefined, limits })
+    const plan = planImport(file, current, { prune, limits })
+    const kept = schema && !prune ? keptEntries(current, keys) : []
+    if (schema) this.#validate(schema, file, kept)
     const { changes, batches } = plan
     if (batches.length > 1) {
       this.#warn(
@@ -117,17 +151,39 @@ class ImportRun {
           `of at most ${counted(limits.maxOperations, 'operation')} and ${limits.maxBytes} bytes`,
       )
     }
-    const dryRun = this.#flags.has('dry-run')
     let written: number | undefined
-    if (!dryRun && changes.length > 0) {
+    if (!this.#flags.has('dry-run') && changes.length > 0) {
       written = await applyImport(store, plan, {
         limits,
-        pruned: prefix === undefined ? undefined : { prefix, revision },
+        pruned: prune && prefix !== undefined ? { prefix, revision } : undefined,
+        validated: schema && { prefix: prefix ?? '', revision, kept },
         reason: this.#reason,
         signal: stopSignal(this.#process),
         onProgress: (done) => this.progress.show(`importing: ${done} of ${changes.length} changes`),
       })
+      if (schema) await validateWritten(schema, store, prefix ?? '', written)
     }
+    await this.#print(plan, written)
+    return changes.length
+  }
+
+  #validate(schema: ValidateFunction, file: ImportFile, kept: readonly StoredEntry[]): void {
+    const problems = schemaProblems(schema, file.prefix ?? '', [...kept, ...file.entries])
+    if (problems.length === 0) return
+    if (
+      !this.#flags.has('typed') &&
+      problems.some((text) => /^line .* must be string$/.test(text))
+    ) {
+      problems.push('without --typed, text such as "123" or "true" is read as JSON')
+    }
+    const lines = ['the result would not match the schema', ...problems, 'nothing was imported']
+    throw new ImportError(lines.join('\n'))
+  }
+
+  async #print(plan: ImportPlan, written: number | undefined): Promise<void> {
+    const { stdout } = this.#process
+    const { changes } = plan
+    const dryRun = this.#flags.has('dry-run')
     this.progress.clear()
     const count = new ChangeCount().add(changes)
     if (this.#flags.has('json')) {
@@ -146,23 +202,6 @@ class ImportRun {
     await drained(stdout)
   }
 
-  /** Stops just past the size limit, which the parser then reports. */
-  async #readBytes(): Promise<Buffer> {
-    const chunks: Buffer[] = []
-    let length = 0
-    try {
-      const input = this.#path === '-' ? this.#process.stdin : createReadStream(this.#path)
-      for await (const chunk of input) {
-        chunks.push(typeof chunk === 'string' ? Buffer.from(chunk) : chunk)
-        length += chunk.length
-        if (length > importLimits.bytes) break
-      }
-    } catch (error) {
-      throw new ImportError(messageOf(error))
-    }
-    return Buffer.concat(chunks)
-  }
-
   #positive(name: string, fallback: number): number {
     const value = Number(this.#flags.get(name) ?? fallback)
     if (Number.isSafeInteger(value) && value > 0) return value
@@ -173,4 +212,45 @@ class ImportRun {
     this.progress.clear()
     printProblem(this.#process.stderr, message)
   }
+}
+
+/** Stops just past the size limit, which the caller then reports. */
+async function readBytes(input: AsyncIterable<string | Buffer>, limit: number): Promise<Buffer> {
+  const chunks: Buffer[] = []
+  let length = 0
+  try {
+    for await (const chunk of input) {
+      chunks.push(typeof chunk === 'string' ? Buffer.from(chunk) : chunk)
+      length += chunk.length
+      if (length > limit) break
+    }
+  } catch (error) {
+    throw new ImportError(messageOf(error))
+  }
+  return Buffer.concat(chunks)
+}
+
+function keptEntries(current: readonly StoredEntry[], imported: readonly string[]): StoredEntry[] {
+  const keys = new Set(imported)
+  return current.filter(({ key }) => !keys.has(key))
+}
+
+/** Catches the concurrent changes that the transactions had no room to guard against. */
+async function validateWritten(
+  schema: ValidateFunction,
+  store: TransferStore,
+  prefix: string,
+  revision: number,
+): Promise<void> {
+  const pages: (readonly StoredEntry[])[] = []
+  const outcome = `the file was imported (revision ${revision}), but`
+  try {
+    for await (const { entries } of readPrefix(store, prefix, revision)) pages.push(entries)
+  } catch (error) {
+    throw new Error(`${outcome} reading it back failed: ${messageOf(error)}`, { cause: error })
+  }
+  const problems = schemaProblems(schema, prefix, pages.flat())
+  if (problems.length === 0) return
+  const summary = `${outcome} another client changed the prefix, which no longer matches the schema`
+  throw new Error([summary, ...problems].join('\n'))
 }

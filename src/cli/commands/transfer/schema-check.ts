@@ -1,0 +1,89 @@
+// Validates the tree under a prefix. Messages name keys and rules but no values, which may be secrets.
+
+import type { ErrorObject, ValidateFunction } from 'ajv'
+import { fromByteString } from '../../../base/encoding/bytes.js'
+import { excerpt, quote } from '../../../base/encoding/quoting.js'
+import { type ByteString, isTransferred } from '../../../transfer/index.js'
+import { describeProblems, nestKeys, toObject } from '../../../transfer/keys/index.js'
+
+export interface CheckedEntry {
+  readonly key: ByteString
+  readonly value: ByteString
+  /** Undefined for a key that is only in the store. */
+  readonly line?: number
+}
+
+const maxListed = 20
+
+/** Returns one message per problem. Of two entries with the same key, the later one counts. */
+export function schemaProblems(
+  validate: ValidateFunction,
+  prefix: ByteString,
+  entries: readonly CheckedEntry[],
+): string[] {
+  const leaves = new Map<string, CheckedEntry>()
+  for (const entry of entries) {
+    if (isTransferred(entry.key, prefix)) leaves.set(textOf(entry.key.slice(prefix.length)), entry)
+  }
+  const { tree, problems } = nestKeys(
+    [...leaves].map(([key, { value }]) => [key, jsonOrText(textOf(value))] as const),
+  )
+  if (problems.length > 0) return [describeProblems(problems, textOf(prefix))]
+  if (validate(toObject(tree))) return []
+  // These only say that the errors before them occurred.
+  const errors = (validate.errors ?? []).filter(
+    ({ keyword }) => keyword !== 'if' && keyword !== 'propertyNames',
+  )
+  const listed = errors.slice(0, maxListed).map((error) => describe(error, textOf(prefix), leaves))
+  if (errors.length > maxListed) listed.push(`and ${errors.length - maxListed} more`)
+  return [...new Set(listed)]
+}
+
+function describe(
+  error: ErrorObject,
+  prefix: string,
+  leaves: ReadonlyMap<string, CheckedEntry>,
+): string {
+  const { missingProperty, additionalProperty, unevaluatedProperty, allowedValues } = error.params
+  const unwanted = additionalProperty ?? unevaluatedProperty
+  const child = missingProperty ?? unwanted ?? error.propertyName
+  const names = error.instancePath
+    .split('/')
+    .slice(1)
+    .map((name) => name.replaceAll('~1', '/').replaceAll('~0', '~'))
+    .concat(child ?? [])
+  let rule = error.message ?? 'is invalid'
+  if (error.keyword === 'required') rule = 'is required'
+  else if (missingProperty !== undefined) rule = `is required by ${quote(error.params.property)}`
+  else if (unwanted !== undefined || error.keyword === 'false schema') rule = 'is not allowed'
+  else if (error.keyword === 'enum')
+    rule = `must be one of ${excerpt(JSON.stringify(allowedValues))}`
+  else if (error.propertyName !== undefined) rule = `has a name that ${rule}`
+  for (let length = 1; length <= names.length; length++) {
+    const key = names.slice(0, length).join('/')
+    const leaf = leaves.get(key)
+    if (leaf === undefined) continue
+    const inner = length < names.length ? ` at ${quote(`/${names.slice(length).join('/')}`)}` : ''
+    return `${placeOf(leaf)}${quote(prefix + key)}${inner} ${rule}`
+  }
+  const path = names.join('/')
+  const below = [...leaves].filter(([key]) => key.startsWith(`${path}/`)).map(([, leaf]) => leaf)
+  const first = below.find(({ line }) => line !== undefined) ?? below[0]
+  return `${first ? placeOf(first) : ''}${quote(prefix + path)} ${rule}`
+}
+
+function placeOf({ line }: CheckedEntry): string {
+  return line === undefined ? 'stored key ' : `line ${line}: `
+}
+
+function textOf(bytes: ByteString): string {
+  return fromByteString(bytes).toString()
+}
+
+function jsonOrText(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return text
+  }
+}
