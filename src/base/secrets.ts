@@ -40,3 +40,118 @@ export function looksSecret(name: string): boolean {
     .replace(/[^a-z\d]+/g, (gap) => (gap.includes('/') ? '/' : ' '))
   return secretWords.test(words)
 }
+
+/** A secret within a value. */
+interface Span {
+  readonly start: number
+  readonly end: number
+  /** The field's name, which pairs the secrets of two versions. */
+  readonly name: string
+  /** Whether the mask needs quotes to keep JSON valid. */
+  readonly isJson?: boolean
+}
+
+/** Closing quotes are optional, so that malformed text also takes linear time. */
+const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{},:]|[^ \t\r\n"[\]{},:]+/gs
+const settingNames = /^([ \t]*)(?:export |- )?["']?([\w.-]{1,200})["']?[ \t]*[=:][ \t]*/gm
+const privateKeys = /-----BEGIN [A-Z\d ]{0,40}PRIVATE KEY.*?(?:-----END [A-Z\d ]{0,60}-----|$)/dgs
+const urlPasswords = /:\/\/[^ \t\r\n/:"]*:([^ \t\r\n/"]+)@/dg
+
+function* jsonSecrets(key: string, text: string): Generator<Span> {
+  const parents: string[] = []
+  let [name, previous] = [key.slice(-200), '']
+  let secret: { readonly depth: number; start?: number } | undefined
+  for (const { 0: token, index } of text.matchAll(jsonTokens)) {
+    if (secret !== undefined) secret.start ??= index
+    if (token === '{' || token === '[') parents.push(name)
+    else if (token === '}' || token === ']') name = parents.pop() ?? ''
+    if (secret?.start !== undefined && parents.length <= secret.depth) {
+      yield { start: secret.start, end: index + token.length, name, isJson: true }
+      secret = undefined
+    } else if (secret === undefined && token === ':') {
+      name = previous.slice(-200)
+      if (looksSecret(`${parents.at(-1)}/${name}`)) secret = { depth: parents.length }
+    }
+    previous = token
+  }
+  if (secret?.start !== undefined) yield { start: secret.start, end: text.length, name }
+}
+
+/** Finds `name = value` and `name: value` lines, each with the lines indented under it. */
+function* settingSecrets(text: string): Generator<Span> {
+  let end = 0
+  for (const { 0: head, 1: indent = '', 2: name = '', index } of text.matchAll(settingNames)) {
+    if (index < end || !looksSecret(name)) continue
+    const start = index + head.length
+    const rest = /[\r\n]+([ \t]*)|$/g
+    rest.lastIndex = start
+    let next = rest.exec(text)
+    while ((next?.[1]?.length ?? 0) > indent.length) next = rest.exec(text)
+    end = next?.index ?? text.length
+    if (end > start) yield { start, end, name }
+  }
+}
+
+function* matchedSecrets(text: string, pattern: RegExp): Generator<Span> {
+  for (const { indices } of text.matchAll(pattern)) {
+    const [start, end] = indices?.at(-1) ?? [0, 0]
+    yield { start, end, name: '' }
+  }
+}
+
+/** Returns a value's secrets in order, with overlapping ones merged. */
+function findSecrets(key: string, value: string): Span[] {
+  if (looksSecret(key)) return [{ start: 0, end: value.length, name: '' }]
+  const isJson = /^(?:\ufeff|\xef\xbb\xbf)?\s*(?:\{|\[\s*[^\sa-zA-Z])/.test(value)
+  const found = [
+    ...(isJson ? jsonSecrets(key, value) : settingSecrets(value)),
+    ...matchedSecrets(value, privateKeys),
+    ...matchedSecrets(value, urlPasswords),
+  ]
+  const spans: Span[] = []
+  for (const span of found.sort((a, b) => a.start - b.start)) {
+    const last = spans.at(-1)
+    if (last === undefined || span.start >= last.end) spans.push(span)
+    else spans[spans.length - 1] = { ...last, end: Math.max(last.end, span.end) }
+  }
+  return spans
+}
+
+/**
+ * Masks the whole value if its key looks secret, and otherwise its secret-looking fields, PEM
+ * private keys and URL passwords. Takes text or byte strings, and returns undefined if there is
+ * nothing to mask. Secrets that differ from those in `previous` are marked, for a diff.
+ */
+export function maskSecrets(key: string, value: string, previous?: string): string | undefined {
+  const spans = findSecrets(key, value)
+  if (spans.length === 0) return undefined
+  const earlier = new Map<string, string[]>()
+  const earlierSpans = previous === undefined ? [] : findSecrets(key, previous)
+  for (const { start, end, name } of earlierSpans.reverse()) {
+    if (!earlier.has(name)) earlier.set(name, [])
+    earlier.get(name)?.push(previous?.slice(start, end) ?? '')
+  }
+  let [masked, at] = ['', 0]
+  for (const { start, end, name, isJson } of spans) {
+    const secret = value.slice(start, end)
+    const isChanged = (earlier.get(name)?.pop() ?? secret) !== secret
+    const mask = isChanged ? `${secretMask} (changed)` : secretMask
+    masked += value.slice(at, start) + (isJson ? `"${mask}"` : mask)
+    at = end
+  }
+  return masked + value.slice(at)
+}
+
+/** Two versions of a value. Undefined means that the key does not exist. */
+export interface ValuePair {
+  readonly before: string | undefined
+  readonly after: string | undefined
+}
+
+/** Masks both sides of a diff. Returns undefined if neither has a secret. */
+export function maskDiff(key: string, { before, after }: ValuePair): ValuePair | undefined {
+  const old = before === undefined ? undefined : maskSecrets(key, before)
+  const wanted = after === undefined ? undefined : maskSecrets(key, after, before)
+  if (old === undefined && wanted === undefined) return undefined
+  return { before: old ?? before, after: wanted ?? after }
+}

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { looksSecret } from '../../src/base/secrets.js'
+import { looksSecret, maskDiff, maskSecrets } from '../../src/base/secrets.js'
 
 const words = (text: string) => text.trim().split(/\s+/)
 
@@ -18,5 +18,35 @@ describe('looksSecret', () => {
       public_key ssh/publicKey id_rsa.pub secretary monkey keyboard key keys/a app/key1 sort_key
       author db/host`)
     expect(names.filter(looksSecret)).toEqual([])
+  })
+})
+
+describe('maskSecrets', () => {
+  const pem = '-----BEGIN EC PRIVATE KEY-----\nAAAA\n-----END EC PRIVATE KEY-----'
+
+  it.each([
+    ['db/password', '', '********'],
+    ['db/password', '\xff'.repeat(99), '********'],
+    ['db', '{"host":"a","note":"password: x"}', undefined],
+    ['db', '{"pass": "a\\"b", "port": 1}', '{"pass": "********", "port": 1}'],
+    ['db', '[{"secrets":{"a":[1]},"token":7}]', '[{"secrets":"********","token":"********"}]'],
+    ['web', '{"tls":{"ca":[],"key":"k"}}', '{"tls":{"ca":[],"key":"********"}}'],
+    ['db', '{"token":["cut', '{"token":********'],
+    ['bundle', `cert\n${pem}\nrest`, 'cert\n********\nrest'],
+    ['bundle', pem.slice(0, 34), '********'],
+    ['db/url', 'postgres://app:p@ss@db:5432/x', 'postgres://app:********@db:5432/x'],
+    ['db/url', 'http://db:80/@x', undefined],
+    ['file', 'A=1\r\nexport DB_PASS=x y\r\nB=2', 'A=1\r\nexport DB_PASS=********\r\nB=2'],
+    ['file', 'db:\n  token: |\n    x\n  port: 1\n', 'db:\n  token: ********\n  port: 1\n'],
+  ])('masks %s = %j', (key, value, masked) => {
+    expect(maskSecrets(key, value)).toBe(masked)
+  })
+
+  it('marks only the secrets that changed in a diff', () => {
+    const [before, after] = ['{"pass":1,"token":2}', '{"pass":1,"token":3}']
+    expect(maskDiff('db', { before, after })).toEqual({
+      before: '{"pass":"********","token":"********"}',
+      after: '{"pass":"********","token":"******** (changed)"}',
+    })
   })
 })

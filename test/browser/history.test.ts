@@ -2,7 +2,7 @@ import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { ServedMember } from '../support/served-member.js'
 import { turnOnAuth } from '../support/users.js'
-import { launchBrowser, serveKeys, visit } from './browser.js'
+import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
 
 const reason = '<img src=x onerror=alert(1)><b>Größe 100% %41 + 変更 🙂'
 
@@ -178,4 +178,56 @@ test('marks unrecorded revisions, and offers no rollback in read-only mode', asy
   await page.getByRole('textbox', { name: 'Diff of old' }).waitFor()
   expect(await page.getByRole('button', { name: 'Roll back' }).count()).toBe(0)
   expect(await page.getByLabel('Reason').count()).toBe(0)
+})
+
+test('masks secrets in the value, history and rollback preview until they are revealed', async () => {
+  await using served = await serveKeys({ 'db/json': '{"pass":"hush0"}', 'db/password': 'hush1' })
+  await put(served, 'db/password', 'hush2')
+  await put(served, 'db/json', '{"port":1,"pass":"hush3"}')
+  await using visitor = await visit(browser, `${served.url}/#/keys/db/password`)
+  const { page } = visitor
+  const button = (name: string) => page.getByRole('button', { name, exact: true })
+  const expectMasked = async (text: string) => {
+    await page.getByText(text).filter({ visible: true }).first().waitFor()
+    expect(await page.getByText('hush').count()).toBe(0)
+    expect(await page.content()).not.toContain('hush')
+  }
+  await expectMasked('********')
+  expect(await page.locator('.facts').innerText()).not.toContain('5 B')
+  await button('Reveal').press('Enter')
+  await page.getByLabel('Value of db/password').getByText('hush2').waitFor()
+  // Focus stays on the button.
+  await page.keyboard.press('Enter')
+  await expectMasked('********')
+  await button('Reveal').click()
+  await page.getByRole('link', { name: 'History' }).click()
+  await expectMasked('(changed)')
+  await button('Reveal').click()
+  await page.getByText('hush2').waitFor()
+  await page.getByRole('button', { name: 'Created' }).click()
+  await expectMasked('********')
+
+  await button('Roll back folder to this point…').click()
+  const dialog = page.getByRole('dialog')
+  await dialog.getByRole('option', { name: 'change db/json' }).click()
+  await expectMasked('(changed)')
+  await dialog.getByRole('button', { name: 'Reveal' }).click()
+  await dialog.getByText('hush0').waitFor()
+  await button('Cancel').click()
+  await button('Roll back to this value').click()
+  await page.getByText('Rolled back.').waitFor()
+  expect((await stored(served))['db/password']).toBe('hush1')
+})
+
+test('masks the secret of another client in a conflict, and saves what was typed', async () => {
+  await using served = await serveKeys({})
+  await using visitor = await visitWithClock(browser, `${served.url}/#/keys/token`)
+  const { page } = visitor
+  await page.getByLabel('Value of token').fill('mine')
+  await put(served, 'token', 'hush')
+  await passTimeUntil(page.getByRole('deletion').getByText('********'))
+  expect(await page.getByText('hush').count()).toBe(0)
+  await page.getByRole('button', { name: 'Overwrite' }).click()
+  await page.getByText('Saved.').waitFor()
+  expect(await stored(served)).toEqual({ token: 'mine' })
 })

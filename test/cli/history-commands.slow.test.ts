@@ -228,6 +228,28 @@ test('history lists all changes of a large revision', async () => {
   expect(await json('history big/ --prefix --limit 1500')).toEqual(changes.slice(0, 1500))
 })
 
+test('previews mask secrets on a terminal only', async () => {
+  const { run } = await start()
+  await run('put a/password hush1')
+  await run('put a/password hush2')
+  const changed = '~ a/password = "********" -> "******** (changed)"'
+  for (const [words, line] of [
+    ['history a/password', 'put a/password = "********"'],
+    ['diff a/ --since 7', changed],
+    ['rollback a/ --to 7 --dry-run', changed],
+  ] as const) {
+    const terminal = { isTTY: true, read: () => 'password=hush3' }
+    const { out, err } = await run(words, terminal)
+    expect(out).toContain(line)
+    expect(out).not.toContain('hush')
+    expect(err).toContain('--show-secrets')
+    const piped = await run(words, { read: terminal.read })
+    expect(piped.out).toContain('hush2')
+    expect(await run(`${words} --show-secrets`, terminal)).toEqual(piped)
+    expect((await run(`${words} --json`, terminal)).out).toContain('hush2')
+  }
+})
+
 test('keys, values and reasons stay text', async () => {
   const { run } = await start()
   const text = '\x1b[2J\n\u202e\x9b'

@@ -53,6 +53,10 @@ export const prefixFlag = flag('--prefix', 'Select all keys that start with the 
 export const ignoredPrefixFlag = flag('--prefix', 'Has no effect').hideHelp()
 export const jsonFlag = flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64')
 export const resultJsonFlag = flag('--json', 'Print the result as JSON')
+export const showSecretsFlag = flag(
+  '--show-secrets',
+  'Do not mask passwords, tokens and private keys on a terminal',
+)
 export const reasonFlag = flag('--reason <text>', 'Reason to record in the history; at most 1 KiB')
 export const atFlag = flag(
   '--at <time>',

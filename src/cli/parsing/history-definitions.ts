@@ -6,6 +6,7 @@ import {
   jsonFlag,
   prefixFlag,
   reasonFlag,
+  showSecretsFlag,
 } from './command-definition.js'
 
 const times =
@@ -33,6 +34,7 @@ export const historyCommands: readonly CommandDefinition[] = [
       flag('--until <time>', 'Print only changes at or before this time'),
       flag('--author <name>', 'Print only changes by this user or certificate name'),
       flag('--limit <number>', 'Maximum number of changes (default: all)'),
+      showSecretsFlag,
       jsonFlag,
       ...clientFlags,
     ],
@@ -47,6 +49,7 @@ export const historyCommands: readonly CommandDefinition[] = [
       keyFlag,
       flag('--since <time>', 'The earlier time (required)'),
       flag('--until <time>', 'The later time (default: now)'),
+      showSecretsFlag,
       flag('--json', 'Print an array with the entry before and after for each key'),
       ignoredPrefixFlag,
       ...otherClientFlags,
@@ -67,6 +70,7 @@ export const historyCommands: readonly CommandDefinition[] = [
       flag('--dry-run', 'Print the changes without making them'),
       flag('--force', 'Roll back even if keys have changed since the preview'),
       flag('--all', 'Allow an empty prefix together with --yes'),
+      showSecretsFlag,
       flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
       reasonFlag,
       ignoredPrefixFlag,

@@ -1,9 +1,11 @@
 import { useId, useState } from 'preact/hooks'
+import { maskSecrets } from '../../base/secrets.js'
 import { type Bytes, excerpt, shown, shownValue, textOf } from '../base/bytes.js'
 import { formatBytes } from '../base/format.js'
 import { listMoves, VirtualRows } from '../base/virtual-rows.js'
 import { languageOf } from '../keys/format.js'
 import { LazyEditor } from '../keys/lazy-editor.js'
+import { SecretsBar, useSecrets } from './secrets.js'
 
 export interface KeyDiff {
   readonly key: Bytes
@@ -21,6 +23,8 @@ export interface DiffViewProps {
 }
 
 const rowBytes = 200
+/** How much of a value a row searches for secrets. */
+const searchedBytes = 16 * 1024
 const binaryBytes = 1024
 
 /** A virtualized list of key changes, with the selected key's value diff below it. */
@@ -57,7 +61,7 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
             >
               <span class={tag}>{kind}</span>
               <span class="name">{excerpt(diff.key, rowBytes)}</span>
-              <span class="name quiet">{oneLine(diff.after ?? diff.before ?? '')}</span>
+              <span class="name quiet">{oneLine(diff)}</span>
             </div>
           )
         }}
@@ -67,8 +71,9 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
   )
 }
 
-function oneLine(value: Bytes): string {
-  return excerpt(value, rowBytes, shownValue).replace(/\r\n?|\n/g, ' ↵ ')
+function oneLine({ key, before, after }: KeyDiff): string {
+  const start = (after ?? before ?? '').slice(0, searchedBytes)
+  return excerpt(maskSecrets(key, start) ?? start, rowBytes, shownValue).replace(/\r\n?|\n/g, ' ↵ ')
 }
 
 function kindOf({ before, after }: KeyDiff): readonly [kind: string, tag: string] {
@@ -76,7 +81,10 @@ function kindOf({ before, after }: KeyDiff): readonly [kind: string, tag: string
   return after === undefined ? ['delete', 'tag bad'] : ['change', 'tag']
 }
 
-function ValueDiff({ diff: { key, before, after } }: { readonly diff: KeyDiff }) {
+function ValueDiff({ diff }: { readonly diff: KeyDiff }) {
+  const { key } = diff
+  const secrets = useSecrets(key, diff)
+  const { before, after } = secrets
   const original = textOf(before ?? '')
   const text = textOf(after ?? '')
   const binary = (kind: string, value: Bytes | undefined) =>
@@ -89,6 +97,7 @@ function ValueDiff({ diff: { key, before, after } }: { readonly diff: KeyDiff })
     // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region needs keyboard focus
     <section class="value-diff" aria-label="Selected change" tabIndex={0}>
       <p class="mono">{shown(key)}</p>
+      <SecretsBar secrets={secrets} />
       {original === undefined || text === undefined ? (
         <>
           {binary('removed', before)}

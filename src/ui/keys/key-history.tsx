@@ -3,6 +3,7 @@ import { type Bytes, shown, textOf, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { CallError, type Server } from '../base/server.js'
+import { SecretsBar, useSecrets } from '../diff/secrets.js'
 import { Authorship } from '../history/authorship.js'
 import { describeNoMatch, FilterFields, useChangeFilter } from '../history/change-filter.js'
 import { type Reason, ReasonField } from '../history/reason.js'
@@ -107,8 +108,8 @@ export function describeChange({ put }: Change): string {
 }
 
 /** Normalizes JSON formatting for diffs. Returns undefined for binary values. */
-function comparable(version: Version | undefined): string | undefined {
-  const text = version === undefined ? '' : textOf(version.value)
+function comparable(value: Bytes = ''): string | undefined {
+  const text = textOf(value)
   return text === undefined ? undefined : (tidied(text) ?? text)
 }
 
@@ -140,12 +141,13 @@ function ShownChange(props: ShownChangeProps) {
     async () => (isListed ? undefined : { revision, version: await readReplaced(server, change) }),
     [server, revision, isListed],
   )
-  if (!isListed && fetched?.revision !== revision) return <p class="hint">{error?.message}</p>
   const before = isListed ? previous?.put : fetched?.version
+  const secrets = useSecrets(name, { before: before?.value, after: change.put?.value }, revision)
+  if (!isListed && fetched?.revision !== revision) return <p class="hint">{error?.message}</p>
   // For a deletion, roll back to the previous value.
   const target = change.put ?? before
-  const after = comparable(change.put)
-  const original = comparable(before)
+  const after = comparable(secrets.after)
+  const original = comparable(secrets.before)
   const isCurrent = latest.modRevision !== '0' && target?.value === latest.value
   const canRollBack = target !== undefined && !isCurrent
   const rollBack = async ({ value, lease }: Version) => {
@@ -160,6 +162,7 @@ function ShownChange(props: ShownChangeProps) {
   }
   return (
     <div class="value">
+      <SecretsBar secrets={secrets} />
       {after === undefined || original === undefined ? (
         <p class="hint">{`Binary value (${formatBytes(target?.value.length ?? 0)})`}</p>
       ) : (

@@ -1,3 +1,5 @@
+import { useMemo } from 'preact/hooks'
+import { maskSecrets } from '../../base/secrets.js'
 import { type Bytes, shown } from '../base/bytes.js'
 import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
@@ -57,6 +59,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
               name={name}
               latest={latest}
               reason={reason}
+              isInView={!showsHistory}
               onWritten={(saved) => (saved === undefined ? reload() : replace(saved))}
             />
           </div>
@@ -74,10 +77,14 @@ function withBreaks(name: string) {
 function Facts({ name, latest }: Omit<ChangeProps, 'reason'>) {
   const { server } = useSurroundings()
   const { value: info } = useLoaded(() => readKeyInfo(server, name), [server, name, latest])
+  const hasSecret = useMemo(
+    () => maskSecrets(name, latest.value) !== undefined,
+    [name, latest.value],
+  )
   if (latest.modRevision === '0') return <p class="quiet facts">This key does not exist.</p>
   return (
     <p class="quiet facts">
-      <span>{formatBytes(latest.value.length)}</span>
+      {!hasSecret && <span>{formatBytes(latest.value.length)}</span>}
       <span>version {formatCount(latest.version)}</span>
       {latest.lease !== '0' && <span>lease {formatId(latest.lease)}</span>}
       <span>modified at revision {formatCount(latest.modRevision)}</span>

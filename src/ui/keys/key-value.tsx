@@ -1,15 +1,16 @@
 import { useMemo } from 'preact/hooks'
-import { type Bytes, shown } from '../base/bytes.js'
+import { type Bytes, shown, shownValue } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatBytes } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
+import { SecretsBar, useSecrets } from '../diff/secrets.js'
 import { type Reason, ReasonField } from '../history/reason.js'
 import { languageOf, tidied } from './format.js'
 import { LazyEditor } from './lazy-editor.js'
 import { type DraftOptions, type Objection, useDraft } from './use-draft.js'
 
 /** The value editor. On a conflict it also shows a diff, and stays editable. */
-export function Value(props: DraftOptions) {
+export function Value(props: DraftOptions & { readonly isInView: boolean }) {
   const { name, latest, reason } = props
   const { mayEdit } = useSurroundings()
   const draft = useDraft(props)
@@ -18,13 +19,25 @@ export function Value(props: DraftOptions) {
   const settled = useSettled(text ?? '')
   const isUntidy = useMemo(() => tidied(settled) !== undefined, [settled])
   const language = useMemo(() => languageOf(current ?? ''), [current])
-  if (text === undefined) return <Binary value={latest.value} reason={reason} />
   const isNew = latest.modRevision === '0'
+  const stored = { before: undefined, after: isNew ? undefined : latest.value }
+  const secrets = useSecrets(name, stored, props.isInView)
+  const masked = secrets.isMasked ? shownValue(secrets.after ?? '') : undefined
+  // A mask is never put into the editor, so it cannot be saved.
+  if (text === undefined || (masked !== undefined && !isEdited)) {
+    return (
+      <div class="value">
+        <SecretsBar secrets={secrets} />
+        <ReadOnly value={latest.value} masked={masked} reason={reason} />
+      </div>
+    )
+  }
   if (isNew && !mayEdit && !isEdited) return null
   const subject = isOvertaken ? 'Diff between your value and the current value' : 'Value'
   const saveTitle = isNew ? 'Create' : 'Save'
   return (
     <div class={isOvertaken ? 'value overtaken' : 'value'}>
+      {(!isEdited || (isOvertaken && secrets.isMasked)) && <SecretsBar secrets={secrets} />}
       {isOvertaken && (
         <p role="alert">
           <strong>{describeConflict(draft)}</strong> Your value is shown in green and the current
@@ -34,7 +47,7 @@ export function Value(props: DraftOptions) {
       <LazyEditor
         label={`${subject} of ${shown(name)}`}
         text={text}
-        original={isOvertaken ? (current ?? shown(latest.value)) : undefined}
+        original={isOvertaken ? (masked ?? current ?? shown(latest.value)) : undefined}
         language={language}
         onChange={mayEdit ? draft.change : undefined}
       />
@@ -114,14 +127,33 @@ function Action({ title, isMain = false, run }: ActionProps) {
 
 const shownBytes = 4096
 
-/** A hex dump of a binary value. */
-function Binary({ value, reason }: { readonly value: Bytes; readonly reason: Reason }) {
+interface ReadOnlyProps {
+  readonly value: Bytes
+  readonly masked: string | undefined
+  readonly reason: Reason
+}
+
+/** A masked or binary value. */
+function ReadOnly({ value, masked, reason }: ReadOnlyProps) {
   const { mayEdit } = useSurroundings()
+  return (
+    <>
+      {masked === undefined ? <HexDump value={value} /> : <pre class="editor">{masked}</pre>}
+      {mayEdit && (
+        <div class="actions">
+          <ReasonField reason={reason} label="Reason for deleting" />
+        </div>
+      )}
+    </>
+  )
+}
+
+function HexDump({ value }: { readonly value: Bytes }) {
   const lines = value.slice(0, shownBytes).match(/.{1,16}/gs) ?? []
   const numbers = (line: string) =>
     [...line].map((unit) => unit.charCodeAt(0).toString(16).padStart(2, '0')).join(' ')
   return (
-    <div class="value">
+    <>
       <pre class="editor">
         {lines
           .map((line) => `${numbers(line).padEnd(49)}${line.replace(/[^\x20-\x7e]/g, '·')}`)
@@ -130,11 +162,6 @@ function Binary({ value, reason }: { readonly value: Bytes; readonly reason: Rea
       {value.length > shownBytes && (
         <p class="hint">{`Showing the first ${formatBytes(shownBytes)} of ${formatBytes(value.length)}.`}</p>
       )}
-      {mayEdit && (
-        <div class="actions">
-          <ReasonField reason={reason} label="Reason for deleting" />
-        </div>
-      )}
-    </div>
+    </>
   )
 }

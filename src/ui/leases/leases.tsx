@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import { maskSecrets } from '../../base/secrets.js'
 import { shown } from '../base/bytes.js'
 import { ConfirmedButton } from '../base/confirmed-button.js'
 import { formatCount, formatId, formatSeconds } from '../base/format.js'
@@ -83,7 +84,9 @@ function PlaceRow({ place, isFirst }: { readonly place: Place; readonly isFirst:
     <li>
       <span class={isFirst ? 'tag strong' : 'tag'}>{isFirst ? role : 'waiting'}</span>{' '}
       <a class="mono" href={linkToKey(key)}>
-        {value === '' ? `lease ${formatId(lease)}` : shown(value).slice(0, maxNameCharacters)}
+        {value === ''
+          ? `lease ${formatId(lease)}`
+          : shown(maskSecrets(key, value) ?? value).slice(0, maxNameCharacters)}
       </a>
     </li>
   )

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import { excerpt, shownValue } from '../base/bytes.js'
 import { formatBytes, formatCount, formatCounted } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
+import { RevealButton, useSecrets } from '../diff/secrets.js'
 import {
   maxPartitions,
   type RecordQuery,
@@ -85,7 +86,9 @@ function RecordList({ round, ...query }: RecordQuery & { readonly round: number 
   )
 }
 
-function RecordRow({ offset, value }: TopicRecord) {
+function RecordRow({ offset, value: payload }: TopicRecord) {
+  const secrets = useSecrets('', { before: undefined, after: payload })
+  const value = secrets.after ?? ''
   const [isExpanded, setIsExpanded] = useState(false)
   return (
     <li>
@@ -105,9 +108,10 @@ function RecordRow({ offset, value }: TopicRecord) {
           >
             {isExpanded ? 'Show less' : 'Show more'}
           </button>
-        )}
+        )}{' '}
+        <RevealButton secrets={secrets} />
       </span>
-      <span class="quiet">{formatBytes(value.length)}</span>
+      <span class="quiet">{!secrets.isMasked && formatBytes(value.length)}</span>
     </li>
   )
 }

@@ -7,6 +7,7 @@ import type { DiffRequest, DiffResponse, KeyValue } from '../../../wire/index.js
 import { ChangeCount, printDiff } from '../../output/diff-printing.js'
 import { jsonOf, KeyOutput } from '../../output/key-output.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
+import { SecretScreen } from '../../output/secret-screen.js'
 import type { Subcommand } from '../../parsing/command-definition.js'
 import { pointOf, requiredPointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -22,6 +23,7 @@ export function runDiff(command: Subcommand, process: CommandProcess): Promise<v
   const [since, until] = [requiredPointOf(command, 'since'), pointOf(command, 'until')]
   const isJson = command.flags.has('json')
   const output = new KeyOutput(process.stdout)
+  const secrets = new SecretScreen(command.flags, process)
   return withStore(scope.connection, process, async (store) => {
     const fromRevision = await revisionOf(store, since)
     let toRevision = await revisionOf(store, until)
@@ -45,7 +47,10 @@ export function runDiff(command: Subcommand, process: CommandProcess): Promise<v
       } else {
         const changes = page.diffs.map(({ before, after }) => changeOf(before, after))
         count.add(changes)
-        await printDiff(changes, process)
+        await printDiff(
+          changes.map((change) => secrets.mask(change)),
+          process,
+        )
       }
       await drained(process.stdout)
     }
@@ -53,6 +58,7 @@ export function runDiff(command: Subcommand, process: CommandProcess): Promise<v
     else printLine(process.stdout, `${count} (revision ${fromRevision} to ${toRevision})`)
     output.flush()
     await drained(process.stdout)
+    secrets.printHint()
     const warning = await check.warning(store, toRevision)
     if (warning !== undefined) printProblem(process.stderr, warning)
   })

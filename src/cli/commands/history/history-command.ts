@@ -15,10 +15,12 @@ import {
 import { describeKey, describeValue } from '../../output/diff-printing.js'
 import { jsonOf, KeyOutput } from '../../output/key-output.js'
 import { drained, printProblem } from '../../output/printing.js'
+import { SecretScreen } from '../../output/secret-screen.js'
 import type { Subcommand } from '../../parsing/command-definition.js'
 import { countOf, pointOf, selectionOf } from '../../parsing/request-flags.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
+import { changeOf } from './diff-command.js'
 import { findGaps } from './history-gaps.js'
 
 const pageSize = 1000
@@ -38,6 +40,7 @@ export function runHistory(command: Subcommand, process: CommandProcess): Promis
   const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
   const isJson = command.flags.has('json')
   const output = new KeyOutput(process.stdout)
+  const secrets = new SecretScreen(command.flags, process)
   return withStore(command, process, async (store) => {
     let [printed, lastRevision, currentRevision] = [0, 0, 0]
     for await (const { header, events, infos } of pagesOf(store, request, limit)) {
@@ -49,7 +52,7 @@ export function runHistory(command: Subcommand, process: CommandProcess): Promis
         if (isJson) output.element(jsonOfChange(event, info))
         else {
           if (revision !== lastRevision) output.line(describeRevision(info))
-          output.line(`  ${describeEvent(event)}`)
+          output.line(`  ${describeEvent(event, secrets)}`)
         }
         lastRevision = revision
         printed++
@@ -62,6 +65,7 @@ export function runHistory(command: Subcommand, process: CommandProcess): Promis
     else if (printed === 0) printProblem(process.stderr, 'no matching changes in the history')
     output.flush()
     await drained(process.stdout)
+    secrets.printHint()
     const gaps = await findGaps(store, request, {
       revision: currentRevision,
       isEmpty: printed === 0,
@@ -112,10 +116,11 @@ function describeRevision({ revision, timeMs, author, address, reason, kind }: R
   return fields.join('  ')
 }
 
-function describeEvent({ type, kv }: Event): string {
+function describeEvent({ type, kv }: Event, secrets: SecretScreen): string {
   const key = describeKey(toByteString(kv.key))
   if (type !== EventType.PUT) return `del ${key}`
-  return `put ${key} = ${describeValue(toByteString(kv.value))}`
+  const { after = '' } = secrets.mask(changeOf(undefined, kv))
+  return `put ${key} = ${describeValue(after)}`
 }
 
 function jsonOfChange({ type, kv }: Event, info: RevisionInfo): Record<string, unknown> {

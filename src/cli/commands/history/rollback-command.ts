@@ -13,6 +13,7 @@ import {
 } from '../../output/diff-printing.js'
 import { dataField } from '../../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
+import { SecretScreen } from '../../output/secret-screen.js'
 import type { Subcommand } from '../../parsing/command-definition.js'
 import { reasonOf, requiredPointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -45,6 +46,7 @@ export function runRollback(command: Subcommand, process: CommandProcess): Promi
     if (!isJson) printLine(process.stdout, line)
     return drained(process.stdout)
   }
+  const secrets = new SecretScreen(flags, process)
   return withStore(scope.connection, process, async (store) => {
     const targetRevision = await revisionOf(store, point)
     const changes: Change[] = []
@@ -52,7 +54,7 @@ export function runRollback(command: Subcommand, process: CommandProcess): Promi
     const preview = await readPreview(store, scope, targetRevision, async (change, isLeased) => {
       if (!isJson && isLeased) {
         await report(`! ${describeKey(change.key)} is skipped: attached to a lease`)
-      } else if (!isJson) await printDiff([change], process)
+      } else if (!isJson) await printDiff([secrets.mask(change)], process)
       else if (isLeased) skippedKeys.push(dataField('key', fromByteString(change.key)))
       else changes.push(change)
     })
@@ -62,6 +64,7 @@ export function runRollback(command: Subcommand, process: CommandProcess): Promi
       return printJsonWithChanges(result, changes, process)
     }
     const { count, skipped } = preview
+    secrets.printHint()
     for (const warning of preview.warnings) printProblem(process.stderr, warning)
     const summary = skipped > 0 ? `${count}, ${counted(skipped, 'leased key')} skipped` : `${count}`
     if (count.total === 0) return finish(`${summary} (nothing to roll back)`, count.toJSON())
