@@ -237,6 +237,7 @@ test('previews mask secrets on a terminal only', async () => {
     ['history a/password', 'put a/password = "********"'],
     ['diff a/ --since 7', changed],
     ['rollback a/ --to 7 --dry-run', changed],
+    ['import - --prefix a/ --dry-run', changed],
   ] as const) {
     const terminal = { isTTY: true, read: () => 'password=hush3' }
     const { out, err } = await run(words, terminal)

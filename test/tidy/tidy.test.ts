@@ -79,6 +79,7 @@ const mayImport: Record<string, readonly string[]> = {
 /** Files that use nothing from Node, so the web UI may import them too. */
 const portable = [
   'src/base/paging.ts',
+  'src/base/secrets.ts',
   'src/base/encoding/byte-string.ts',
   'src/base/time/point-in-time.ts',
   'src/base/time/written-date.ts',

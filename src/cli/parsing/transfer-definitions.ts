@@ -5,6 +5,7 @@ import {
   flag,
   reasonFlag,
   resultJsonFlag,
+  showSecretsFlag,
   withChoices,
 } from './command-definition.js'
 
@@ -49,6 +50,7 @@ export const transferCommands: readonly CommandDefinition[] = [
       flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
       resultJsonFlag,
+      showSecretsFlag,
       reasonFlag,
       withChoices(
         flag(

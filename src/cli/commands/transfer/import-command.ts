@@ -20,6 +20,7 @@ import {
 import { ChangeCount, printDiff, printJsonWithChanges } from '../../output/diff-printing.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
+import { SecretScreen } from '../../output/secret-screen.js'
 import type { Subcommand } from '../../parsing/command-definition.js'
 import { reasonOf } from '../../parsing/request-flags.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -195,7 +196,12 @@ class ImportRun {
     }
     let summary = `${count}, ${plan.unchanged} unchanged`
     if (dryRun) {
-      await printDiff(changes, this.#process)
+      const secrets = new SecretScreen(this.#flags, this.#process)
+      await printDiff(
+        changes.map((change) => secrets.mask(change)),
+        this.#process,
+      )
+      secrets.printHint()
       summary += ' (dry run: nothing was written)'
     } else if (written !== undefined) summary += ` (revision ${written})`
     printLine(stdout, summary)
