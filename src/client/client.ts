@@ -8,6 +8,7 @@ import {
   type StoreCalls,
   Watch,
 } from './concurrency/index.js'
+import { Config, type ConfigOptions } from './config/config.js'
 import {
   type ClientCallOptions,
   type ClientConnection,
@@ -330,6 +331,19 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    */
   live(prefix: string, options?: LiveOptions): Promise<LiveMap<Value>> {
     return LiveMap.open(this.#context, prefix, options)
+  }
+
+  /**
+   * Returns the keys with a prefix as one nested object that matches `schema`, and keeps it current.
+   * Keys are split at `/`. A value that is valid JSON is parsed, and any other is text. Several
+   * prefixes are merged in order. A change that fails the schema keeps the last good object.
+   */
+  config<Output>(
+    prefix: string | readonly string[],
+    schema: StandardSchema<unknown, Output>,
+    options?: ConfigOptions,
+  ): Promise<Config<Output>> {
+    return Config.open(this.#context, prefix, schema, options)
   }
 
   /**

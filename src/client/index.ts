@@ -6,6 +6,7 @@ export {
   type WatchOptions,
 } from './client.js'
 export { readPages, Watch } from './concurrency/index.js'
+export type { Config, ConfigChange, ConfigOptions } from './config/config.js'
 export { LivePrefixes } from './config/live-prefixes.js'
 export type { PrefixEntry, PrefixSnapshot } from './config/prefix-snapshot.js'
 export {

@@ -21,7 +21,7 @@ type Result<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly Issue[] }
 
-interface Issue {
+export interface Issue {
   readonly message: string
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
 }
@@ -32,19 +32,16 @@ interface Issue {
  * @throws TypeError if `schema` is not a Standard Schema
  */
 export function schemaValues<Output>(schema: StandardSchema<unknown, Output>): ValueCodec<Output> {
-  const standard = schema?.['~standard']
-  if (standard?.version !== 1 || typeof standard.validate !== 'function') {
-    throw new TypeError('the schema must implement Standard Schema 1, as zod and valibot do')
-  }
+  const validate = validatorOf(schema)
   const json = jsonValues<unknown>()
   const parse = (
     bytes: Buffer,
     errorOf: (message: string, options: { cause: unknown }) => Error,
   ): Output | Promise<Output> =>
     andThen(json.decode(bytes), (value) =>
-      andThen(validate(standard, value), (result) => {
+      andThen(validate(value), (result) => {
         if (!result.issues) return result.value
-        const message = `the value does not match the schema: ${describe(result.issues)}`
+        const message = `the value does not match the schema: ${listIssues(result.issues, describeIssue)}`
         throw errorOf(message, { cause: result.issues })
       }),
     )
@@ -57,25 +54,40 @@ export function schemaValues<Output>(schema: StandardSchema<unknown, Output>): V
   }
 }
 
-/** A validator that throws, as a transformation may on unexpected input, rejects the value. */
-function validate<Output>(
-  standard: StandardSchema<unknown, Output>['~standard'],
-  value: unknown,
-): Result<Output> | Promise<Result<Output>> {
+export type Validator<Output> = (value: unknown) => Result<Output> | Promise<Result<Output>>
+
+/**
+ * A schema that throws, as a transformation may on unexpected input, rejects the value.
+ * @throws TypeError if `schema` is not a Standard Schema
+ */
+export function validatorOf<Output>(schema: StandardSchema<unknown, Output>): Validator<Output> {
+  const standard = schema?.['~standard']
+  if (standard?.version !== 1 || typeof standard.validate !== 'function') {
+    throw new TypeError('the schema must implement Standard Schema 1, as zod and valibot do')
+  }
   const failure = (error: unknown): Result<Output> => ({ issues: [{ message: messageOf(error) }] })
-  try {
-    const result = standard.validate(value)
-    return isPromise(result) ? result.catch(failure) : result
-  } catch (error) {
-    return failure(error)
+  return (value) => {
+    try {
+      const result = standard.validate(value)
+      return isPromise(result) ? result.catch(failure) : result
+    } catch (error) {
+      return failure(error)
+    }
   }
 }
 
-function describe(issues: readonly Issue[]): string {
-  const parts = issues.slice(0, maxReportedIssues).map(({ message, path = [] }) => {
-    const names = path.map((part) => String(typeof part === 'object' ? part.key : part))
-    return excerpt(names.length === 0 ? message : `${names.join('.')}: ${message}`)
-  })
+export function pathOf({ path = [] }: Issue): string[] {
+  return Array.from(path, (part) => String(typeof part === 'object' ? part.key : part))
+}
+
+/** Describes the first few issues, and counts the rest. */
+export function listIssues(issues: readonly Issue[], describe: (issue: Issue) => string): string {
+  const parts = issues.slice(0, maxReportedIssues).map(describe)
   if (issues.length > parts.length) parts.push(`and ${issues.length - parts.length} more`)
   return parts.join('; ')
+}
+
+function describeIssue(issue: Issue): string {
+  const names = pathOf(issue)
+  return excerpt(names.length === 0 ? issue.message : `${names.join('.')}: ${issue.message}`)
 }

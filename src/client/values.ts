@@ -112,6 +112,7 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
   to: pointInTime,
   time: pointInTime,
   author: ['a non-empty string', (value) => typeof value === 'string' && value !== ''],
+  cacheFile: ['a path', (value) => typeof value === 'string' && value !== ''],
   reason: [
     `a well-formed string of at most ${maxReasonBytes} bytes`,
     (value) =>

@@ -3,6 +3,7 @@ import { connectStore, type RemoteStore } from '../../src/client/index.js'
 import { type Client, connect } from '../../src/client.js'
 import { CompactionRequest, CompactionResponse } from '../../src/wire/index.js'
 import { take } from '../client/client-fixture.js'
+import { testConfigCases } from '../client/config-cases.js'
 import { testKeyValueCases } from '../client/key-value-cases.js'
 import { startEtcd } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -39,6 +40,7 @@ testKeyValueCases(() => ({
   client,
   compact: (revision) => store.call(compactMethod, { revision }),
 }))
+testConfigCases(() => client)
 
 test('reads at a revision and ignores a reason, but explains that etcd has no times', async () => {
   const at = await client.put('past', 'old', { reason: 'für etcd' })

@@ -32,6 +32,8 @@ export interface LivePrefixesOptions {
    * reject the snapshot, which then is not cached.
    */
   accept(snapshot: PrefixSnapshot): unknown
+  /** Called when a snapshot has been accepted, or found unchanged at another revision. */
+  onCurrent?(snapshot: PrefixSnapshot): void
   /** Receives rejections, cache failures and failed reloads, but not outages. */
   onError(error: unknown): void
   onSync?(inSync: boolean): void
@@ -185,6 +187,7 @@ export class LivePrefixes {
     this.#accepted = snapshot
     this.#rejected = undefined
     if (isNew || this.#cache?.hasFailed) this.#cache?.save(snapshot)
+    this.#options.onCurrent?.(snapshot)
   }
 
   /** Offers the cache, unless a snapshot has been accepted. Returns whether there now is one. */
@@ -200,6 +203,7 @@ export class LivePrefixes {
       return false
     }
     this.#accepted = snapshot
+    this.#options.onCurrent?.(snapshot)
     return true
   }
 

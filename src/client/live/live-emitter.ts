@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
 import type { ErrorCode } from '../../base/errors/error-catalogue.js'
 import { isError } from '../../base/realm.js'
+import type { ProcessRef } from '../../base/time/process-ref.js'
 import { callListener, warn } from '../listeners.js'
 import type { LiveChange } from './live-copy.js'
 
@@ -28,46 +29,54 @@ export interface LiveEvents<Value> {
 }
 
 type EventName = keyof LiveEvents<unknown>
-type Listener<Value, Name extends EventName> = (value: LiveEvents<Value>[Name]) => unknown
+type Payload<Change, Name extends EventName> = (Omit<LiveEvents<unknown>, 'change'> & {
+  change: Change
+})[Name]
+type Listener<Change, Name extends EventName> = (value: Payload<Change, Name>) => unknown
 
 /**
  * An EventEmitter whose listeners cannot break it or each other, and which adds a listener only
- * once. It tells its subclass whether anyone is waiting for changes.
+ * once. It keeps the process alive while anyone is waiting for changes.
  */
-export abstract class LiveEmitter<Value> extends EventEmitter {
-  protected constructor() {
+export abstract class LiveEmitter<Change> extends EventEmitter {
+  readonly #processRef: ProcessRef
+  #holdsProcess = false
+  #isStopped = false
+
+  protected constructor(processRef: ProcessRef) {
     super()
+    this.#processRef = processRef
     this.setMaxListeners(0)
   }
 
-  override on<Name extends EventName>(name: Name, listener: Listener<Value, Name>): this {
+  override on<Name extends EventName>(name: Name, listener: Listener<Change, Name>): this {
     if (this.#isNew(name, listener)) super.on(name, listener)
     return this.#changed()
   }
 
-  override addListener<Name extends EventName>(name: Name, listener: Listener<Value, Name>): this {
+  override addListener<Name extends EventName>(name: Name, listener: Listener<Change, Name>): this {
     return this.on(name, listener)
   }
 
   override prependListener<Name extends EventName>(
     name: Name,
-    listener: Listener<Value, Name>,
+    listener: Listener<Change, Name>,
   ): this {
     if (this.#isNew(name, listener)) super.prependListener(name, listener)
     return this.#changed()
   }
 
-  override once<Name extends EventName>(name: Name, listener: Listener<Value, Name>): this {
+  override once<Name extends EventName>(name: Name, listener: Listener<Change, Name>): this {
     return super.once(name, listener)
   }
 
-  override off<Name extends EventName>(name: Name, listener: Listener<Value, Name>): this {
+  override off<Name extends EventName>(name: Name, listener: Listener<Change, Name>): this {
     return this.removeListener(name, listener)
   }
 
   override removeListener<Name extends EventName>(
     name: Name,
-    listener: Listener<Value, Name>,
+    listener: Listener<Change, Name>,
   ): this {
     if (typeof listener === 'function') super.removeListener(name, listener)
     return this.#changed()
@@ -78,8 +87,11 @@ export abstract class LiveEmitter<Value> extends EventEmitter {
     return this.#changed()
   }
 
-  /** Called after a listener was added or removed. */
-  protected abstract listenersChanged(): void
+  /** Call when no more changes will come. */
+  protected stopped(): void {
+    this.#isStopped = true
+    this.#changed()
+  }
 
   #isNew(name: unknown, listener: unknown): boolean {
     if (name !== 'change' && name !== 'sync' && name !== 'error') {
@@ -90,25 +102,30 @@ export abstract class LiveEmitter<Value> extends EventEmitter {
   }
 
   #changed(): this {
-    this.listenersChanged()
+    const count = this.listenerCount('change') + this.listenerCount('sync')
+    const isAwaited = !this.#isStopped && count > 0
+    if (isAwaited === this.#holdsProcess) return this
+    this.#holdsProcess = isAwaited
+    if (isAwaited) this.#processRef.ref()
+    else this.#processRef.unref()
     return this
   }
 }
 
 /** Unlike `emit`, reports a listener's exception and carries on. */
-export function notify<Value, Name extends 'change' | 'sync'>(
-  emitter: LiveEmitter<Value>,
+export function notify<Change, Name extends 'change' | 'sync'>(
+  emitter: LiveEmitter<Change>,
   name: Name,
-  value: LiveEvents<Value>[Name],
+  value: Payload<Change, Name>,
 ): void {
   for (const listener of emitter.rawListeners(name)) {
-    callListener(listener as Listener<Value, Name>, value, (error) => report(emitter, error))
+    callListener(listener as Listener<Change, Name>, value, (error) => report(emitter, error))
   }
 }
 
-export function report<Value>(emitter: LiveEmitter<Value>, thrown: unknown): void {
+export function report<Change>(emitter: LiveEmitter<Change>, thrown: unknown): void {
   const error = isError(thrown) ? thrown : new Error(inspect(thrown), { cause: thrown })
   const listeners = emitter.rawListeners('error')
   if (listeners.length === 0) warn(error)
-  for (const listener of listeners) callListener(listener as Listener<Value, 'error'>, error)
+  for (const listener of listeners) callListener(listener as Listener<Change, 'error'>, error)
 }

@@ -9,7 +9,7 @@ import type { ClientContext, Entry } from '../context.js'
 import { KeyError } from '../key-error.js'
 import type { KeyRange } from '../keys.js'
 import { checkOptions, type UnreadableValueError } from '../values.js'
-import { LiveCopy, type Update } from './live-copy.js'
+import { type LiveChange, LiveCopy, type Update } from './live-copy.js'
 import { LiveEmitter, type LiveError, notify, report } from './live-emitter.js'
 import { LiveSession } from './live-session.js'
 import { failsFirstLoad, isOutage, Reloads } from './reloads.js'
@@ -27,7 +27,7 @@ export interface LiveOptions {
  * `sync` listener keeps the process alive.
  */
 export class LiveMap<Value>
-  extends LiveEmitter<Value>
+  extends LiveEmitter<readonly LiveChange<Value>[]>
   implements Iterable<[string, Value]>, AsyncDisposable
 {
   readonly #context: ClientContext<Value>
@@ -36,10 +36,9 @@ export class LiveMap<Value>
   readonly #copy: LiveCopy<Value>
   readonly #closed = new CancelSource()
   #inSync = false
-  #holdsProcess = false
 
   private constructor(context: ClientContext<Value>, prefix: string) {
-    super()
+    super(context.connection.processRef)
     this.#prefix = prefix
     this.#context = context
     this.#range = context.keys.range(prefix)
@@ -181,18 +180,8 @@ export class LiveMap<Value>
 
   #stop(reason: unknown): void {
     this.#closed.abort(reason)
-    this.listenersChanged()
+    this.stopped()
     this.#setInSync(false)
-  }
-
-  protected override listenersChanged(): void {
-    const count = this.listenerCount('change') + this.listenerCount('sync')
-    const isAwaited = !this.#closed.aborted && count > 0
-    if (isAwaited === this.#holdsProcess) return
-    this.#holdsProcess = isAwaited
-    const { processRef } = this.#context.connection
-    if (isAwaited) processRef.ref()
-    else processRef.unref()
   }
 
   #setInSync(inSync: boolean): void {

@@ -3,4 +3,5 @@
 
 export { describeProblems, type KeyProblem } from './key-problems.js'
 export { type KeyTree, maxKeyDepth, nestKeys, toObject } from './key-tree.js'
+export { parseSetting } from './setting-value.js'
 export { untypedText, variableNames } from './variables.js'

@@ -1,0 +1,164 @@
+import { isDeepStrictEqual } from 'node:util'
+import { hasCode } from '../../base/errors/errors.js'
+import type { ClientContext } from '../context.js'
+import { KeyError } from '../key-error.js'
+import type { LiveOptions } from '../live/live.js'
+import { LiveEmitter, notify, report } from '../live/live-emitter.js'
+import { type StandardSchema, type Validator, validatorOf } from '../schema.js'
+import { checkOptions, textBytes, type UnreadableValueError } from '../values.js'
+import { frozenCopy, mergeSettings, type Setting, settingsOf } from './config-tree.js'
+import { LivePrefixes } from './live-prefixes.js'
+import type { PrefixSnapshot } from './prefix-snapshot.js'
+import { mismatchError } from './schema-mismatch.js'
+
+export interface ConfigOptions extends LiveOptions {
+  /**
+   * Saves the last good configuration in this file, with mode 0600. A service starts from it if the
+   * first load takes more than 2 s, finds no cluster or fails the schema.
+   */
+  readonly cacheFile?: string | undefined
+}
+
+/** What a `change` listener of a configuration receives. */
+export interface ConfigChange<Value> {
+  readonly value: Value
+  readonly previous: Value
+  readonly revision: number
+}
+
+interface Validated<Value> {
+  readonly settings: readonly Setting[]
+  readonly input: unknown
+  readonly value: Value
+}
+
+/**
+ * The keys of one or more prefixes as a nested, validated object, which follows the cluster until it
+ * is closed. With a `change` or `sync` listener, it keeps the process alive.
+ */
+export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements AsyncDisposable {
+  readonly #context: ClientContext<unknown>
+  readonly #prefixes: readonly string[]
+  readonly #validate: Validator<Value>
+  #live: LivePrefixes | undefined
+  #current: Validated<Value> | undefined
+  /** Becomes current together with its revision. */
+  #staged: Validated<Value> | undefined
+  #revision = 0
+
+  private constructor(
+    context: ClientContext<unknown>,
+    prefixes: readonly string[],
+    validate: Validator<Value>,
+  ) {
+    super(context.connection.processRef)
+    this.#context = context
+    this.#prefixes = prefixes
+    this.#validate = validate
+  }
+
+  /** Resolves once there is a valid object. Use `client.config`. */
+  static async open<Value>(
+    context: ClientContext<unknown>,
+    prefix: string | readonly string[],
+    schema: StandardSchema<unknown, Value>,
+    options: ConfigOptions = {},
+  ): Promise<Config<Value>> {
+    checkOptions(options, 'cacheFile', 'signal', 'onError')
+    const { cacheFile, signal, onError } = options
+    const { calls, clock, processRef } = context.connection
+    const prefixes = foldersOf(prefix)
+    const config = new Config(context, prefixes, validatorOf(schema))
+    if (onError !== undefined) config.on('error', onError)
+    // Errors about a value or the cache file already say what they are about.
+    const explain = (error: unknown): unknown =>
+      hasCode(error, 'value-unreadable', 'configuration-invalid')
+        ? error
+        : new KeyError(prefixes.join(', '), error, 'prefix')
+    const opening = LivePrefixes.open({
+      calls,
+      clock,
+      cacheFile,
+      signal,
+      prefixes: prefixes.map((each) => context.keys.encode(each)),
+      accept: (snapshot) => config.#stage(snapshot),
+      onCurrent: ({ revision }) => config.#publish(revision),
+      onError: (error) => report(config, explain(error)),
+      onSync: (inSync) => notify(config, 'sync', inSync),
+      onClose: () => config.stopped(),
+    })
+    config.#live = await processRef.during(opening).catch((error: unknown) => {
+      throw signal?.aborted ? error : explain(error)
+    })
+    return config
+  }
+
+  /** The last valid object. It is frozen, and is replaced only when its contents change. */
+  get value(): Value {
+    return this.#current?.value as Value
+  }
+
+  /** The revision at which `value` was read. It decreases if the cluster is restored. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  /** False after a start from the cache, or a disconnect, partition or lag, until it has caught up. */
+  get inSync(): boolean {
+    return this.#live?.inSync ?? false
+  }
+
+  /** Why the stored configuration is rejected, for as long as `value` is an older one. */
+  get error(): UnreadableValueError | undefined {
+    return this.#live?.error as UnreadableValueError | undefined
+  }
+
+  /** Stops following the cluster, and waits for the cache file. `value` stays readable. Idempotent. */
+  async close(): Promise<void> {
+    await this.#live?.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #stage(snapshot: PrefixSnapshot): Promise<void> {
+    const current = this.#current
+    const layers = settingsOf(snapshot, this.#prefixes, this.#context.keys)
+    const settings = layers.flat()
+    const input = mergeSettings(layers)
+    if (current !== undefined && isDeepStrictEqual(input, current.input)) {
+      this.#staged = { ...current, settings }
+      return
+    }
+    const result = await this.#validate(input)
+    if (result.issues) {
+      throw mismatchError({
+        issues: result.issues,
+        settings,
+        previous: current?.settings ?? [],
+        lastPrefix: this.#prefixes.at(-1) ?? '',
+        revision: snapshot.revision,
+      })
+    }
+    this.#staged = { settings, input, value: frozenCopy(result.value, current?.value) as Value }
+  }
+
+  #publish(revision: number): void {
+    const previous = this.#current
+    this.#current = this.#staged
+    this.#revision = revision
+    if (previous === undefined || Object.is(previous.value, this.value)) return
+    notify(this, 'change', { value: this.value, previous: previous.value, revision })
+  }
+}
+
+/** `web` means `web/`, so that it does not take in `website/`. Other separators are kept. */
+function foldersOf(prefix: string | readonly string[]): string[] {
+  const prefixes = [prefix].flat()
+  if (prefixes.length === 0) throw new TypeError('the array of prefixes must not be empty')
+  return prefixes.map((each) => {
+    textBytes(each, 'the prefix')
+    return /[\p{L}\p{M}\p{N}]$/u.test(each) ? `${each}/` : each
+  })
+}

@@ -1,0 +1,87 @@
+import { excerpt, quote } from '../../base/encoding/quoting.js'
+import { type Issue, listIssues, pathOf } from '../schema.js'
+import { UnreadableValueError } from '../values.js'
+import { fieldOf, parsedValue, type Setting } from './config-tree.js'
+
+const hidden = '[hidden]'
+/** Shorter values are too likely to be part of a message by chance. */
+const minHiddenLength = 4
+
+export interface Mismatch {
+  readonly issues: readonly Issue[]
+  /** In the order of their prefixes. */
+  readonly settings: readonly Setting[]
+  /** The settings of the last good object. */
+  readonly previous: readonly Setting[]
+  /** Where a missing key would go. */
+  readonly lastPrefix: string
+  readonly revision: number
+}
+
+/** Names the stored keys. It has no `cause`, because validators put the values in their issues. */
+export function mismatchError(mismatch: Mismatch): UnreadableValueError {
+  const { issues, settings, revision } = mismatch
+  const first = blame(issues[0] ? pathOf(issues[0]) : [], mismatch)
+  const reasons = listIssues(issues, (issue) => {
+    const path = pathOf(issue)
+    const { key, name } = blame(path, mismatch)
+    const field = path.slice(name.split('/').length).join('.')
+    const related = settings.filter((each) => contains(each, path) || isBelow(each, path))
+    const message = withoutValues(issue.message, related.map(parsedValue).flatMap(textsOf))
+    const reason = excerpt(field === '' ? message : `${field}: ${message}`)
+    return key === first.key ? reason : `${quote(key)}: ${reason}`
+  })
+  const reason = `the configuration does not match the schema: ${reasons}`
+  return new UnreadableValueError(first.key, revision, reason)
+}
+
+/** Finds the key that holds the value at `path`, or else one below it that has just changed. */
+function blame(
+  path: readonly string[],
+  { settings, previous, lastPrefix }: Mismatch,
+): Pick<Setting, 'key' | 'name'> {
+  const last = settings.findLast((each) => isBelow(each, path) || holds(each, path))
+  if (last !== undefined && !isBelow(last, path)) return last
+  const before = new Map(previous.map(({ key, bytes }) => [key, bytes]))
+  const current = new Set(settings.map(({ key }) => key))
+  const changed = [
+    ...previous.filter(({ key }) => !current.has(key)),
+    ...settings.filter(({ key, bytes }) => previous.length > 0 && !before.get(key)?.equals(bytes)),
+  ]
+  const name = path.join('/')
+  const prefix = last?.key.slice(0, -last.name.length) ?? lastPrefix
+  return (
+    changed.findLast((each) => contains(each, path) || isBelow(each, path)) ??
+    settings.findLast((each) => contains(each, path)) ?? { key: prefix + name, name }
+  )
+}
+
+function contains({ name }: Setting, path: readonly string[]): boolean {
+  return `${path.join('/')}/`.startsWith(`${name}/`)
+}
+
+function isBelow({ name }: Setting, path: readonly string[]): boolean {
+  return path.length === 0 || name.startsWith(`${path.join('/')}/`)
+}
+
+function holds(setting: Setting, path: readonly string[]): boolean {
+  if (!contains(setting, path)) return false
+  const inside = path.slice(setting.name.split('/').length)
+  return inside.reduce(fieldOf, parsedValue(setting)) !== undefined
+}
+
+function textsOf(value: unknown): string[] {
+  if (typeof value === 'string' || typeof value === 'number') return [String(value)]
+  const hasChildren = typeof value === 'object' && value !== null && !ArrayBuffer.isView(value)
+  return hasChildren ? Object.values(value).flatMap(textsOf) : []
+}
+
+/** Any value can be a secret, such as a URL with a password, so none is kept. */
+function withoutValues(message: string, texts: readonly string[]): string {
+  // valibot, zod 3 and ArkType append the input, which they may escape or shorten.
+  let rest = message.replace(/(?:,| but)? (?:[Rr]eceived|\(was) ["'\d-].*$/s, '')
+  const long = texts.filter(({ length }) => length >= minHiddenLength)
+  for (const text of long.sort((a, b) => b.length - a.length)) rest = rest.replaceAll(text, hidden)
+  // JSON.parse, in a transformation, quotes a part of its input.
+  return rest.replace(/"(.{4,40})"(?=(?:\.\.\.)? is not valid JSON)/s, hidden)
+}
