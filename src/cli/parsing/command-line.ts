@@ -231,6 +231,10 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
       throw fail(`missing ${description.toLowerCase()}`)
     }
   }
+  // Without `--`, an argument of the program could be taken for one of our flags.
+  if (path[0] === 'run' && operands.length >= words.length - beforeTerminator(words).length) {
+    throw fail(`put -- before ${quote(operands[0] ?? '')}`)
+  }
   const stray = expected.at(-1)?.variadic ? undefined : operands[expected.length]
   if (stray !== undefined && !(sharesArguments && stray === '')) {
     throw fail(`unexpected argument ${excerpt(stray)}`)
@@ -314,6 +318,9 @@ function problemOf({ code, message }: CommanderError, command: Command): string 
   }
   if (command.parent === null && clientFlags.some(({ long }) => long === flag)) {
     return `${flag}: unknown flag for the server (did you mean to add a command, such as get or status?)`
+  }
+  if (nearest === undefined && command.name() === 'run') {
+    return `${excerpt(flag)}: unknown flag (put -- before the program and its arguments)`
   }
   const hint = nearest === undefined ? '' : ` ${nearest.toLowerCase()}`
   return `${excerpt(flag)}: unknown flag${hint}`

@@ -29,7 +29,6 @@ export function overview(commands: readonly CommandDefinition[]): string {
   const width = Math.max(...commands.map(({ name }) => name.length))
   return [
     'Usage: metastore <command> [flags]',
-    '',
     ...commands.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`),
     '',
     'Without a command, metastore runs the server: metastore --data-dir ./data',

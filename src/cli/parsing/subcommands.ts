@@ -9,6 +9,7 @@ import {
 } from './command-definition.js'
 import { historyCommands } from './history-definitions.js'
 import { keyCommands } from './key-definitions.js'
+import { runDefinition } from './run-definition.js'
 import { serverFlags } from './server-flags.js'
 import { topicCommands, topicName } from './topic-verbs.js'
 import { transferCommands } from './transfer-definitions.js'
@@ -178,6 +179,7 @@ export const subcommands: readonly CommandDefinition[] = [
   ...keyCommands,
   ...historyCommands,
   ...transferCommands,
+  runDefinition,
   status,
   top,
   healthcheck,

@@ -1,0 +1,139 @@
+import { existsSync } from 'node:fs'
+import { constants } from 'node:os'
+import { quote } from '../../../base/encoding/quoting.js'
+import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import { systemClock } from '../../../base/time/clock.js'
+import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
+import { printProblem } from '../../output/printing.js'
+import type { Subcommand } from '../../parsing/command-definition.js'
+import { valuesOf } from '../../parsing/run-definition.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { ClientFlags, withStore } from '../client-flags.js'
+import { ChildProgram, exitCodeOf } from './child-program.js'
+import { buildEnvironment, type Layer } from './environment.js'
+import { type Environment, type OnChange, Supervisor } from './supervisor.js'
+
+const defaultKillTimeoutMs = 10_000
+
+/** These end the command while there is no program yet. */
+const fatalSignals: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM']
+
+/** A listener for SIGUSR1 also keeps Node from opening its inspector. */
+const forwardedSignals: readonly NodeJS.Signals[] =
+  process.platform === 'win32'
+    ? ['SIGINT', 'SIGBREAK', 'SIGHUP']
+    : [...fatalSignals, 'SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH']
+
+/** Runs `metastore run`, and resolves with the program's exit code. */
+export async function runProgram(command: Subcommand, process: CommandProcess): Promise<number> {
+  const { flags, operands } = command
+  const prefixes = valuesOf(command, 'prefix')
+  if (prefixes.length === 0)
+    throw configurationError('run: missing --prefix, such as --prefix web/')
+  const cacheFile = flags.get('cache-file')
+  if (cacheFile === '') throw configurationError('--cache-file: requires a value')
+  const onChange = parseOnChange(flags.get('on-change') ?? 'none')
+  const killTimeoutMs = new ClientFlags(flags, {}).duration('kill-timeout') ?? defaultKillTimeoutMs
+  const options = {
+    inherited: process.env,
+    allowed: valuesOf(command, 'allow-env'),
+    isTyped: flags.has('typed'),
+  }
+  // A closed log pipe must not leave the program without its supervisor.
+  process.stderr.on('error', () => {})
+  const report = (message: string) => printProblem(process.stderr, message)
+  const supervisor = new Supervisor({
+    clock: systemClock,
+    onChange,
+    killTimeoutMs,
+    report,
+    spawn: (environment) => new ChildProgram(operands, environment, report),
+  })
+
+  let isStarted = false
+  let interruption: NodeJS.Signals | undefined
+  const loading = new AbortController()
+  for (const signal of forwardedSignals) {
+    process.on(signal, () => {
+      if (isStarted) return supervisor.receive(signal)
+      if (!fatalSignals.includes(signal)) return
+      interruption ??= signal
+      loading.abort()
+    })
+  }
+
+  const environmentOf = (snapshot: PrefixSnapshot): Environment => {
+    const layers = layersOf(snapshot, prefixes)
+    // Losing every key is more likely a mistaken delete, or an empty replacement cluster, than a wish.
+    const hadKeys = isStarted || (!snapshot.fromCache && existsSync(cacheFile ?? ''))
+    if (hadKeys && layers.every(isEmpty)) {
+      throw new Error(`no keys under ${prefixes.map(quote).join(', ')}`)
+    }
+    return buildEnvironment(layers, options)
+  }
+  const accept = (snapshot: PrefixSnapshot): void => {
+    try {
+      supervisor.offer(environmentOf(snapshot))
+    } catch (error) {
+      supervisor.withdraw()
+      throw error
+    }
+  }
+
+  return withStore(command, process, async (calls) => {
+    let live: LivePrefixes | undefined
+    try {
+      live = await LivePrefixes.open({
+        calls,
+        clock: systemClock,
+        prefixes: prefixes.map((prefix) => Buffer.from(prefix)),
+        cacheFile,
+        signal: loading.signal,
+        accept,
+        onError: (error) => {
+          report(`${isStarted ? 'keeping the current environment: ' : ''}${messageOf(error)}`)
+        },
+      })
+      loading.signal.throwIfAborted()
+      const { snapshot } = live
+      if (snapshot.fromCache)
+        report(`starting from the cache file, at revision ${snapshot.revision}`)
+      for (const { prefix } of layersOf(snapshot, prefixes).filter(isEmpty)) {
+        report(`warning: no keys under ${quote(prefix)}`)
+      }
+      isStarted = true
+      const exited = supervisor.run()
+      if (onChange === 'none' && cacheFile === undefined) await live.close()
+      return await exited
+    } catch (error) {
+      if (interruption === undefined) throw error
+      return exitCodeOf(interruption)
+    } finally {
+      await live?.close()
+    }
+  })
+}
+
+function layersOf({ layers }: PrefixSnapshot, prefixes: readonly string[]): Layer[] {
+  return prefixes.map((prefix, index) => ({
+    prefix,
+    entries: (layers[index] ?? []).map(({ key, value }) => [
+      key.toString('utf8', Buffer.byteLength(prefix)),
+      value,
+    ]),
+  }))
+}
+
+function isEmpty({ entries }: Layer): boolean {
+  return entries.length === 0
+}
+
+function parseOnChange(text: string): OnChange {
+  if (text === 'restart' || text === 'none') return text
+  const name = /^signal:(?:SIG)?(.+)$/i.exec(text)?.[1]
+  const signal = `SIG${name?.toUpperCase()}`
+  if (Object.hasOwn(constants.signals, signal)) return { signal: signal as NodeJS.Signals }
+  throw configurationError(
+    `--on-change: must be restart, none or signal:NAME, such as signal:HUP, not ${quote(text)}`,
+  )
+}

@@ -1,0 +1,125 @@
+import type { Clock } from '../../../base/time/clock.js'
+import { QuietPeriod } from '../../../base/time/quiet-period.js'
+
+export type Environment = ReadonlyMap<string, string>
+
+/** A started program. */
+export interface Program {
+  /** Resolves with the exit code, which is 128 plus the number of a fatal signal. */
+  readonly exited: Promise<number>
+  /** Passes on a signal that this process received, unless the program received it too. */
+  forward(signal: NodeJS.Signals): void
+  signal(signal: NodeJS.Signals): void
+  /** Sends SIGTERM, and resolves once the program and its descendants have exited. */
+  terminate(): Promise<void>
+  /** Sends SIGKILL to whatever {@link terminate} is waiting for. */
+  kill(): void
+}
+
+export type OnChange = 'restart' | 'none' | { readonly signal: NodeJS.Signals }
+
+export interface SupervisorOptions {
+  readonly clock: Clock
+  readonly onChange: OnChange
+  /** How long a restart waits between SIGTERM and SIGKILL. */
+  readonly killTimeoutMs: number
+  readonly spawn: (environment: Environment) => Program
+  readonly report: (message: string) => void
+}
+
+const stopRequests: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
+
+/** Runs one instance of a program at a time, and applies changes of its configuration. */
+export class Supervisor {
+  readonly #options: SupervisorOptions
+  readonly #quiet: QuietPeriod
+  #program: Program | undefined
+  /** What the program was last started with or signaled about. */
+  #applied: Environment = new Map()
+  #offered: Environment = new Map()
+  /** The last offer that outlasted the quiet period. */
+  #wanted: Environment = new Map()
+  /** Set during a restart. */
+  #terminated: Promise<void> | undefined
+  #stoppedBy: NodeJS.Signals | undefined
+
+  constructor(options: SupervisorOptions) {
+    this.#options = options
+    this.#quiet = new QuietPeriod(options.clock, () => this.#apply())
+  }
+
+  /**
+   * Starts the program with the offered environment, and resolves with its exit code once it exits
+   * other than for a restart.
+   */
+  async run(): Promise<number> {
+    this.#wanted = this.#offered
+    for (;;) {
+      this.#applied = this.#wanted
+      this.#program = this.#options.spawn(this.#applied)
+      const code = await this.#program.exited
+      const isRestart = this.#terminated !== undefined
+      await this.#terminated
+      this.#terminated = undefined
+      if (isRestart && this.#stoppedBy === undefined) continue
+      this.#program = undefined
+      this.#quiet.cancel()
+      return code
+    }
+  }
+
+  /** Sets the environment, which a running program gets after the quiet period. */
+  offer(environment: Environment): void {
+    this.#offered = environment
+    if (this.#program !== undefined) this.#quiet.touch()
+  }
+
+  /** Drops the pending change, which was only a step on the way to an unusable state. */
+  withdraw(): void {
+    this.#quiet.cancel()
+  }
+
+  /** Handles a signal that this process received. */
+  receive(signal: NodeJS.Signals): void {
+    if (stopRequests.includes(signal)) this.#stoppedBy = signal
+    // Many programs take a second SIGTERM as a request to skip their cleanup.
+    if (signal !== 'SIGTERM' || this.#terminated === undefined) this.#program?.forward(signal)
+  }
+
+  #apply(): void {
+    const { onChange, report } = this.#options
+    const program = this.#program
+    if (program === undefined) return
+    this.#wanted = this.#offered
+    // A restart that is under way picks up the change.
+    if (onChange === 'none' || this.#terminated !== undefined) return
+    const names = changedNames(this.#applied, this.#wanted).join(', ')
+    if (names === '') return
+    if (onChange !== 'restart') {
+      report(`sending ${onChange.signal}: changed ${names}`)
+      this.#applied = this.#wanted
+      program.signal(onChange.signal)
+    } else if (this.#stoppedBy !== undefined) {
+      report(`not restarting after ${this.#stoppedBy}: changed ${names}`)
+    } else {
+      report(`restarting: changed ${names}`)
+      this.#terminate(program)
+    }
+  }
+
+  #terminate(program: Program): void {
+    const { clock, killTimeoutMs, report } = this.#options
+    const timer = clock.schedule(killTimeoutMs, () => {
+      report(
+        `the program is still running ${killTimeoutMs / 1000} s after SIGTERM; sending SIGKILL`,
+      )
+      program.kill()
+    })
+    this.#terminated = program.terminate().finally(() => timer.cancel())
+  }
+}
+
+function changedNames(before: Environment, after: Environment): string[] {
+  const names = new Set([...before.keys(), ...after.keys()])
+  return [...names].filter((name) => before.get(name) !== after.get(name))
+}

@@ -1,0 +1,48 @@
+/**
+ * Variables that make a loader, shell, runtime or common tool load or execute code, or that choose
+ * the files from which it does. `*` stands for any text.
+ */
+const unsafe = {
+  searchPaths: `PATH PATHEXT CDPATH FPATH HOME USERPROFILE APPDATA SYSTEMROOT WINDIR XDG_CONFIG_*
+    XDG_DATA_*`,
+  loaders: 'LD_* DYLD_* LDR_* _RLD* LIBPATH SHLIB_PATH',
+  libc: `GLIBC_* GCONV_PATH GETCONF_DIR LOCPATH NLSPATH MALLOC_TRACE HOSTALIASES RESOLV_HOST_CONF
+    TERMINFO* TERMCAP TERMPATH`,
+  shells: `SHELL COMSPEC ENV BASH* SHELLOPTS IFS GLOBIGNORE PS0 PS1 PS2 PS3 PS4 PROMPT_COMMAND
+    ZDOTDIR NULLCMD READNULLCMD INPUTRC PSMODULEPATH`,
+  helpers: `EDITOR VISUAL FCEDIT PAGER MANPAGER BROWSER LESSOPEN LESSCLOSE *_ASKPASS RSYNC_RSH
+    RSYNC_CONNECT_PROG TAR_OPTIONS VIMINIT EXINIT AWKPATH AWKLIBPATH KUBECONFIG AWS_CONFIG_FILE`,
+  compilers: `CC CXX CPP CFLAGS CXXFLAGS LDFLAGS MAKEFLAGS MAKEFILES GCC_EXEC_PREFIX COMPILER_PATH
+    GOFLAGS GOROOT GOPATH GOENV GOPROXY GOTOOLCHAIN RUSTC* RUSTFLAGS RUSTUP_* CARGO_*`,
+  node: `NODE_OPTIONS NODE_PATH NODE_REPL_* NODE_COMPILE_CACHE NODE_ICU_DATA NPM_CONFIG_* YARN_*
+    PNPM_* COREPACK_* TS_NODE_* BUN_* DENO_* ELECTRON_*`,
+  python: 'PYTHON* _PYTHON* __PYVENV_LAUNCHER__ PYENV_* PIP_* UV_* VIRTUAL_ENV GUNICORN_CMD_ARGS',
+  ruby: 'RUBY* GEM_* GEMRC BUNDLE_* BUNDLER_* RBENV_*',
+  perl: 'PERL*',
+  java: `JAVA_HOME JRE_HOME JDK_* CLASSPATH *JAVA_OPTIONS *JAVA_OPTS JAVA_TOOL_OPTIONS JVM_OPTS
+    CATALINA_* MAVEN_OPTS GRADLE_OPTS SBT_OPTS LOADER_PATH LOADER_MAIN`,
+  dotnet: 'DOTNET_* CORECLR_* COR_* COMPLUS_* MONO_* ASPNETCORE_HOSTINGSTARTUPASSEMBLIES',
+  php: 'PHPRC PHP_INI_*',
+  otherLanguages: `LUA_* TCLLIBPATH TCL_LIBRARY R_HOME R_LIBS* R_PROFILE* R_ENVIRON* ERL_*
+    ELIXIR_ERL_OPTIONS JULIA_* GUILE_*`,
+  git: 'GIT_*',
+  plugins: `OPENSSL_* KRB5_CONFIG GSS_MECH_CONFIG SASL_PATH ODBCINI ODBCSYSINI ODBCINSTINI GTK_*
+    GIO_* GDK_PIXBUF_* GST_PLUGIN_* QT_PLUGIN_PATH QT_QPA_* LIBGL_DRIVERS_PATH`,
+}
+
+/** Common settings that the patterns above would match, but that load nothing. */
+const harmless = `PYTHONUNBUFFERED PYTHONDONTWRITEBYTECODE PYTHONHASHSEED PYTHONUTF8 DOTNET_ENVIRONMENT
+  GIT_BRANCH GIT_COMMIT GIT_SHA GIT_TAG UV_THREADPOOL_SIZE`
+
+function matcher(patterns: string): RegExp {
+  // Windows ignores the case of names.
+  return new RegExp(`^(?:${patterns.replaceAll('*', '.*').replace(/\s+/g, '|')})$`, 'is')
+}
+
+const unsafeName = matcher(Object.values(unsafe).join(' '))
+const harmlessName = matcher(harmless)
+
+/** Whether whoever sets this variable can run code in the program. */
+export function loadsCode(name: string): boolean {
+  return unsafeName.test(name) && !harmlessName.test(name)
+}

@@ -1,0 +1,53 @@
+import type { Option } from 'commander'
+import {
+  type CommandDefinition,
+  clientFlags,
+  flag,
+  type Subcommand,
+  withChoices,
+} from './command-definition.js'
+
+/** No argument can contain it. */
+const separator = '\0'
+
+function repeatable(option: Option): Option {
+  return option.argParser((value, earlier?: string) =>
+    earlier === undefined ? value : earlier + separator + value,
+  )
+}
+
+/** Returns the values of a repeatable flag, in order. */
+export function valuesOf({ flags }: Subcommand, name: string): string[] {
+  return flags.get(name)?.split(separator) ?? []
+}
+
+export const runDefinition: CommandDefinition = {
+  name: 'run',
+  summary: 'Run a program with keys as environment variables',
+  details:
+    'Example: metastore run --prefix web/ -- python3 app.py, in which web/db/host is DB_HOST. ' +
+    "Keys override inherited variables. Uses no shell, forwards signals, and exits with the program's code.",
+  operands: [['<program...>', 'Program and its arguments, after --', 'not-empty']],
+  flags: [
+    repeatable(flag('--prefix <text>', 'Key prefix (required); if repeated, later ones win')),
+    withChoices(
+      flag(
+        '--on-change <action>',
+        'What to do when variables change: restart, signal:NAME or none (default: none). ' +
+          "A signal does not update the program's environment",
+      ),
+      ['restart', 'signal:HUP', 'none'],
+    ),
+    flag(
+      '--kill-timeout <duration>',
+      'Time between SIGTERM and SIGKILL in a restart (default: 10s)',
+    ),
+    flag('--cache-file <path>', 'Save the keys here, and start from them during an outage'),
+    flag('--typed', 'Remove the JSON quotes of strings stored by import --typed'),
+    repeatable(
+      flag('--allow-env <name>', 'Let a key set this variable although it loads code; repeatable'),
+    ),
+    ...clientFlags,
+  ],
+  load: async () => (await import('../commands/run/run-command.js')).runProgram,
+}

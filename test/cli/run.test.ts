@@ -1,0 +1,154 @@
+import { expect, test } from 'vitest'
+import { buildEnvironment } from '../../src/cli/commands/run/environment.js'
+import { Supervisor } from '../../src/cli/commands/run/supervisor.js'
+import { loadsCode } from '../../src/cli/commands/run/unsafe-variables.js'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
+import { valuesOf } from '../../src/cli/parsing/run-definition.js'
+import { FakeClock } from '../support/fake-clock.js'
+
+const parse = (words) => readInvocation({ words, environment: {}, readFile: () => '' })
+
+test('arguments after -- are untouched, and flags repeat', () => {
+  const program = ['app', '-name', 'x', '--debug', '-d', '--help', '--', '--prefix', '', '-h']
+  const command = parse(['run', '--prefix', '', '--prefix=a,b/', '--', ...program])
+  expect(command.operands).toEqual(program)
+  expect(valuesOf(command, 'prefix')).toEqual(['', 'a,b/'])
+  for (const words of [
+    ['app', '--debug'],
+    ['app', '--', 'x'],
+  ]) {
+    expect(() => parse(['run', '--prefix', 'a/', ...words])).toThrow('put -- before')
+  }
+})
+
+/** Each layer has the prefix `p/`. */
+function environmentOf(layers, options = {}) {
+  const entriesOf = (layer) =>
+    Object.entries(layer).map(([key, value]) => [key, Buffer.from(value)])
+  return Object.fromEntries(
+    buildEnvironment(
+      layers.map((layer) => ({ prefix: 'p/', entries: entriesOf(layer) })),
+      { inherited: {}, allowed: [], isTyped: false, ...options },
+    ),
+  )
+}
+
+test('later prefixes override earlier ones and inherited variables, without credentials', () => {
+  const names = 'USER PASSWORD AUTH_JWT_TOKEN CERT KEY FROM_USER TO_PASSWORD'.split(' ')
+  const credentials = Object.fromEntries(names.map((name) => [`ETCDCTL_${name}`, 'secret']))
+  const inherited = { ...credentials, A: 'inherited', PATH: '/bin' }
+  expect(
+    environmentOf([{ a: '\ufeff$x\n', 'db/host': '1' }, { 'db.host': '"2"' }], { inherited }),
+  ).toEqual({ A: '\ufeff$x\n', DB_HOST: '"2"', PATH: '/bin' })
+  expect(environmentOf([{ a: '"2"' }], { isTyped: true })).toEqual({ A: '2' })
+  expect(environmentOf([{ path: '/x' }], { allowed: ['PATH'] })).toEqual({ PATH: '/x' })
+  expect(environmentOf([{ a: '\0' }, { a: 'fine' }])).toEqual({ A: 'fine' })
+})
+
+test.each([
+  [{ 'a/b': '1', a_b: '2' }, /p\/a\/b.*p\/a_b/],
+  [{ 'ld/preload': 'x' }, /p\/ld\/preload.*--allow-env LD_PRELOAD/],
+  [{ a: '"\\u0000"' }, /p\/a.*NUL/],
+  [{ a: '"\\ud800"' }, /p\/a.*UTF-8/],
+  [{ a: [0xff] }, /p\/a.*UTF-8/],
+  [{ a: 'x'.repeat(131_070) }, /p\/a.*128 KiB/],
+  [Object.fromEntries([...'abcdefghi'].map((key) => [key, 'x'.repeat(120_000)])), /1 MiB/],
+])('unusable keys are rejected (%#)', (layer, message) => {
+  expect(() => environmentOf([layer], { isTyped: true })).toThrow(message)
+})
+
+test('variables that load code are told from ordinary settings', () => {
+  const unsafe = `Path LD_AUDIT DYLD_INSERT_LIBRARIES BASH_ENV NODE_OPTIONS PYTHONPATH RUBYOPT PERL5OPT
+    _JAVA_OPTIONS JAVA_TOOL_OPTIONS DOTNET_STARTUP_HOOKS PHPRC LUA_INIT GIT_SSH_COMMAND OPENSSL_CONF GCONV_PATH`
+  const ordinary =
+    'NODE_ENV LDAP_URL DB_PATH PORT PYTHONUNBUFFERED GIT_SHA GITHUB_TOKEN CORS_ORIGIN'
+  expect(unsafe.split(/\s+/).filter((name) => !loadsCode(name))).toEqual([])
+  expect(ordinary.split(' ').filter(loadsCode)).toEqual([])
+})
+
+/** Supervises fake programs with one variable, which exit only when told to. */
+function supervise(onChange) {
+  const clock = new FakeClock()
+  const [events, reports] = [[], []]
+  let exit = (_code) => {}
+  const spawn = (environment) => {
+    events.push(`start ${environment.get('A')}`)
+    const exited = new Promise((resolve) => {
+      exit = resolve
+    })
+    const signal = (name) => events.push(name)
+    const terminate = async () => {
+      signal('SIGTERM')
+      await exited
+    }
+    return { exited, signal, forward: signal, terminate, kill: () => signal('SIGKILL') }
+  }
+  const report = (message) => reports.push(message)
+  const supervisor = new Supervisor({ clock, onChange, killTimeoutMs: 10_000, spawn, report })
+  const offer = (value) => supervisor.offer(new Map([['A', value]]))
+  offer('1')
+  return {
+    clock,
+    events,
+    reports,
+    supervisor,
+    result: supervisor.run(),
+    change(value, thenMs = 500) {
+      offer(value)
+      return clock.advance(thenMs)
+    },
+    exit(code) {
+      exit(code)
+      return clock.advance(0)
+    },
+  }
+}
+
+test('a burst restarts once, after the old program has exited, with the latest values', async () => {
+  const { change, exit, events, result, clock } = supervise('restart')
+  await change('2', 499)
+  await change('3')
+  await change('4')
+  expect(events).toEqual(['start 1', 'SIGTERM'])
+  await exit(143)
+  await clock.advance(60_000)
+  await exit(7)
+  expect([events, await result]).toEqual([['start 1', 'SIGTERM', 'start 4'], 7])
+})
+
+test('changes that never pause restart after 5 s, and SIGKILL follows an ignored SIGTERM', async () => {
+  const { change, events, clock } = supervise('restart')
+  for (let count = 0; count < 50; count++) await change(`v${count}`, 100)
+  await clock.advance(9999)
+  expect(events).toEqual(['start 1', 'SIGTERM'])
+  await clock.advance(1)
+  expect(events.at(-1)).toBe('SIGKILL')
+})
+
+test('a change that is undone or withdrawn leaves the program alone', async () => {
+  const { change, events, reports, supervisor, clock } = supervise('restart')
+  await change('2', 100)
+  await change('1')
+  await change('3', 100)
+  supervisor.withdraw()
+  await clock.advance(60_000)
+  expect([events, reports]).toEqual([['start 1'], []])
+})
+
+test.each(['before', 'during'])('SIGTERM %s a restart cancels it', async (when) => {
+  const { change, exit, events, supervisor, result, clock } = supervise('restart')
+  await change('2', when === 'before' ? 100 : 500)
+  supervisor.receive('SIGTERM')
+  await clock.advance(1000)
+  await exit(3)
+  expect([events, await result, clock.timerCount]).toEqual([['start 1', 'SIGTERM'], 3, 0])
+})
+
+test.each([
+  ['none', ['start 1']],
+  [{ signal: 'SIGHUP' }, ['start 1', 'SIGHUP', 'SIGHUP']],
+])('--on-change %j keeps the program', async (onChange, expected) => {
+  const { change, events } = supervise(onChange)
+  for (const value of ['2', '2', '1']) await change(value)
+  expect(events).toEqual(expected)
+})
