@@ -60,7 +60,8 @@ export async function readAs(format: ImportFormat, source: Source): Promise<Read
     const reading = await readProperties(source)
     return { ...reading, entries: textEntries(reading.entries, source) }
   }
-  if (format === 'env') return { entries: textEntries(envEntries(decodedText(source)), source) }
+  if (format === 'env')
+    return { entries: textEntries(envEntries(decodedText(source), source.bytes), source) }
   const root = await readTree(format, source)
   const dump = readDump(root, () => lineAt(text, text.length - 1))
   if (dump !== undefined) return dump

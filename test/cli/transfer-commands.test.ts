@@ -58,6 +58,20 @@ test('copies a prefix through an export in either format', async () => {
   }
 })
 
+test('exports a configuration file whole or not at all, also from the past', async () => {
+  const { run, put } = await start()
+  const { header } = await put('a/db/port', '80')
+  await put('a/db', "it's $5")
+  const past = await run(`export a/ --format toml --typed --at ${header?.revision}`)
+  expect(past).toEqual({ code: 0, out: '[db]\nport = 80\n', err: '' })
+  const conflict = expect.stringContaining('"a/db", "a/db/port"')
+  expect(await run('export a/ --format toml')).toEqual({ code: 1, out: '', err: conflict })
+  const warning = expect.stringContaining('warning: "a/db": Node')
+  expect(await run('export a/ --format env')).toMatchObject({ code: 0, err: warning })
+  expect(await run('export a/ --typed')).toMatchObject({ code: 2, out: '' })
+  expect(await run('export a/ --format env --yaml')).toMatchObject({ code: 2, out: '' })
+})
+
 test('previews, then applies one transaction that keeps leases and unchanged keys', async () => {
   const { store, run, put, stored } = await start()
   await store.leaseGrant({ id: 7n, ttl: 100 })

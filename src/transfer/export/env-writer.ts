@@ -27,7 +27,9 @@ export function writeEnv(input: WriterInput): string {
     const isEscaped = word.startsWith('"') && word.length > value.length + 2
     if (isEscaped || value.includes('\r')) input.warn("Node's --env-file misreads the value", key)
     if (isEscaped && value.includes('`')) input.warn('Docker Compose misreads the value', key)
-    const section = isEscaped && value.includes('"') ? lastLines : lines
+    const spills = isEscaped && value.includes('"') && value.includes('\n')
+    if (spills) input.warn("Node may take the value's lines for other variables", key)
+    const section = spills ? lastLines : lines
     section.push(`${name}=${word}\n`)
   }
   return lines.join('') + lastLines.join('')
