@@ -1,10 +1,12 @@
-// Validates the tree under a prefix. Messages name keys and rules but no values, which may be secrets.
+// Validates the tree under a prefix, as `client.config` would read it. Messages name keys and rules
+// but no values, which may be secrets.
 
+import { isUtf8 } from 'node:buffer'
 import type { ErrorObject, ValidateFunction } from 'ajv'
 import { fromByteString } from '../../../base/encoding/bytes.js'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { type ByteString, isTransferred } from '../../../transfer/index.js'
-import { describeProblems, nestKeys, toObject } from '../../../transfer/keys/index.js'
+import { describeProblems, nestKeys, parseSetting, toObject } from '../../../transfer/keys/index.js'
 
 export interface CheckedEntry {
   readonly key: ByteString
@@ -18,15 +20,23 @@ const maxListed = 20
 /** Returns one message per problem. Of two entries with the same key, the later one counts. */
 export function schemaProblems(
   validate: ValidateFunction,
-  prefix: ByteString,
+  importPrefix: ByteString,
   entries: readonly CheckedEntry[],
 ): string[] {
+  // An export of `app` holds the folder `app/`.
+  const isFolder =
+    /[^/]$/.test(importPrefix) && entries.every(({ key }) => key.startsWith(`${importPrefix}/`))
+  const prefix = isFolder ? `${importPrefix}/` : importPrefix
   const leaves = new Map<string, CheckedEntry>()
-  for (const entry of entries) {
-    if (isTransferred(entry.key, prefix)) leaves.set(textOf(entry.key.slice(prefix.length)), entry)
+  for (const entry of new Map(entries.map((each) => [each.key, each])).values()) {
+    const { key, value } = entry
+    const isFolderMarker = value === '' && key.endsWith('/')
+    if (isFolderMarker || !isTransferred(key, prefix)) continue
+    if (!isUtf8(fromByteString(key))) return [`${placeOf(entry)}${quote(key)} is not valid UTF-8`]
+    leaves.set(textOf(key.slice(prefix.length)), entry)
   }
   const { tree, problems } = nestKeys(
-    [...leaves].map(([key, { value }]) => [key, jsonOrText(textOf(value))] as const),
+    [...leaves].map(([key, { value }]) => [key, settingOf(fromByteString(value))] as const),
   )
   if (problems.length > 0) return [describeProblems(problems, textOf(prefix))]
   if (validate(toObject(tree))) return []
@@ -64,6 +74,13 @@ function describe(
     const leaf = leaves.get(key)
     if (leaf === undefined) continue
     const inner = length < names.length ? ` at ${quote(`/${names.slice(length).join('/')}`)}` : ''
+    if (
+      error.keyword === 'type' &&
+      /^-?\d+$/.test(leaf.value) &&
+      !Number.isSafeInteger(+leaf.value)
+    ) {
+      rule += ' (an integer beyond 2^53 is read as a string)'
+    }
     return `${placeOf(leaf)}${quote(prefix + key)}${inner} ${rule}`
   }
   const path = names.join('/')
@@ -80,10 +97,6 @@ function textOf(bytes: ByteString): string {
   return fromByteString(bytes).toString()
 }
 
-function jsonOrText(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return text
-  }
+function settingOf(bytes: Buffer): unknown {
+  return isUtf8(bytes) ? parseSetting(bytes.toString()) : bytes
 }
