@@ -1,7 +1,7 @@
 // Guesses which values are secrets, to keep them off screens. The web UI shares this module.
 
 /** Replaces a secret of any length. */
-export const secretMask = '********'
+const secretMask = '********'
 
 const anyOf = (words: string) => `(?:${words.trim().split(/\s+/).join('|')})`
 

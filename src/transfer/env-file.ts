@@ -2,6 +2,7 @@
 
 import { quote } from '../base/encoding/quoting.js'
 import { originalLineBreaks } from '../base/encoding/text-decoding.js'
+import { maskSecrets } from '../base/secrets.js'
 import { type FileEntry, ImportError } from './file-entry.js'
 import { encodeText } from './tree.js'
 
@@ -29,7 +30,8 @@ export function* envEntries(text: string, bytes?: Uint8Array): Generator<FileEnt
     if (!blank.test(content)) {
       const [head, name] = assignment.exec(content) ?? []
       if (head === undefined || name === undefined) {
-        throw new ImportError(`expected NAME=value, found ${quote(content)}`, line)
+        const found = quote(maskSecrets('', content) ?? content)
+        throw new ImportError(`expected NAME=value, found ${found}`, line)
       }
       const firstLine = line
       const rest = content.slice(head.length)
