@@ -4,7 +4,6 @@
 export {
   type ConfigFormat,
   configFormats,
-  ExportError,
   isConfigFormat,
   writeConfigFile,
 } from './export/config-file.js'

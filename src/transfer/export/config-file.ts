@@ -26,11 +26,6 @@ export function isConfigFormat(name: string): name is ConfigFormat {
   return Object.hasOwn(writers, name)
 }
 
-/** The format cannot represent some keys. The message names them. */
-export class ExportError extends Error {
-  override readonly name = 'ExportError'
-}
-
 interface ConfigFileOptions {
   readonly format: ConfigFormat
   /** Removed from every key. */
@@ -39,7 +34,7 @@ interface ConfigFileOptions {
   readonly isTyped: boolean
 }
 
-/** @throws ExportError */
+/** @throws an error that names the keys that the format cannot represent */
 export async function writeConfigFile(
   entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
   { format, prefix, isTyped }: ConfigFileOptions,
@@ -63,7 +58,7 @@ export async function writeConfigFile(
   const text = (await writers[format]())(input)
   const describe = (list: KeyProblem[]) => describeProblems(list, decodeUtf8(prefix) ?? prefix)
   if (problems.length > 0) {
-    throw new ExportError(`cannot export as ${format}: ${describe(problems)}`)
+    throw new Error(`cannot export as ${format}: ${describe(problems)}`)
   }
   return { text, warnings: warnings.length > 0 ? [describe(warnings)] : [] }
 }
