@@ -3,7 +3,7 @@ import { buildEnvironment } from '../../src/cli/commands/run/environment.js'
 import { Supervisor } from '../../src/cli/commands/run/supervisor.js'
 import { loadsCode } from '../../src/cli/commands/run/unsafe-variables.js'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
-import { valuesOf } from '../../src/cli/parsing/run-definition.js'
+import { valuesOf } from '../../src/cli/parsing/repeatable-flags.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 const parse = (words) => readInvocation({ words, environment: {}, readFile: () => '' })

@@ -1,10 +1,10 @@
 import type { Clock, Timer } from './clock.js'
 
 /** A burst of writes, such as an import in several transactions, counts as one change. */
-export const quietPeriodMs = 500
+const quietPeriodMs = 500
 
 /** Changes that never pause are still acted on this often. */
-export const maxQuietWaitMs = 5000
+const maxQuietWaitMs = 5000
 
 /** A debounce with an upper bound. */
 export class QuietPeriod {

@@ -1,25 +1,5 @@
-import type { Option } from 'commander'
-import {
-  type CommandDefinition,
-  clientFlags,
-  flag,
-  type Subcommand,
-  withChoices,
-} from './command-definition.js'
-
-/** No argument can contain it. */
-const separator = '\0'
-
-function repeatable(option: Option): Option {
-  return option.argParser((value, earlier?: string) =>
-    earlier === undefined ? value : earlier + separator + value,
-  )
-}
-
-/** Returns the values of a repeatable flag, in order. */
-export function valuesOf({ flags }: Subcommand, name: string): string[] {
-  return flags.get(name)?.split(separator) ?? []
-}
+import { type CommandDefinition, clientFlags, flag, withChoices } from './command-definition.js'
+import { repeatable } from './repeatable-flags.js'
 
 export const runDefinition: CommandDefinition = {
   name: 'run',
