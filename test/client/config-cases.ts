@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import * as v from 'valibot'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
+import { waitFor } from '../support/wait-for.js'
 
 export const Pool = v.object({
   db: v.object({ host: v.string(), size: v.optional(v.number(), 10) }),
@@ -49,7 +50,7 @@ export function testConfigCases(clientOf) {
     const seen = []
     config.on('change', ({ value }) => seen.push(value))
     for (const n of '1234') await putAll(client, { 'a/x': n, 'z/y': n })
-    await vi.waitFor(() => expect(config.value.x).toBe(4), { interval: 5, timeout: 10_000 })
+    await waitFor('the last change', () => config.value.x === 4)
     expect(seen).toEqual([1, 2, 3, 4].map((n) => ({ x: n, y: n })))
     expect(checked.slice(1)).toEqual(seen)
   })
@@ -69,7 +70,7 @@ export function testConfigCases(clientOf) {
     await client.deletePrefix('a/db/')
     expect((await missing)[0].key).toMatch(/^a\/db\//)
     await putAll(client, { 'a/db/host': 'h', 'a/db/size': '1' })
-    await vi.waitFor(() => expect(config.error).toBeUndefined(), { interval: 5, timeout: 10_000 })
+    await waitFor('the repair', () => config.error === undefined)
     expect(config.value).toBe(value)
   })
 }

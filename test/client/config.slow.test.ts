@@ -8,6 +8,7 @@ import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { connectStore, type RemoteStore, textClient } from '../../src/client/index.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
 import { ServedClient } from './client-fixture.js'
 import { Pool, putAll, testConfigCases } from './config-cases.js'
 
@@ -55,7 +56,6 @@ async function withCache() {
 }
 
 const failing = (code) => () => Promise.reject(new MetastoreError(code))
-const eventually = (check) => vi.waitFor(check, { interval: 2, timeout: 10_000 })
 
 test('parses JSON without losing digits, and freezes the result', async () => {
   const { client } = await setUp({
@@ -129,9 +129,9 @@ test('validates a large configuration once for a whole burst', async () => {
   await using config = await faulty.config('', v.custom(check))
   for (let n = 1; n <= 40; n++) await client.put('k0', `${n}`)
   expect(check).toHaveBeenCalledTimes(1)
-  await eventually(() => {
+  await waitFor('the last change', () => {
     faults.clock.advance(20)
-    expect(config.value.k0).toBe(40)
+    return config.value.k0 === 40
   })
   expect(check.mock.calls.length).toBeLessThan(5)
 })

@@ -13,6 +13,10 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     'primitives, whose callers are listed',
   ],
   'base/disk/platform-files.ts': ['1 rename, 1 rm', 'primitives, whose callers are listed'],
+  'base/disk/publish-file.ts': [
+    '1 rename, 1 rm',
+    'replaces the output or cache file that a user named',
+  ],
   'base/disk/set-aside.ts': [
     '1 remove, 2 rename',
     'fills a new copy; deletes neither the oldest nor the newest',
