@@ -53,8 +53,8 @@ function treeOf(input: WriterInput, checkScalar?: ScalarCheck): Mapping {
   const convert = (branch: KeyTree<string>, depth: number): Mapping => {
     const mapping: Mapping = { kind: 'mapping', fields: new Map(), line: 0 }
     for (const [name, child] of branch) {
-      const value = child instanceof Map ? convert(child, depth + 1) : leafOf(input, child.key)
-      if (!(child instanceof Map)) check(child.key, value, depth)
+      const value = 'key' in child ? leafOf(input, child.key) : convert(child, depth + 1)
+      if ('key' in child) check(child.key, value, depth)
       mapping.fields.set(name, { value, line: 0 })
     }
     return mapping

@@ -39,13 +39,13 @@ function insert<T>(root: KeyTree<T>, leaf: Leaf<T>): KeyProblem | undefined {
   const last = names.pop() ?? ''
   let parent = root
   for (const name of names) {
-    const child = parent.get(name) ?? new Map()
-    if (!(child instanceof Map)) return conflict(child.key)
+    const child: KeyTree<T> | Leaf<T> = parent.get(name) ?? new Map()
+    if ('key' in child) return conflict(child.key)
     parent.set(name, child)
     parent = child
   }
   let other = parent.get(last)
-  while (other instanceof Map) other = other.values().next().value
+  while (other !== undefined && !('key' in other)) other = other.values().next().value
   if (other !== undefined && other.key !== key) return conflict(other.key)
   parent.set(last, leaf)
   return undefined
@@ -54,6 +54,6 @@ function insert<T>(root: KeyTree<T>, leaf: Leaf<T>): KeyProblem | undefined {
 /** Converts a tree to plain objects, in which `__proto__` is an ordinary property. */
 export function toObject(tree: KeyTree<unknown>): Record<string, unknown> {
   return Object.fromEntries(
-    [...tree].map(([name, child]) => [name, child instanceof Map ? toObject(child) : child.value]),
+    [...tree].map(([name, child]) => [name, 'key' in child ? child.value : toObject(child)]),
   )
 }
