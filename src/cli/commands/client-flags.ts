@@ -183,6 +183,12 @@ function variableOf(name: string): string {
   return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
 }
 
+/** Leaves out every variable from which a command reads a credential. */
+export function withoutCredentials(env: CommandProcess['env']): CommandProcess['env'] {
+  const credential = /^ETCDCTL_(FROM_|TO_)?(USER|PASSWORD|AUTH_JWT_TOKEN|CERT|KEY)$/i
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !credential.test(name)))
+}
+
 /** Connects as the command's flags say, and keeps the process alive until `work` is done. */
 export function withStore<T>(
   command: Subcommand,

@@ -16,22 +16,29 @@ export const transferCommands: readonly CommandDefinition[] = [
     details:
       'Reads one revision. json and yaml list every key, with binary data as base64. The other ' +
       'formats are ordinary configuration files, whose names are the keys without the prefix.',
-    operands: [['<prefix>', 'Key prefix; "" selects all keys']],
+    operands: [['<prefix>', 'Key prefix; "" selects all keys. With --format raw, one key']],
     flags: [
       atFlag,
       withChoices(
         flag(
           '--format <name>',
-          'Output format: json, yaml, env, properties, nested-json, nested-yaml or toml (default: json)',
+          'Output format: json, yaml, env, properties, nested-json, nested-yaml, toml, or raw for the value of one key (default: json)',
         ),
-        ['json', 'yaml', 'env', 'properties', 'nested-json', 'nested-yaml', 'toml'],
+        ['json', 'yaml', 'env', 'properties', 'nested-json', 'nested-yaml', 'toml', 'raw'],
       ),
       flag('--typed', 'Read values as JSON, reversing import --typed'),
       flag('--yaml', 'Same as --format yaml'),
-      flag('--json', 'Same as --format json').hideHelp(),
+      flag('--output <file>', 'Replace this file atomically, unless it is already current'),
+      flag('--watch', 'Keep the output file current until interrupted'),
+      flag(
+        '--check <command>',
+        'Shell command that must accept the new file, $METASTORE_FILE, before each replacement',
+      ),
+      flag('--reload <command>', 'Shell command to run after each replacement'),
+      flag('--json', 'With --output, print events as JSON; otherwise the same as --format json'),
       ...clientFlags,
     ],
-    load: async () => (await import('../commands/transfer/export-command.js')).runExport,
+    load: async () => (await import('../commands/transfer/export-watch.js')).routeExport,
   },
   {
     name: 'import',

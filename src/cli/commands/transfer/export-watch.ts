@@ -1,0 +1,192 @@
+// `metastore export` with `--output`, `--watch` or `--format raw`.
+
+import { resolve } from 'node:path'
+import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
+import { configurationError, hasCode, messageOf } from '../../../base/errors/errors.js'
+import { systemClock as clock, pause } from '../../../base/time/clock.js'
+import { isOutage, LivePrefixes, type RemoteStore } from '../../../client/index.js'
+import type { StoredEntry } from '../../../transfer/index.js'
+import { drained, printLine, printProblem } from '../../output/printing.js'
+import type { Subcommand } from '../../parsing/command-definition.js'
+import { pointOf, revisionOf } from '../../parsing/request-flags.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { stopSignal, withoutCredentials, withStore } from '../client-flags.js'
+import { entryOf, readPrefix } from '../stored-entries.js'
+import { ExportContent, type Keys } from './export-content.js'
+import { FileUpdater, type UpdateEvent } from './file-updater.js'
+import { OutputFile } from './output-file.js'
+import { fileVariable, runHook } from './shell-hook.js'
+
+const reconnectMs = 1000
+/** How long a reload may go on after a stop signal. The next start would not know that it is due. */
+const reloadGraceMs = 5000
+
+const fileFlags = ['output', 'watch', 'check', 'reload']
+
+/** Runs `metastore export`, and leaves an export of a prefix to standard output to `runExport`. */
+export async function routeExport(command: Subcommand, process: CommandProcess): Promise<number> {
+  const { flags } = command
+  const path = flags.get('output')
+  for (const name of fileFlags.filter((each) => flags.has(each))) {
+    if (path === undefined) throw configurationError(`--${name} requires --output`)
+    if (!flags.get(name)?.trim()) throw configurationError(`--${name}: must not be empty`)
+  }
+  if (flags.has('watch') && flags.has('at')) {
+    throw configurationError('--watch cannot be used with --at')
+  }
+  if (path !== undefined) return exportToFile(new OutputFile(path), command, process)
+  if (flags.get('format') === 'raw') await printValue(command, process)
+  else await (await import('./export-command.js')).runExport(command, process)
+  return 0
+}
+
+async function printValue(command: Subcommand, process: CommandProcess): Promise<void> {
+  if (command.flags.has('json')) throw configurationError('--format raw cannot be used with --json')
+  const source = new ExportContent(command, process.stderr)
+  const keys = await withStore(command, process, (store) => read(store, source, command))
+  const { content } = await source.render(keys)
+  if (process.stdout.isTTY) {
+    for (const line of content.toString().replace(/\n$/, '').split('\n')) {
+      printLine(process.stdout, line)
+    }
+  } else process.stdout.write(content)
+  await drained(process.stdout)
+}
+
+async function read(store: RemoteStore, source: ExportContent, command: Subcommand): Promise<Keys> {
+  const at = await revisionOf(store, pointOf(command, 'at'))
+  if (source.isSingleKey) {
+    const { kvs, header } = await store.range({ key: fromByteString(source.prefix), revision: at })
+    return { entries: kvs.map(entryOf), revision: at || (header?.revision ?? 0) }
+  }
+  const pages: (readonly StoredEntry[])[] = []
+  let revision = 0
+  for await (const page of readPrefix(store, source.prefix, at)) {
+    pages.push(page.entries)
+    revision = page.revision
+  }
+  return { entries: pages.flat(), revision }
+}
+
+async function exportToFile(
+  file: OutputFile,
+  command: Subcommand,
+  process: CommandProcess,
+): Promise<number> {
+  const { flags } = command
+  // With --output, --json is about the result, and goes with any format.
+  const formatFlags = new Map([...flags].filter(([name]) => name !== 'json'))
+  const source = new ExportContent({ ...command, flags: formatFlags }, process.stderr)
+  await file.locate()
+  return withStore(command, process, async (store) => {
+    // Until here, a signal can end the process at once: there is no temporary file.
+    let keys = flags.has('watch') ? undefined : await read(store, source, command)
+    const stop = stopSignal(process, ['SIGHUP', 'SIGQUIT'])
+    const updater = new FileUpdater({
+      file,
+      clock,
+      ...hooksOf(file, command, process, stop),
+      render: () => source.render(keys as Keys),
+      significant: (content) => source.significant(content),
+      onEvent: (event) => report(event, file.path, flags.has('json'), process),
+    })
+    try {
+      if (keys !== undefined) return (await updater.update()) ? 0 : 1
+      await follow(store, source, stop, process, (latest) => {
+        const isFirst = keys === undefined
+        keys = latest
+        if (isFirst) void updater.update()
+        else updater.changed()
+      })
+    } finally {
+      await updater.close()
+      await drained(process.stdout, stop)
+    }
+    if (!updater.needsReload) return 0
+    printProblem(process.stderr, `${file.path} was replaced but not reloaded; reload it manually`)
+    return 1
+  })
+}
+
+function hooksOf(
+  file: OutputFile,
+  { flags }: Subcommand,
+  process: CommandProcess,
+  stop: AbortSignal,
+) {
+  const env = withoutCredentials(process.env)
+  const check = flags.get('check')
+  // A lone word is a script, which can read the variable itself.
+  if (check?.trim().includes(' ') && !check.includes(fileVariable)) {
+    const warning = `--check does not mention $${fileVariable}, so it may be checking the old file`
+    printProblem(process.stderr, warning)
+  }
+  const overdue = new AbortController()
+  stop.addEventListener('abort', () => clock.schedule(reloadGraceMs, () => overdue.abort()))
+  const hook = (name: 'check' | 'reload', signal: AbortSignal) => {
+    const command = flags.get(name)
+    if (command === undefined) return undefined
+    return (path = resolve(file.path)) => runHook({ name, command, env, clock }, path, signal)
+  }
+  return { check: hook('check', stop), reload: hook('reload', overdue.signal) }
+}
+
+/**
+ * Passes on every change until stopped, and waits out outages, also at the start.
+ * @throws the error of a first read that waiting would not fix, such as `permission-denied`
+ */
+async function follow(
+  store: RemoteStore,
+  source: ExportContent,
+  stop: AbortSignal,
+  { stderr }: CommandProcess,
+  onKeys: (keys: Keys) => void,
+): Promise<void> {
+  let isOut = false
+  const setOut = (problem?: string) => {
+    if (stop.aborted || isOut === (problem !== undefined)) return
+    isOut = !isOut
+    printProblem(stderr, isOut ? `${problem}; keeping the file and retrying` : 'connected')
+  }
+  while (!stop.aborted) {
+    try {
+      await new Promise((_, reject) => {
+        LivePrefixes.open({
+          calls: store,
+          clock,
+          prefixes: [fromByteString(source.prefix)],
+          exact: source.isSingleKey,
+          signal: stop,
+          accept: ({ layers, revision }) => {
+            const entries = layers.flat().map(({ key, value, modRevision, isLeased = false }) => {
+              return { key: toByteString(key), value: toByteString(value), modRevision, isLeased }
+            })
+            onKeys({ entries, revision })
+          },
+          onError: (error) => printProblem(stderr, messageOf(error)),
+          onSync: (inSync) => setOut(inSync ? undefined : 'connection lost'),
+          onClose: reject,
+        }).catch(reject)
+      })
+    } catch (error) {
+      if (stop.aborted) return
+      if (!isOutage(error) || hasCode(error, 'tls-failed')) throw error
+      setOut(messageOf(error))
+      await pause(clock, reconnectMs, stop)
+    }
+  }
+}
+
+function report(
+  event: UpdateEvent,
+  path: string,
+  isJson: boolean,
+  { stdout, stderr }: CommandProcess,
+): void {
+  if (isJson) printLine(stdout, JSON.stringify({ path, ...event }))
+  if ('error' in event) {
+    const outcome = event.state === 'kept' ? 'was not updated' : 'was not reloaded'
+    printProblem(stderr, `${path} ${outcome}: ${event.error}`)
+    if (event.output !== '') printProblem(stderr, event.output)
+  } else if (!isJson) printLine(stdout, `${path}: ${event.state} at revision ${event.revision}`)
+}
