@@ -5,6 +5,7 @@ import {
   untypedText,
   variableNames,
 } from '../../../transfer/keys/index.js'
+import { withoutCredentials } from '../client-flags.js'
 import type { Environment } from './supervisor.js'
 import { loadsCode } from './unsafe-variables.js'
 
@@ -16,9 +17,6 @@ const maxEnvironmentBytes = 1024 * 1024
 
 /** The kernel also counts a pointer per variable. */
 const pointerBytes = 8
-
-/** Every variable from which a metastore command reads a credential. */
-const credential = /^ETCDCTL_(FROM_|TO_)?(USER|PASSWORD|AUTH_JWT_TOKEN|CERT|KEY)$/i
 
 /** The keys under one prefix, relative to it. */
 export interface Layer {
@@ -54,8 +52,8 @@ export function buildEnvironment(
     }
   }
   const environment = new Map<string, string>()
-  for (const [name, text] of Object.entries(inherited)) {
-    if (text !== undefined && !credential.test(name)) environment.set(name, text)
+  for (const [name, text] of Object.entries(withoutCredentials(inherited))) {
+    if (text !== undefined) environment.set(name, text)
   }
   for (const [name, { key, value }] of stored) {
     const text = isTyped ? untypedText(value.toString()) : value.toString()
