@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { messageOf } from '../../../base/errors/errors.js'
 import { type Clock, pause } from '../../../base/time/clock.js'
 
-export const hookTimeoutMs = 30_000
+const hookTimeoutMs = 30_000
 /** Names the file for the command. Neither its name nor its content is ever part of the command. */
 export const fileVariable = 'METASTORE_FILE'
 
