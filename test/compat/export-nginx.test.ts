@@ -47,11 +47,11 @@ test.each(['metastore', 'etcd'])('export --watch keeps nginx current from %s', a
   await using watch = await StartedProcess.start({
     command: process.execPath,
     args: [
-      ...[entryPoint, 'export', 'nginx.conf', '--format', 'raw', '--output', file, '--watch'],
-      ...['--check', `${nginx} -e stderr -t -c "$METASTORE_FILE"`],
-      ...['--reload', `${nginx} -e stderr -s reload -c "$METASTORE_FILE"`],
-      ...['--endpoints', server.endpoint],
-    ],
+      [entryPoint, 'export', 'nginx.conf', '--format', 'raw', '--output', file, '--watch'],
+      ['--check', `${nginx} -e stderr -t -c "$METASTORE_FILE"`],
+      ['--reload', `${nginx} -e stderr -s reload -c "$METASTORE_FILE"`],
+      ['--endpoints', server.endpoint],
+    ].flat(),
     readyText: 'reloaded',
   })
   await serves('first')

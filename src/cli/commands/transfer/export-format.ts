@@ -18,7 +18,9 @@ export function exportFormatOf({ flags }: Subcommand): ExportFormat | ConfigForm
   const format = flags.get('format') ?? (flags.has('yaml') ? 'yaml' : 'json')
   const others = configFormats.join(', ')
   if (format !== 'json' && format !== 'yaml' && !isConfigFormat(format)) {
-    throw configurationError(`--format must be one of json, yaml, ${others}, raw, not ${quote(format)}`)
+    throw configurationError(
+      `--format must be one of json, yaml, ${others}, raw, not ${quote(format)}`,
+    )
   }
   for (const shorthand of ['json', 'yaml']) {
     if (flags.has(shorthand) && format !== shorthand) {
