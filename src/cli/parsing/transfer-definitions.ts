@@ -12,7 +12,7 @@ import {
 export const transferCommands: readonly CommandDefinition[] = [
   {
     name: 'export',
-    summary: 'Write the keys under a prefix as JSON, YAML, TOML, .properties or .env',
+    summary: 'Write a prefix as JSON, YAML, TOML, .properties or .env',
     details:
       'Reads one revision. json and yaml list every key, with binary data as base64. The other ' +
       'formats are ordinary configuration files, whose names are the keys without the prefix.',
