@@ -153,6 +153,7 @@ describe('the benchmark', () => {
     'lease keepalive',
     'watch, 1,000 watchers',
     'Node clients, get, 100',
+    'config change reaches 10 clients',
   ])(
     'fills the rows of "%s" on an empty server',
     async (name) => {

@@ -11,6 +11,7 @@ import { accessSteps } from './rows/access-rows.js'
 import { callSteps, type EmptyServer } from './rows/call-rows.js'
 import { clientSteps } from './rows/client-rows.js'
 import { clusterSteps } from './rows/cluster-rows.js'
+import { configSteps } from './rows/config-rows.js'
 import { dataSteps, halfwaySteps } from './rows/data-rows.js'
 import { DataSet } from './rows/data-set.js'
 import { goClientSteps } from './rows/go-client-rows.js'
@@ -52,7 +53,7 @@ const startRows: readonly BenchRow[] = [
   { name: 'start to ready, empty', unit: 'ms' },
   { name: 'startup CPU time', unit: 'ms' },
 ]
-const emptyServerSteps = [...callSteps, ...clientSteps]
+const emptyServerSteps = [...callSteps, ...clientSteps, ...configSteps]
 const callSection = 'empty server'
 const accessSection = 'TLS and users'
 const neighbourSection = 'noisy neighbour'
