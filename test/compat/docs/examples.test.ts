@@ -21,6 +21,7 @@ const blocksNotRun = {
     'npm install git+',
     'npm ci && npm start',
   ],
+  'docs/configuration.md': ['metastore put edge/nginx.conf'],
   'docs/import-export.md': ['consul kv export'],
 }
 /** The first starts the server for every page below; the second is what CI runs. */
@@ -70,7 +71,7 @@ async function runCommand(project, line: string) {
   const [command, expected = / > \S+$/.test(line) ? '' : undefined] = line.split(/ +# => /)
   if (readmeCommands.includes(command.replace(/ +#.*/, ''))) return
   expect(expected, `"${command}" has no "# => output" comment`).toBeDefined()
-  const isStream = / -N | --follow/.test(command)
+  const isStream = / -N | --follow| --watch/.test(command)
   // npx does not forward signals, so a stream that must be stopped runs the command directly.
   const script = isStream ? `exec ${command.replace('npx ', 'node_modules/.bin/')}` : command
   const options = {
@@ -119,7 +120,9 @@ describe('the manual', () => {
       const text =
         page === 'README.md' ? block.code : block.code.replaceAll('npx metastore', 'metastore')
       const code = text.replace(/(localhost|127\.0\.0\.1):2379/g, project.address)
-      if (block.language === 'ts') await runExample(project, code)
+      const fileName = /^# ([\w.-]+\.\w+)\n/.exec(code)?.[1]
+      if (fileName !== undefined) await writeFile(join(project.path, fileName), code)
+      else if (block.language === 'ts') await runExample(project, code)
       else if (block.language === 'json') await importExample(project, code)
       else for (const line of code.trimEnd().split('\n')) await runCommand(project, line)
     }
