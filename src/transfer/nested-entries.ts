@@ -4,7 +4,7 @@ import { checkDepth, decodeBase64, encodeText, type Mapping, type Tree } from '.
 
 /**
  * Yields one entry per leaf, joining names with `/`. Arrays and empty objects become JSON text,
- * and so does every other leaf if `typed` is set.
+ * and so does every other leaf if `typed` is set, as well as an object with a `/` in a name.
  */
 export function nestedEntries(root: Mapping, typed: boolean): Generator<FileEntry> {
   return new Flattener(typed).entries(root, '', 1)
@@ -30,10 +30,16 @@ class Flattener {
       this.#nodes.use(1, line)
       checkDepth(depth, line)
       const key = path + encodeText(name, line)
-      if (value.kind === 'mapping' && value.fields.size > 0) {
+      if (value.kind === 'mapping' && this.#isFolder(value)) {
         yield* this.entries(value, `${key}/`, depth + 1)
       } else yield { key, value: this.#value(value, depth + 1, line), line }
     }
+  }
+
+  /** A name such as `kubernetes.io/name` would be read back as two levels, and `""` not at all. */
+  #isFolder({ fields }: Mapping): boolean {
+    if (fields.size === 0) return false
+    return !this.#typed || [...fields.keys()].every((name) => name !== '' && !name.includes('/'))
   }
 
   #value(tree: Tree, depth: number, line: number): ByteString {

@@ -75,3 +75,11 @@ test('a CR inside .env quotes is data, unless the assignment also ends with one'
   const values = await imported('env', "A='1\r\n2'\r\nB='1\r\n2\r'\n")
   expect([...values.values()]).toEqual(['1\n2', '1\r\n2\r'])
 })
+
+test('a typed round trip keeps names that contain "/" or are empty', async () => {
+  const tree = { ingress: { annotations: { 'kubernetes.io/class': 'a' }, paths: { '': 1 } } }
+  const keys = await imported('nested-json', JSON.stringify(tree), true)
+  expect([...keys.keys()]).toEqual(['ingress/annotations', 'ingress/paths'])
+  const { text } = await exported('nested-json', [...keys], true)
+  expect(JSON.parse(text)).toEqual(tree)
+})
