@@ -10,6 +10,15 @@ export function nestedEntries(root: Mapping, typed: boolean): Generator<FileEntr
   return new Flattener(typed).entries(root, '', 1)
 }
 
+/**
+ * Whether an import splits a nested object into keys. A typed import keeps it whole if a name, such
+ * as `kubernetes.io/name` or `""`, would not be read back as one level.
+ */
+export function isFolder({ fields }: Mapping, typed: boolean): boolean {
+  if (fields.size === 0) return false
+  return !typed || [...fields.keys()].every((name) => name !== '' && !name.includes('/'))
+}
+
 /** Converts a whole document to JavaScript values. */
 export function plainValue(root: Tree): unknown {
   return JSON.parse(new Flattener(true).json(root, 1, root.line))
@@ -30,16 +39,10 @@ class Flattener {
       this.#nodes.use(1, line)
       checkDepth(depth, line)
       const key = path + encodeText(name, line)
-      if (value.kind === 'mapping' && this.#isFolder(value)) {
+      if (value.kind === 'mapping' && isFolder(value, this.#typed)) {
         yield* this.entries(value, `${key}/`, depth + 1)
       } else yield { key, value: this.#value(value, depth + 1, line), line }
     }
-  }
-
-  /** A name such as `kubernetes.io/name` would be read back as two levels, and `""` not at all. */
-  #isFolder({ fields }: Mapping): boolean {
-    if (fields.size === 0) return false
-    return !this.#typed || [...fields.keys()].every((name) => name !== '' && !name.includes('/'))
   }
 
   #value(tree: Tree, depth: number, line: number): ByteString {

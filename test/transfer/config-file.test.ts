@@ -80,6 +80,7 @@ test('a typed round trip keeps names that contain "/" or are empty', async () =>
   const tree = { ingress: { annotations: { 'kubernetes.io/class': 'a' }, paths: { '': 1 } } }
   const keys = await imported('nested-json', JSON.stringify(tree), true)
   expect([...keys.keys()]).toEqual(['ingress/annotations', 'ingress/paths'])
-  const { text } = await exported('nested-json', [...keys], true)
+  const { text, warnings } = await exported('nested-json', [...keys], true)
+  expect(warnings).toEqual([])
   expect(JSON.parse(text)).toEqual(tree)
 })

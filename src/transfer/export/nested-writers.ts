@@ -6,6 +6,7 @@ import { quotedString } from '../export-file.js'
 import { ImportError, importLimits } from '../file-entry.js'
 import { parseJsonTree } from '../json-tree.js'
 import { type KeyTree, nestKeys } from '../keys/index.js'
+import { isFolder } from '../nested-entries.js'
 import type { Mapping, Tree } from '../tree.js'
 import { checkedText, type WriterInput } from './writer.js'
 
@@ -68,7 +69,9 @@ function leafOf(input: WriterInput, key: string): Tree {
   if (!input.isTyped || !isJson(text)) return string
   try {
     const tree = parseJsonTree(text) ?? string
-    if (isBranch(tree)) input.warn('an import would split this JSON object into several keys', key)
+    if (tree.kind === 'mapping' && isFolder(tree, true)) {
+      input.warn('an import would split this JSON object into several keys', key)
+    }
     return tree
   } catch (error) {
     if (!(error instanceof ImportError)) throw error
