@@ -25,7 +25,12 @@ server.serve_forever()
 `
 
 const runArguments = (endpoints, flags) => [
-  ...[entryPoint, 'run', '--endpoints', endpoints.join(), '--prefix', 'web/'],
+  entryPoint,
+  'run',
+  '--endpoints',
+  endpoints.join(),
+  '--prefix',
+  'web/',
   ...flags,
 ]
 

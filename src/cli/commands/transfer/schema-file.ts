@@ -9,6 +9,7 @@ import draft4 from 'ajv-draft-04'
 import formats from 'ajv-formats'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
+import { isError } from '../../../base/realm.js'
 import { readDocument } from '../../../transfer/index.js'
 
 const schemaLimits = { bytes: 16 * 1024 ** 2, files: 1000 } as const
@@ -53,7 +54,8 @@ export async function compileSchema(path: string, access: SchemaAccess): Promise
     for (const warning of warnings) access.warn(`schema ${excerpt(path)}: ${warning}`)
     return validate
   } catch (error) {
-    const problem = error instanceof RangeError ? 'a $ref refers to itself' : messageOf(error)
+    const problem =
+      isError(error) && error.name === 'RangeError' ? 'a $ref refers to itself' : messageOf(error)
     throw new Error(`schema ${excerpt(path)}: ${problem}`, { cause: error })
   }
 }
