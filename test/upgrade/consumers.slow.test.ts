@@ -33,7 +33,7 @@ function isDocumented(label: string, version: string): boolean {
 }
 
 const plantedBreaks = [
-  ['fake Logger', 'base/logger', 'interface Logger {', '$& trace(): void;'],
+  ['fake Logger', 'base/logging/logger', 'interface Logger {', '$& trace(): void;'],
   ['use Entry.revision', 'client/context', 'revision: number', '$& | bigint'],
   ['call Client.get', 'client/client', ' get(key: string', " get(key: 'a'"],
   ['wrap Client.list', 'client/client', ' list(prefix: string', '$& | Buffer'],
