@@ -22,6 +22,7 @@ export {
   AlterTopicConfigResponse,
   AppendRequest,
   AppendResponse,
+  ArchiveStatus,
   AuthDisableRequest,
   AuthDisableResponse,
   AuthEnableRequest,

@@ -4,6 +4,7 @@ import {
   type MemberStatuses,
   statusOf,
 } from '../api/grpc/index.js'
+import type { WorkCounts } from '../api/http/index.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { etcdApiVersion, etcdStorageVersion } from '../base/version.js'
 import type { ReplicatedStore } from '../store/index.js'
@@ -27,7 +28,7 @@ export interface ProcessStatusesOptions {
   readonly peers: Pick<BootstrapCheck, 'statusOf' | 'activityOf'>
   readonly activity: ActivityLog
   /** Undefined if scheduled backups are disabled. */
-  readonly backups: BackupCounts | undefined
+  readonly backups: (BackupCounts & Pick<WorkCounts, 'archive'>) | undefined
 }
 
 /**
@@ -56,6 +57,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities {
       status: statusOf(store, versions),
       certificates,
       backups: backups && backupStatus(backups, dateMs()),
+      archive: backups?.archive?.(),
     })
   }
 

@@ -5,6 +5,7 @@ import { logCounts } from '../../base/logging/logger.js'
 import type { CallCounts } from '../../net/rpc/call-counts.js'
 import type { CallStarter, CountedMethod } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
+import type { ArchiveStatus } from '../../wire/index.js'
 import { reportedSizes, statusNumbers } from '../grpc/index.js'
 import type { Exchange } from './exchange.js'
 import type { PeerCounts, WorkCounts } from './work-counts.js'
@@ -63,6 +64,7 @@ export class MetricsEndpoint {
     this.#sources = sources
     this.#addRaft()
     this.#addStorage()
+    this.#addArchive()
     this.#addMemory()
     this.#addOperations()
     this.#addTopics()
@@ -200,6 +202,40 @@ export class MetricsEndpoint {
       'etcd_debugging_mvcc_slow_watcher_total',
       'Watchers that lag behind the current revision.',
       () => store.watchStatus().behind,
+    )
+  }
+
+  #addArchive(): void {
+    const gauge = this.#adder('gauge')
+    const counter = this.#adder('counter')
+    const samples = (read: (status: ArchiveStatus) => number) => () => {
+      const status = this.#sources.work.archive?.()
+      return status === undefined ? [] : [{ value: read(status) }]
+    }
+    gauge(
+      'metastore_archive_lag_seconds',
+      'Age of the oldest change that continuous backup has not archived, or 0.',
+      samples(({ lagMs }) => lagMs / 1000),
+    )
+    gauge(
+      'metastore_archive_revision',
+      'Last archived revision.',
+      samples(({ archivedRevision }) => archivedRevision),
+    )
+    gauge(
+      'metastore_archive_is_writer',
+      'Whether this member writes the archive.',
+      samples(({ writing }) => Number(writing)),
+    )
+    counter(
+      'metastore_archive_failures_total',
+      'Failed attempts to write the archive.',
+      samples(({ failures }) => failures),
+    )
+    counter(
+      'metastore_archive_gaps_total',
+      'Gaps left in the archive.',
+      samples(({ gaps }) => gaps),
     )
   }
 

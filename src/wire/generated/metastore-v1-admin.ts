@@ -88,6 +88,7 @@ export interface MemberStatus {
   status: StatusResponse | undefined
   certificates: readonly CertificateStatus[]
   backups: BackupStatus | undefined
+  archive: ArchiveStatus | undefined
 }
 
 export const MemberStatus: MessageCodec<MemberStatus> = {
@@ -97,6 +98,7 @@ export const MemberStatus: MessageCodec<MemberStatus> = {
     status: init.status,
     certificates: init.certificates ?? [],
     backups: init.backups,
+    archive: init.archive,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -113,6 +115,7 @@ function readMemberStatus(reader: Reader): MemberStatus {
   let status: StatusResponse | undefined
   const certificates: CertificateStatus[] = []
   let backups: BackupStatus | undefined
+  let archive: ArchiveStatus | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -139,6 +142,13 @@ function readMemberStatus(reader: Reader): MemberStatus {
         reader.leave(outer)
         break
       }
+      case 42: {
+        const outer = reader.enter()
+        reader.once(archive)
+        archive = readArchiveStatus(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -148,10 +158,16 @@ function readMemberStatus(reader: Reader): MemberStatus {
     status,
     certificates,
     backups,
+    archive,
   }
 }
 
 function writeMemberStatus(message: MemberStatus, writer: Writer): void {
+  if (message.archive !== undefined) {
+    const mark = writer.mark()
+    writeArchiveStatus(message.archive, writer)
+    writer.message(42, mark)
+  }
   if (message.backups !== undefined) {
     const mark = writer.mark()
     writeBackupStatus(message.backups, writer)
@@ -168,6 +184,94 @@ function writeMemberStatus(message: MemberStatus, writer: Writer): void {
     writer.message(18, mark)
   }
   if (message.memberId !== 0n) writer.id(8, message.memberId)
+}
+
+export interface ArchiveStatus {
+  writing: boolean
+  failing: boolean
+  archivedIndex: number
+  archivedRevision: number
+  lagMs: number
+  gaps: number
+  failures: number
+}
+
+export const ArchiveStatus: MessageCodec<ArchiveStatus> = {
+  name: 'metastore.v1.ArchiveStatus',
+  create: (init = {}) => ({
+    writing: init.writing ?? false,
+    failing: init.failing ?? false,
+    archivedIndex: init.archivedIndex ?? 0,
+    archivedRevision: init.archivedRevision ?? 0,
+    lagMs: init.lagMs ?? 0,
+    gaps: init.gaps ?? 0,
+    failures: init.failures ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeArchiveStatus(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readArchiveStatus(new Reader(bytes)),
+  read: readArchiveStatus,
+  write: writeArchiveStatus,
+}
+
+function readArchiveStatus(reader: Reader): ArchiveStatus {
+  let writing = false
+  let failing = false
+  let archivedIndex = 0
+  let archivedRevision = 0
+  let lagMs = 0
+  let gaps = 0
+  let failures = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        writing = reader.bool()
+        break
+      case 16:
+        failing = reader.bool()
+        break
+      case 24:
+        archivedIndex = reader.uint64()
+        break
+      case 32:
+        archivedRevision = reader.int64()
+        break
+      case 40:
+        lagMs = reader.int64()
+        break
+      case 48:
+        gaps = reader.int64()
+        break
+      case 56:
+        failures = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    writing,
+    failing,
+    archivedIndex,
+    archivedRevision,
+    lagMs,
+    gaps,
+    failures,
+  }
+}
+
+function writeArchiveStatus(message: ArchiveStatus, writer: Writer): void {
+  if (message.failures !== 0) writer.int64(56, message.failures)
+  if (message.gaps !== 0) writer.int64(48, message.gaps)
+  if (message.lagMs !== 0) writer.int64(40, message.lagMs)
+  if (message.archivedRevision !== 0) writer.int64(32, message.archivedRevision)
+  if (message.archivedIndex !== 0) writer.uint64(24, message.archivedIndex)
+  if (message.failing) writer.bool(16, message.failing)
+  if (message.writing) writer.bool(8, message.writing)
 }
 
 export interface BackupStatus {
