@@ -1,5 +1,6 @@
 import { type Alarm, KeyValue, type RevisionInfo } from '../../wire/index.js'
 import type { Engine, EngineView, Row, RowRange } from '../engine/engine.js'
+import { encodeApplyState } from './apply-state.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
 import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
 import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
@@ -70,6 +71,8 @@ export interface CapturedContents extends StateContents {
   readonly known: KnownChanges
   readonly leaseCount: number
   revisionInfos(): AsyncIterable<readonly RevisionInfo[]>
+  /** What a backup needs in addition, if the following log entries are to be applied to it. */
+  applyState(): Promise<Buffer>
   /** Idempotent. */
   close(): void
 }
@@ -135,6 +138,7 @@ export function captureContents(
       await allChanges.verify(tally, pause)
     },
     revisionInfos: () => readAllInfo(view, infoSizes, uncertain, pause),
+    applyState: () => encodeApplyState(view, pause),
     close: () => reader.close(),
   }
 }

@@ -1,3 +1,4 @@
+export { restoreApplyState } from './apply-state.js'
 export type { AuthContents, AuthListener, AuthTable } from './auth/auth-table.js'
 export { permissionsForRange, type RequiredPermission } from './auth/required-permissions.js'
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'

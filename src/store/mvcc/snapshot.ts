@@ -70,7 +70,7 @@ export function captureRows(
  * applied entry.
  */
 export async function* encodeRows(view: EngineView, check?: RowCheck): AsyncGenerator<Buffer> {
-  const piece = new Piece()
+  const piece = new RowEncoder()
   const unfinished = changeRow(decodeMeta(view.get(metaRow)).revision + 1, 0)
   for await (const rows of readRows(view, { gte: '', lt: undefined, priority: 'background' })) {
     for (const row of rows) {
@@ -149,7 +149,7 @@ function indexChanges(keys: KeyIndex, rows: Map<string, Buffer>): MetastoreError
 }
 
 /** Accumulates encoded rows into a chunk. */
-class Piece {
+export class RowEncoder {
   length = 0
   #bytes: Buffer = emptyBuffer
 

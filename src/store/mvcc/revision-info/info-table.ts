@@ -72,6 +72,11 @@ export function readStoredInfo(rows: Rows, revision: number): StoredInfo {
   }
 }
 
+/** Returns the row `summary` with the uncertain ranges of the summary row `other`. */
+export function withRangesOf(summary: Buffer, other: Buffer): Buffer {
+  return Buffer.concat([summary.subarray(0, summaryBytes), other.subarray(summaryBytes)])
+}
+
 /** Returns undefined for an unknown revision. @throws MetastoreError `data-corrupt` */
 export function infoOf(rows: Rows, entry: InfoEntry): RevisionInfo | undefined {
   const { revision, timeMs, author, address, kind } = entry
