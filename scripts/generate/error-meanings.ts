@@ -5,6 +5,12 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'address-unusable': 'A listen address is already in use, is not local, or is not permitted.',
   'auth-revision-old':
     'Users or roles changed after the token was issued, so the client must authenticate again.',
+  'backup-denied':
+    'The credentials for a backup directory or bucket are missing, wrong or lack a permission.',
+  'backup-failed':
+    'A backup directory or bucket failed, for example because it is full or does not exist.',
+  'backup-not-found': 'The backup directory or bucket has no file with that name.',
+  'backup-unreachable': 'The S3 server is down, overloaded or does not respond.',
   'bad-leader-transferee': 'The target of a leadership transfer is not a voting member.',
   'broker-in-use': 'The broker cannot be removed while partitions are assigned to it.',
   'cluster-corrupt': 'A CORRUPT alarm is active, and writes are rejected until it is disarmed.',

@@ -4,6 +4,16 @@ import { describe, expect, test } from 'vitest'
 import { freeNames, listFiles, projectRoot, readSources, type SourceFile } from './source-tree.js'
 import { unusedExports } from './unused-exports.js'
 
+const belowArchive = [
+  'store',
+  'store/backup',
+  'store/mvcc',
+  'store/engine',
+  'consensus/driver',
+  'consensus/raft',
+  'wire',
+]
+const archiveReaders = ['archive/replay', 'archive/format', 'archive/target']
 /** What each module or submodule may import, from the lowest layer up. Everything may import `base`. */
 const mayImport: Record<string, readonly string[]> = {
   base: [],
@@ -35,6 +45,10 @@ const mayImport: Record<string, readonly string[]> = {
     'wire',
   ],
   'topics/backup': ['topics/controller', 'store/backup', 'store/mvcc', 'wire'],
+  'archive/target': [],
+  'archive/format': ['archive/target', ...belowArchive],
+  'archive/writer': ['archive/format', 'archive/target', ...belowArchive],
+  'archive/replay': ['archive/format', 'archive/target', ...belowArchive],
   'api/activity': ['wire'],
   'api/grpc': [
     'api/activity',
@@ -54,6 +68,8 @@ const mayImport: Record<string, readonly string[]> = {
     'wire',
   ],
   member: [
+    'archive/writer',
+    ...archiveReaders,
     'member/migrations',
     'api/grpc',
     'api/http',
@@ -73,7 +89,16 @@ const mayImport: Record<string, readonly string[]> = {
   ],
   embed: ['member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
   'embed/testing': ['embed', 'member', 'consensus/driver', 'consensus/raft'],
-  cli: ['member', 'transfer', 'transfer/keys', 'topics/backup', 'client', 'net/dns', 'wire'],
+  cli: [
+    'member',
+    ...archiveReaders,
+    'transfer',
+    'transfer/keys',
+    'topics/backup',
+    'client',
+    'net/dns',
+    'wire',
+  ],
   ui: ['transfer'],
 }
 /** Files that use nothing from Node, so the web UI may import them too. */

@@ -1,0 +1,3 @@
+export { openTarget, splitLocation, type TargetEnvironment } from './open-target.js'
+export { isS3Url, parseS3Url } from './s3-url.js'
+export type { ReadOptions, Target, TargetOptions } from './target.js'

@@ -1,0 +1,38 @@
+import { basename, dirname } from 'node:path'
+import { type FileSystem, systemFileSystem } from '../../base/disk/file-system.js'
+import { configurationError } from '../../base/errors/errors.js'
+import { type Random, systemRandom } from '../../base/random.js'
+import { DirectoryTarget } from './directory-target.js'
+import { isS3Url, parseS3Url } from './s3-url.js'
+import type { Target } from './target.js'
+
+/** What a directory target uses. Defaults to the real system. */
+export interface TargetEnvironment {
+  readonly files?: FileSystem
+  readonly random?: Random
+}
+
+/**
+ * Opens a directory or `s3://bucket/prefix`, without accessing it. Rejects with
+ * `configuration-invalid` if the URL is malformed or S3 support is not installed. The caller closes
+ * the target.
+ */
+export async function openTarget(
+  location: string,
+  { files = systemFileSystem, random = systemRandom }: TargetEnvironment = {},
+): Promise<Target> {
+  if (!isS3Url(location)) return new DirectoryTarget(location, files, random)
+  parseS3Url(location)
+  throw configurationError('S3 support is not installed')
+}
+
+/** Splits the path or URL of one object into the location of its target and its name. */
+export function splitLocation(location: string): { folder: string; name: string } {
+  if (!isS3Url(location)) return { folder: dirname(location), name: basename(location) }
+  const { bucket, key } = parseS3Url(location)
+  if (key === '' || location.endsWith('/')) {
+    throw configurationError(`${location} names no object; expected s3://BUCKET/PREFIX/NAME`)
+  }
+  const slash = key.lastIndexOf('/')
+  return { folder: `s3://${bucket}/${key.slice(0, slash + 1)}`, name: key.slice(slash + 1) }
+}

@@ -1,0 +1,59 @@
+export interface TargetOptions {
+  /** Cancels the operation, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface ReadOptions extends TargetOptions {
+  /** The offset of the first byte. Defaults to 0. */
+  readonly start?: number | undefined
+  /** Defaults to the rest of the object. Fewer bytes are returned only at its end. */
+  readonly length?: number | undefined
+}
+
+/**
+ * Where backups are stored: a directory, or a prefix in an S3 bucket. Names are relative to it, and
+ * separate folders with `/`.
+ *
+ * Methods reject with a MetastoreError that names the object and never contains credentials:
+ * - `backup-not-found`: the target responded, and has no such object.
+ * - `backup-denied`: credentials are missing, wrong or lack a permission.
+ * - `backup-unreachable`: the server is down, overloaded or stalled, even after retries.
+ * - `backup-failed`: anything else, such as a full disk or a missing bucket.
+ *
+ * Only the first says anything about the stored data.
+ */
+export interface Target {
+  /** The path or URL of an object, or of the target itself. Safe to print. */
+  locate(name?: string): string
+  /**
+   * Creates or replaces an object atomically and durably, along with its folders. A put that rejects
+   * may still have taken effect. An error of `contents` is rethrown as it is, and stores nothing. In
+   * a directory, a crash can leave `<name>.<random>.part` behind.
+   */
+  put(
+    name: string,
+    contents: Uint8Array | AsyncIterable<Uint8Array>,
+    options?: TargetOptions,
+  ): Promise<void>
+  /** Reads an object, or a range of it, into memory. */
+  get(name: string, options?: ReadOptions): Promise<Buffer>
+  /** Reads an object, or a range of it, in chunks. */
+  stream(name: string, options?: ReadOptions): AsyncIterable<Buffer>
+  /** Returns an object's size in bytes, or undefined if it does not exist. */
+  size(name: string, options?: TargetOptions): Promise<number | undefined>
+  /**
+   * Returns the sorted names of all objects and folders directly in `folder`, without the folder's
+   * own name or slashes. `''` is the top level. A folder that does not exist is empty.
+   */
+  list(folder: string, options?: TargetOptions): Promise<string[]>
+  /** Deletes an object or an empty folder, if it exists. Leaves any other folder alone. */
+  delete(name: string, options?: TargetOptions): Promise<void>
+  /** Releases connections. Idempotent. */
+  close(): void
+}
+
+export async function concatenate(chunks: AsyncIterable<Buffer>): Promise<Buffer> {
+  const all: Buffer[] = []
+  for await (const chunk of chunks) all.push(chunk)
+  return all.length === 1 ? (all[0] as Buffer) : Buffer.concat(all)
+}
