@@ -4,6 +4,7 @@ export { isTemporaryError } from './base/errors/error-kinds.js'
 export { MetastoreError } from './base/errors/errors.js'
 export { type ClientTlsOptions, type ConnectOptions, connect } from './client/connect.js'
 export type {
+  ArchiveSummary,
   CampaignOptions,
   CampaignWork,
   Change,

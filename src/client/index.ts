@@ -1,3 +1,4 @@
+export type { ArchiveSummary } from '../base/archive-summary.js'
 export {
   type Change,
   type Client,

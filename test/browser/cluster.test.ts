@@ -101,6 +101,23 @@ test('the overview names an unreachable member and counts its partitions', async
   await visitor.page.getByRole('heading', { name: 'Needs attention' }).waitFor()
 })
 
+test('the overview shows how far continuous backup is behind', async () => {
+  await using served = await serveKeys({})
+  await using visitor = await visit(browser, served.url)
+  const { page } = visitor
+  await page.route('**/cluster/status', async (route) => {
+    const { members } = await (await route.fetch()).json()
+    const archive = { failing: true, archived_revision: '7', lag_ms: '90000', gaps: '1' }
+    await route.fulfill({ json: { members: [{ ...members[0], archive }] } })
+  })
+  await page.reload()
+  await page.getByRole('alert').getByText('Continuous backup is 1 min 30 s behind.').waitFor()
+  await page.getByRole('alert').getByText('default cannot write the continuous backup').waitFor()
+  expect(await page.getByText('Continuous backup:').innerText()).toContain(
+    'revision 7 · no writer · failing on default · 1 gap',
+  )
+})
+
 test('a draft survives a server restart', async () => {
   await using folder = await temporaryFolder('browser')
   const before = await serveKeys({ key: 'old' }, '--data-dir', folder.path)

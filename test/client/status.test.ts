@@ -1,16 +1,17 @@
 import { expect, test } from 'vitest'
+import { describeArchive } from '../../src/base/archive-summary.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { clusterStatusOf } from '../../src/client/operations/cluster-status.js'
 import { readStatus } from '../../src/client/operations/status.js'
-import { Member, StatusResponse } from '../../src/wire/index.js'
+import { ArchiveStatus, Member, StatusResponse } from '../../src/wire/index.js'
 import { ServedClient, ways } from './client-fixture.js'
 
 test.each(ways)('reports a healthy member (%s)', async (way) => {
   await using served = await ServedClient.create(way, { name: 'one' })
   const { client } = served
   const revision = await client.put('a', 'b')
-  const { healthy, problems, members } = await client.status()
-  expect([healthy, problems]).toEqual([true, []])
+  const { healthy, problems, members, archive } = await client.status()
+  expect([healthy, problems, archive]).toEqual([true, [], undefined])
   expect(members).toMatchObject([
     { name: 'one', role: 'leader', leader: members[0]?.id, revision, alarms: [] },
   ])
@@ -59,4 +60,39 @@ test('lists every reason why a cluster is unhealthy', () => {
     'members disagree on the leader: a, d',
     'alarm CORRUPT is active on member d',
   ])
+})
+
+test.each([
+  ['up to date, revision 7, writer: b', { lagMs: 900 }, { writing: true, archivedRevision: 7 }],
+  [
+    '1 min 30 s behind, revision 5, no writer, failing on b, 3 failures, 1 gap',
+    { lagMs: 90_000, archivedRevision: 5, failures: 1 },
+    { lagMs: 80_000, failing: true, failures: 2, gaps: 1 },
+  ],
+  // The writer is cut off, and knows of no new changes.
+  [
+    '9 s behind, revision 5, no writer',
+    { lagMs: 9000 },
+    { writing: true, archivedRevision: 5, leader: 0n },
+  ],
+  ['no archived revision known, no writer', {}, {}],
+])('continuous backup beside an older member: %s', async (expected, ...archives) => {
+  const members = ['a', 'b', 'old'].map((name, at) =>
+    Member.create({ id: BigInt(at), name, clientUrls: [`http://${name}`] }),
+  )
+  const at = (endpoint: string) => {
+    const own = members.findIndex(({ clientUrls }) => clientUrls[0] === endpoint)
+    const header = { clusterId: 1n, memberId: BigInt(own) }
+    const call = async ({ path }: { path: string }) => {
+      const archive = archives[own]
+      if (!path.endsWith('GetClusterStatus')) {
+        return { header, members, leader: 1n, errors: [], ...archive }
+      }
+      return { members: [{ ...header, archive: archive && ArchiveStatus.create(archive) }] }
+    }
+    return { call, close: () => {} }
+  }
+  const rpc = { endpoints: ['http://old'], at } as never
+  const { archive } = await readStatus({ rpc, clock: systemClock })
+  expect(archive && describeArchive(archive).join(', ')).toBe(expected)
 })

@@ -1,3 +1,4 @@
+import { describeArchive } from '../../base/archive-summary.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { systemClock } from '../../base/time/clock.js'
 import { type ClusterStatus, readStatus } from '../../client/index.js'
@@ -25,7 +26,9 @@ export async function runStatus(command: Subcommand, process: CommandProcess): P
     const timeoutMs = flags.duration('command-timeout') ?? flags.duration('dial-timeout')
     return readStatus({ rpc, clock: systemClock }, { timeoutMs })
   })
-  const lines = command.flags.has('json') ? [JSON.stringify(status)] : tableOf(status)
+  const lines = command.flags.has('json')
+    ? [JSON.stringify(status)]
+    : [...tableOf(status), ...archiveLines(status)]
   for (const line of lines) printLine(process.stdout, line)
   for (const problem of status.problems) printProblem(process.stderr, problem)
   await drained(process.stdout)
@@ -55,6 +58,11 @@ function tableOf({ members }: ClusterStatus): string[] {
       .join('  ')
       .trimEnd(),
   )
+}
+
+function archiveLines({ archive }: ClusterStatus): string[] {
+  if (archive === undefined) return []
+  return ['', escapeControls(`continuous backup: ${describeArchive(archive).join(', ')}`)]
 }
 
 function sizeOf(bytes: number): string {

@@ -1,5 +1,6 @@
+import { type ArchiveSummary, summarizeArchive } from '../../base/archive-summary.js'
 import { toHexId } from '../../base/ids.js'
-import type { Member, StatusResponse } from '../../wire/index.js'
+import type { ArchiveStatus, Member, StatusResponse } from '../../wire/index.js'
 
 export interface ClusterStatus {
   /** In hexadecimal, like all IDs here. */
@@ -10,6 +11,8 @@ export interface ClusterStatus {
   readonly problems: readonly string[]
   /** Sorted by name. */
   readonly members: readonly MemberStatus[]
+  /** Present if continuous backup is on. It does not affect `healthy`. */
+  readonly archive?: ArchiveSummary
 }
 
 /** The Raft fields are undefined if the member is unreachable. */
@@ -38,6 +41,7 @@ export interface MemberStatus {
 export interface MemberReport {
   readonly member: Member
   readonly status?: StatusResponse
+  readonly archive?: ArchiveStatus | undefined
   readonly error?: string
 }
 
@@ -69,7 +73,13 @@ export function clusterStatusOf(
   for (const [id, names] of alarms) {
     for (const name of names) problems.push(`alarm ${name} is active on member ${nameOf(id)}`)
   }
-  return { clusterId: toHexId(clusterId), healthy: problems.length === 0, problems, members }
+  const archive = summarizeArchive(
+    reports.flatMap(({ member, status, archive }) =>
+      archive ? { ...archive, name: nameOf(toHexId(member.id)), hasLeader: !!status?.leader } : [],
+    ),
+  )
+  const healthy = problems.length === 0
+  return { clusterId: toHexId(clusterId), healthy, problems, members, ...(archive && { archive }) }
 }
 
 function memberStatusOf(

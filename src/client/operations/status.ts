@@ -1,9 +1,10 @@
 import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
+import { getClusterStatusMethod } from '../../wire/generated/admin-service.js'
 import { memberListMethod } from '../../wire/generated/cluster-service.js'
 import { statusMethod } from '../../wire/generated/maintenance-service.js'
-import type { Member, MemberListResponse, StatusResponse } from '../../wire/index.js'
+import type { ArchiveStatus, Member, MemberListResponse, StatusResponse } from '../../wire/index.js'
 import type { Method, Rpc } from '../transport/rpc.js'
 import { checkOptions } from '../values.js'
 import { type ClusterStatus, clusterStatusOf, type MemberReport } from './cluster-status.js'
@@ -95,7 +96,7 @@ class Survey {
       const status = await this.#statusAt(endpoint)
       const { header } = status
       if (header?.memberId === member.id && header.clusterId === clusterId)
-        return { member, status }
+        return { member, status, archive: await this.#archiveAt(endpoint, member.id) }
       throw new MetastoreError('unreachable', `another server responds at ${endpoint}`)
     }
     try {
@@ -110,6 +111,17 @@ class Survey {
     const status = this.#statuses.get(endpoint) ?? this.#call(endpoint, statusMethod)
     this.#statuses.set(endpoint, status)
     return status
+  }
+
+  /** Each member is asked about itself, because an older member would drop its peers' field. */
+  async #archiveAt(endpoint: string, id: bigint): Promise<ArchiveStatus | undefined> {
+    try {
+      const { members } = await this.#call(endpoint, getClusterStatusMethod)
+      return members.find(({ memberId }) => memberId === id)?.archive
+    } catch {
+      // etcd lacks the method, and a learner rejects it.
+      return undefined
+    }
   }
 
   async #call<Request, Response>(

@@ -57,6 +57,15 @@ export interface MemberStatus {
   /** Undefined if the member is unreachable. */
   readonly status?: Status
   readonly certificates?: readonly CertificateStatus[]
+  /** Undefined without continuous backup. */
+  readonly archive?: {
+    readonly writing?: boolean
+    readonly failing?: boolean
+    readonly archived_revision?: string
+    readonly lag_ms?: string
+    readonly failures?: string
+    readonly gaps?: string
+  }
 }
 
 export interface KeyEntry {

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
-import { formatBytes, formatCount, formatId, formatSeconds } from '../base/format.js'
+import { formatSeconds } from '../../base/time/durations.js'
+import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
 import type { CertificateStatus, Member, MemberStatus, Status } from '../base/messages.js'
 

@@ -1,7 +1,9 @@
 import { useState } from 'preact/hooks'
+import { describeArchive } from '../../base/archive-summary.js'
 import { formatBytes, formatCount, formatMs, formatRate } from '../base/format.js'
 import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
 import type { Member, RangeResponse, Status } from '../base/messages.js'
+import { archiveOf, archiveProblems } from './archive.js'
 import { Members, type MembersProps, nameOf, problemsOf, useMembers } from './members.js'
 import type { Sample, Samples } from './metrics.js'
 import { Plot } from './plot.js'
@@ -35,11 +37,13 @@ export function Overview({ samples }: { readonly samples: Samples }) {
 
 function Health({ status, members, samples }: MembersProps & { readonly samples: Samples }) {
   const alarms = (status.errors ?? []).map((error) => describeAlarm(error, members, samples))
+  const archive = archiveOf(members)
   const problems = [
     ...alarms,
     ...problemsOf(members),
     ...partitionProblems(samples),
     ...historyProblems(samples),
+    ...(archive ? archiveProblems(archive) : []),
   ]
   const leader = members.find(({ ID }) => ID === status.leader)
   const lead = leader === undefined ? 'no leader' : `leader: ${nameOf(leader)}`
@@ -54,6 +58,7 @@ function Health({ status, members, samples }: MembersProps & { readonly samples:
       ))}
       {/* Reserve the space to avoid a layout shift. */}
       <p>{members.length === 0 ? '\u00a0' : `${size} · ${lead} · term ${status.raftTerm}`}</p>
+      {archive && <p>Continuous backup: {describeArchive(archive).join(' · ')}</p>}
     </section>
   )
 }

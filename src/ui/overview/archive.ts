@@ -1,0 +1,33 @@
+import { type ArchiveSummary, summarizeArchive } from '../../base/archive-summary.js'
+import { formatSeconds } from '../../base/time/durations.js'
+import { type KnownMember, nameOf } from './members.js'
+
+/** A lag of a few upload intervals is normal. */
+const warningLagSeconds = 60
+
+/** Returns undefined if continuous backup is off. */
+export function archiveOf(members: readonly KnownMember[]): ArchiveSummary | undefined {
+  const reports = members.flatMap((member) => {
+    const { archive, status } = member.response ?? {}
+    if (archive === undefined) return []
+    return {
+      name: nameOf(member),
+      hasLeader: (status?.leader ?? '0') !== '0',
+      writing: archive.writing ?? false,
+      failing: archive.failing ?? false,
+      archivedRevision: Number(archive.archived_revision ?? 0),
+      lagMs: Number(archive.lag_ms ?? 0),
+      failures: Number(archive.failures ?? 0),
+      gaps: Number(archive.gaps ?? 0),
+    }
+  })
+  return summarizeArchive(reports)
+}
+
+export function archiveProblems({ lagSeconds, failing }: ArchiveSummary): string[] {
+  const lag = `Continuous backup is ${formatSeconds(Math.ceil(lagSeconds))} behind.`
+  return [
+    ...(lagSeconds > warningLagSeconds ? [lag] : []),
+    ...failing.map((name) => `${name} cannot write the continuous backup. See its log.`),
+  ]
+}
