@@ -11,6 +11,7 @@ export default defineConfig({
       'test/kubernetes/**',
       'test/package/**',
       'test/power-loss/**',
+      'test/s3/**',
       'test/upgrade/clusters/**',
       'node_modules/**',
     ],
