@@ -36,6 +36,10 @@ const storedFormats = {
   backupRecords: { name: 'backup records', introducedIn: { 1: '0.2.1' } },
   /** A bucket in a backup. etcd and releases before 0.3.0 ignore it. It stays at 1 without uncertain times. */
   backupRevisionInfo: { name: 'backup revision info', introducedIn: { 1: '0.3.0', 2: '0.4.0' } },
+  /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
+  archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
+  archiveRun: { name: 'run manifest', introducedIn: { 1: '0.4.0' } },
+  archiveBase: { name: 'base manifest', introducedIn: { 1: '0.4.0' } },
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */
   etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */

@@ -1,0 +1,37 @@
+export { listBaseSnapshots, readApplyState, verifyBase } from './bases.js'
+export { type Catalogue, type Gap, type Period, readCatalogue, type Timeline } from './catalogue.js'
+export type { ArchiveFile } from './envelope.js'
+export {
+  type BaseManifest,
+  decodeBase,
+  decodeRun,
+  encodeBase,
+  encodeRun,
+  type RunManifest,
+  runIdOf,
+} from './manifests.js'
+export {
+  newWriterId,
+  type Origin,
+  parseSegmentKey,
+  type RunId,
+  snapshotDateMs,
+  snapshotName,
+  timelineOf,
+} from './names.js'
+export { type Plan, type Point, planPeriod, planRestore } from './plan.js'
+export { describePosition, type Position, type RecordedHash } from './position.js'
+export { readEntries } from './read-entries.js'
+export { applyRetention } from './retention.js'
+export {
+  type ArchivedEntry,
+  type Compress,
+  compressInline,
+  compressInThreadPool,
+  decodeSegment,
+  encodeSegment,
+  maxRunSegments,
+  type Segment,
+  segmentTargetBytes,
+} from './segment.js'
+export { findTip, type Tip } from './tip.js'

@@ -1,0 +1,97 @@
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Target } from '../target/index.js'
+import type { BaseManifest } from './manifests.js'
+import { type SegmentId, segmentKey } from './names.js'
+import { isPast, lastRestorable, type Plan } from './plan.js'
+import { areCompatible, type Position } from './position.js'
+import type { Segment } from './segment.js'
+import { ArchiveReader, type Stretch } from './survey.js'
+
+const prefetchedSegments = 8
+
+/**
+ * Yields the entries that follow `base`, without a hole or a repetition, until the segment that
+ * holds the plan's point. If a segment is damaged or missing, another one with the same entries
+ * takes its place.
+ * @throws `data-corrupt`, naming the last point that can be restored, if there is none
+ */
+export async function* readEntries(
+  target: Target,
+  { timeline, point, through }: Plan,
+  base: BaseManifest,
+  signal?: AbortSignal,
+): AsyncGenerator<Segment> {
+  const reader = new ArchiveReader(target, signal)
+  let at = base.position
+  const isDone = () => at.index >= through.index || isPast(at, point)
+  while (!isDone()) {
+    const from = at
+    let fault = `the archive has a gap (log entry ${at.index + 1} is missing)`
+    for (const stretch of timeline.stretches) {
+      if (stretch.afterIndex > at.index || stretch.last.index <= at.index) continue
+      const end = stretch.last.index < through.index ? stretch.last : through
+      for await (const segment of follow(reader, stretch, at, end)) {
+        if (typeof segment === 'string') {
+          fault = segment
+          continue
+        }
+        yield segment
+        at = segment.last
+        if (isDone()) return
+      }
+      if (at !== from) break
+    }
+    if (at === from) throw new MetastoreError('data-corrupt', `${fault}; ${lastRestorable(at)}`)
+  }
+}
+
+/** Yields one run's segments between two positions, or what is wrong with them, up to a hole. */
+async function* follow(
+  reader: ArchiveReader,
+  { run }: Stretch,
+  from: Position,
+  end: Position,
+): AsyncGenerator<Segment | string> {
+  const ids = (await reader.listRun(run)).segments.filter(
+    ({ firstIndex, last }) => last.index > from.index && firstIndex <= end.index,
+  )
+  const fetching = new Map<SegmentId, Promise<Buffer>>()
+  let at = from
+  try {
+    for (const [place, id] of ids.entries()) {
+      if (id.firstIndex > at.index + 1 || at.index >= end.index) return
+      for (const next of ids.slice(place, place + prefetchedSegments)) {
+        if (fetching.has(next)) continue
+        const bytes = reader.fetch(next)
+        // A failure matters only if the segment turns out to be needed.
+        bytes.catch(() => {})
+        fetching.set(next, bytes)
+      }
+      const segment = await reader.decode(id, fetching.get(id) as Promise<Buffer>)
+      fetching.delete(id)
+      if (id.last.index <= at.index) continue
+      if (!('entries' in segment)) yield segment.message
+      else if (!continues(segment, at)) yield `${segmentKey(id)} belongs to another history`
+      else {
+        const trimmed = trim(segment, at, end)
+        yield trimmed
+        at = trimmed.last
+      }
+    }
+  } finally {
+    await Promise.allSettled(fetching.values())
+  }
+}
+
+function continues({ after, last, entries }: Segment, at: Position): boolean {
+  const term = entries[at.index - after.index - 1]?.term ?? after.term
+  return term === at.term && areCompatible(after, at) && areCompatible(at, last)
+}
+
+function trim(segment: Segment, after: Position, end: Position): Segment {
+  const last = end.index < segment.last.index ? end : segment.last
+  const offset = segment.after.index
+  const entries = segment.entries.slice(after.index - offset, last.index - offset)
+  const hashes = segment.hashes.filter(({ index }) => index <= last.index)
+  return { run: segment.run, after, last, entries, hashes }
+}

@@ -1,0 +1,190 @@
+import { hasCode } from '../../base/errors/errors.js'
+import type { Target } from '../target/index.js'
+import { isOwnSnapshot, verifyBase } from './bases.js'
+import { ancestryOf, contentsOf, findHistories, type History, writersOf } from './histories.js'
+import type { BaseManifest } from './manifests.js'
+import {
+  baseKey,
+  type Origin,
+  parseSegmentName,
+  type RunId,
+  runFolder,
+  runKey,
+  runManifestName,
+  snapshotDateMs,
+} from './names.js'
+import { ArchiveReader, inParallel, type Listing, type Survey } from './survey.js'
+
+export interface RetentionOptions {
+  readonly target: Target
+  /** The caller. Only files of its history are deleted. */
+  readonly origin: Origin
+  readonly retentionMs: number
+  /** The interval between scheduled snapshots. */
+  readonly everyMs: number
+  readonly nowMs: number
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface RetentionResult {
+  /** The names of the deleted snapshots. */
+  readonly snapshots: string[]
+  readonly segments: number
+  /** What is wrong with each base that failed verification. Older files were kept in its place. */
+  readonly damaged: string[]
+}
+
+/** Whether a writer's file that ends at `index` may be deleted, given that it is old enough. */
+type IsOwn = (writer: string, index: number) => boolean
+
+/**
+ * Deletes what precedes the *anchor*: the newest intact base that is older than the retention
+ * period. Nothing after the anchor depends on those files, so any step can be the last, and several
+ * members can do this at once.
+ */
+export async function applyRetention(options: RetentionOptions): Promise<RetentionResult> {
+  const { target, origin, signal } = options
+  const reader = new ArchiveReader(target, signal)
+  const listing = await reader.list()
+  const survey = await reader.survey(listing, origin.timeline)
+  const histories = await findHistories(reader, survey)
+  const history = histories.find((each) => each.has(origin.writer) && isWhole(each, survey, origin))
+  const damaged: string[] = []
+  const bases = history === undefined ? [] : contentsOf(survey, history).bases
+  const anchor = await findAnchor(bases, listing, options, damaged)
+  if (history === undefined || anchor === undefined) return { snapshots: [], segments: 0, damaged }
+
+  const others = [
+    ...histories.filter((each) => each !== history),
+    ...clones(survey, origin, anchor),
+  ]
+  const isOwn: IsOwn = (writer, index) =>
+    index <= (history.get(writer)?.index ?? -1) &&
+    others.every((other) => index > (other.get(writer)?.index ?? -1))
+  const expired = bases
+    .slice(0, bases.indexOf(anchor))
+    .filter(({ writer, position }) => isOwn(writer, position.index))
+  const snapshots = await deleteBases(expired, listing, options)
+  let segments = 0
+  for (const run of survey.runs) {
+    // The caller may still be writing to its last run.
+    const isOpen = run === survey.runs.findLast(({ writer }) => writer === origin.writer)
+    segments += await trimRun(run, anchor.position.index, isOwn, isOpen, options)
+  }
+  return { snapshots, segments, damaged }
+}
+
+function isWhole(history: History, survey: Survey, { writer }: Origin): boolean {
+  const end = writersOf(survey).find((each) => each.writer === writer)?.end
+  return end !== undefined && end.index <= (history.get(writer)?.index ?? -1)
+}
+
+/**
+ * A base must be old by the clock, and also by the snapshots that followed it, each of which counts
+ * for at most one interval. A clock that jumps ahead, or a long outage, therefore ages the archive
+ * by one interval at most.
+ */
+async function findAnchor(
+  bases: readonly BaseManifest[],
+  { files }: Listing,
+  { target, retentionMs, everyMs, nowMs, signal }: RetentionOptions,
+  damaged: string[],
+): Promise<BaseManifest | undefined> {
+  let ageMs = 0
+  let laterMs: number | undefined
+  for (const base of bases.toReversed()) {
+    const dateMs = dateOf(base)
+    ageMs += Math.min(Math.max((laterMs ?? dateMs) - dateMs, 0), everyMs)
+    laterMs = dateMs
+    if (ageMs < retentionMs || nowMs - dateMs < retentionMs || !files.has(base.snapshot)) continue
+    try {
+      await verifyBase(target, base, signal)
+      return base
+    } catch (error) {
+      if (!hasCode(error, 'data-corrupt')) throw error
+      damaged.push(error.message)
+    }
+  }
+  return undefined
+}
+
+/**
+ * A clone of the cluster that is far behind in the log looks like an earlier period, except that
+ * its files are newer than the anchor.
+ */
+function clones(survey: Survey, origin: Origin, anchor: BaseManifest): History[] {
+  const ancestry = ancestryOf(survey, origin.writer)
+  return writersOf(survey)
+    .filter(({ writer, own, end }) => {
+      if (end.index >= anchor.position.index) return false
+      if (end.index <= (ancestry.get(writer)?.index ?? -1)) return false
+      return Math.max(end.timeMs, ...own.bases.map(dateOf)) > dateOf(anchor)
+    })
+    .map(({ writer }) => ancestryOf(survey, writer))
+}
+
+/** Deletes each manifest last, because it is the proof that the other files are ours. */
+async function deleteBases(
+  expired: readonly BaseManifest[],
+  { files, bases }: Listing,
+  { target, origin, signal }: RetentionOptions,
+): Promise<string[]> {
+  const expiredKeys = new Set(expired.map(baseKey))
+  const kept = bases.filter((base) => !expiredKeys.has(baseKey(base)))
+  const recordsOf = (snapshot: string) => `${snapshot}.records`
+  const hasRecords = ({ snapshot }: { snapshot: string }) =>
+    files.has(snapshot) && files.has(recordsOf(snapshot))
+  // Segments have no topic records, so the last copy of those stays, as a plain snapshot.
+  const lastRecords = kept.some((base) => base.timeline === origin.timeline && hasRecords(base))
+    ? undefined
+    : expired.findLast(hasRecords)
+  const deleted: string[] = []
+  for (const base of expired) {
+    const { snapshot } = base
+    const isNeeded = base === lastRecords || kept.some((other) => other.snapshot === snapshot)
+    if (!isNeeded && (await isOwnSnapshot(target, base, signal))) {
+      await target.delete(snapshot, { signal })
+      deleted.push(snapshot)
+    }
+    if (files.has(recordsOf(snapshot)) && (await target.size(snapshot, { signal })) === undefined) {
+      await target.delete(recordsOf(snapshot), { signal })
+    }
+    await target.delete(baseKey(base), { signal })
+  }
+  return deleted
+}
+
+/**
+ * Deletes a run's segments that end before `index`, and the run if none is left. The segment that
+ * ends at the anchor stays, so that the next writer of an idle cluster can compare its last entry.
+ */
+async function trimRun(
+  run: RunId,
+  index: number,
+  isOwn: IsOwn,
+  isOpen: boolean,
+  { target, signal }: RetentionOptions,
+): Promise<number> {
+  if (run.afterIndex >= index) return 0
+  const folder = runFolder(run)
+  const names = await target.list(folder, { signal })
+  const segments = names.flatMap((name) => {
+    // A crash can leave a temporary file in a directory.
+    const id = parseSegmentName(run, name.replace(/\.[\da-f]+\.part$/, ''))
+    return id === undefined ? [] : { name, lastIndex: id.last.index, firstIndex: id.firstIndex }
+  })
+  const expired = segments.filter(
+    ({ firstIndex, lastIndex }) =>
+      lastIndex < index && isOwn(run.writer, firstIndex) && isOwn(run.writer, lastIndex),
+  )
+  await inParallel(expired, ({ name }) => target.delete(`${folder}/${name}`, { signal }))
+  if (expired.length === segments.length && !isOpen && isOwn(run.writer, run.afterIndex)) {
+    if (names.includes(runManifestName)) await target.delete(runKey(run), { signal })
+    await target.delete(folder, { signal })
+  }
+  return expired.length
+}
+
+function dateOf({ snapshot }: BaseManifest): number {
+  return snapshotDateMs(snapshot) ?? 0
+}

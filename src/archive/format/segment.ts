@@ -1,0 +1,116 @@
+import { promisify } from 'node:util'
+import { constants, deflateRaw, deflateRawSync, inflateRawSync } from 'node:zlib'
+import * as v from 'valibot'
+import { invariant, messageOf } from '../../base/errors/errors.js'
+import { type ArchiveFile, damaged, openBody, openHeader, seal } from './envelope.js'
+import { parseSegmentKey, type RunId, segmentKey } from './names.js'
+import {
+  countSchema,
+  hashesSchema,
+  type Position,
+  positionSchema,
+  type RecordedHash,
+} from './position.js'
+
+export interface ArchivedEntry {
+  readonly index: number
+  readonly term: number
+  /** The encoded command, or empty if the entry has none. */
+  readonly data: Uint8Array
+}
+
+export interface Segment {
+  readonly run: RunId
+  /** The position before the first entry. */
+  readonly after: Position
+  readonly last: Position
+  /** Every entry in between, and at least one. */
+  readonly entries: readonly ArchivedEntry[]
+  /** Of the state at these entries or at earlier ones. */
+  readonly hashes: readonly RecordedHash[]
+}
+
+/** A run fits in about one page of an S3 listing. */
+export const maxRunSegments = 1000
+/** Where a writer cuts a segment, before compression. A larger entry gets a segment of its own. */
+export const segmentTargetBytes = 4 * 1024 * 1024
+/** The most that a reader decompresses. */
+const maxSegmentBytes = 1024 * 1024 * 1024
+
+/** A 48-bit term and a 32-bit length. */
+const entryHeaderBytes = 10
+
+/** Produces raw DEFLATE data. */
+export type Compress = (bytes: Buffer) => Buffer | Promise<Buffer>
+
+const level = constants.Z_BEST_SPEED
+
+/** Large chunks, because each one is a round trip to the thread pool. */
+export const compressInThreadPool: Compress = (bytes) =>
+  promisify(deflateRaw)(bytes, { level, chunkSize: Math.min(bytes.length + 1024, 1024 * 1024) })
+
+/** For simulations, which must not depend on the timing of threads. */
+export const compressInline: Compress = (bytes) => deflateRawSync(bytes, { level })
+
+const headerSchema = v.object({
+  after: positionSchema,
+  hashes: hashesSchema,
+  entryBytes: v.pipe(countSchema, v.minValue(entryHeaderBytes), v.maxValue(maxSegmentBytes)),
+})
+
+export async function encodeSegment(segment: Segment, compress: Compress): Promise<ArchiveFile> {
+  const { run, after, last, entries, hashes } = segment
+  const key = segmentKey({ run, firstIndex: after.index + 1, last })
+  invariant(parseSegmentKey(key) !== undefined, `invalid segment name ${key}`)
+  invariant(isComplete(segment), `the entries of ${key} do not match its name`)
+  const entryBytes = entries.reduce((sum, { data }) => sum + entryHeaderBytes + data.length, 0)
+  const header = v.parse(headerSchema, { after, hashes, entryBytes })
+  const body = Buffer.allocUnsafe(entryBytes)
+  let offset = 0
+  for (const { term, data } of entries) {
+    offset = body.writeUIntLE(term, offset, 6)
+    offset = body.writeUInt32LE(data.length, offset)
+    body.set(data, offset)
+    offset += data.length
+  }
+  return seal('archiveSegment', key, header, await compress(body))
+}
+
+/** @throws `data-corrupt`, or `program-too-old` for a newer version */
+export function decodeSegment(key: string, bytes: Buffer): Segment {
+  const { after, hashes, entryBytes } = openHeader('archiveSegment', { key, bytes }, headerSchema)
+  const id = parseSegmentKey(key)
+  if (id?.firstIndex !== after.index + 1) throw damaged(key, 'invalid header')
+  const body = inflate(key, openBody({ key, bytes }), entryBytes)
+  const entries: ArchivedEntry[] = []
+  let offset = 0
+  for (let index = id.firstIndex; index <= id.last.index; index++) {
+    const start = offset + entryHeaderBytes
+    if (start > body.length) break
+    const term = body.readUIntLE(offset, 6)
+    offset = start + body.readUInt32LE(offset + 6)
+    entries.push({ index, term, data: body.subarray(start, offset) })
+  }
+  const segment = { run: id.run, after, last: id.last, entries, hashes }
+  if (offset !== body.length || !isComplete(segment)) {
+    throw damaged(key, 'its entries do not match its name')
+  }
+  return segment
+}
+
+function isComplete({ after, last, entries }: Segment): boolean {
+  return (
+    entries.length === last.index - after.index &&
+    entries.at(-1)?.term === last.term &&
+    entries.every(({ index }, at) => index === after.index + 1 + at)
+  )
+}
+
+function inflate(key: string, compressed: Buffer, maxOutputLength: number): Buffer {
+  try {
+    const chunkSize = Math.min(maxOutputLength, segmentTargetBytes * 2) + 64
+    return inflateRawSync(compressed, { maxOutputLength, chunkSize })
+  } catch (error) {
+    throw damaged(key, messageOf(error))
+  }
+}

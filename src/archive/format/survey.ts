@@ -1,0 +1,193 @@
+import { hasCode, type MetastoreError } from '../../base/errors/errors.js'
+import type { Target } from '../target/index.js'
+import { asMissing } from './bases.js'
+import {
+  type BaseManifest,
+  decodeBase,
+  decodeRun,
+  maxManifestHeaderBytes,
+  type RunManifest,
+} from './manifests.js'
+import {
+  archiveFolder,
+  type BaseId,
+  baseKey,
+  parseBaseName,
+  parseRunName,
+  parseSegmentName,
+  type RunId,
+  runFolder,
+  runKey,
+  runManifestName,
+  type SegmentId,
+  segmentKey,
+} from './names.js'
+import type { Position } from './position.js'
+import { decodeSegment, type Segment } from './segment.js'
+
+/** Segments of one run without a hole. Their names are listed again when they are needed. */
+export interface Stretch {
+  readonly run: RunId
+  readonly afterIndex: number
+  readonly last: Position
+  readonly segments: number
+}
+
+/** The files of one timeline. Its size depends on the number of runs, not of segments. */
+export interface Survey {
+  readonly timeline: string
+  readonly runs: readonly RunId[]
+  readonly manifests: readonly RunManifest[]
+  readonly stretches: readonly Stretch[]
+  /** Oldest first, including those whose snapshot is missing. */
+  readonly bases: readonly BaseManifest[]
+  readonly problems: readonly string[]
+}
+
+export interface Listing {
+  readonly runs: readonly RunId[]
+  readonly bases: readonly BaseId[]
+  /** The names at the target's top level. */
+  readonly files: ReadonlySet<string>
+}
+
+const concurrentRequests = 8
+
+/** Reads and lists the files of an archive, and ignores all others. */
+export class ArchiveReader {
+  readonly #target: Target
+  readonly #signal: AbortSignal | undefined
+
+  constructor(target: Target, signal: AbortSignal | undefined) {
+    this.#target = target
+    this.#signal = signal
+  }
+
+  /** Lists manifests before snapshots, the reverse of the order in which they are written. */
+  async list(): Promise<Listing> {
+    const names = await this.#target.list(archiveFolder, { signal: this.#signal })
+    return {
+      runs: names.flatMap((name) => parseRunName(name) ?? []),
+      bases: names.flatMap((name) => parseBaseName(name) ?? []),
+      files: new Set(await this.#target.list('', { signal: this.#signal })),
+    }
+  }
+
+  /** `select` chooses the runs to read, given the bases. */
+  async survey(
+    listing: Listing,
+    timeline: string,
+    select: (runs: RunId[], bases: readonly BaseManifest[]) => RunId[] = (runs) => runs,
+  ): Promise<Survey> {
+    const problems: string[] = []
+    const bases: BaseManifest[] = []
+    const isOwn = (id: BaseId | RunId) => id.timeline === timeline
+    await inParallel(listing.bases.filter(isOwn), async (id) => {
+      const base = await this.#manifest(baseKey(id), decodeBase, problems)
+      if (base !== undefined) bases.push(base)
+    })
+    bases.sort((a, b) => a.position.index - b.position.index || compareNames(a, b))
+    const runs = select(listing.runs.filter(isOwn), bases)
+    const found = await inParallel(runs, async (run) => {
+      const { segments, hasManifest } = await this.listRun(run)
+      const manifest = hasManifest
+        ? await this.#manifest(runKey(run), decodeRun, problems)
+        : undefined
+      return { manifest, stretches: stretchesOf(segments) }
+    })
+    return {
+      timeline,
+      runs,
+      manifests: found.flatMap(({ manifest }) => manifest ?? []),
+      stretches: found.flatMap(({ stretches }) => stretches),
+      bases,
+      problems: problems.sort(),
+    }
+  }
+
+  /** Returns the segments in order of their first entry. */
+  async listRun(run: RunId): Promise<{ segments: SegmentId[]; hasManifest: boolean }> {
+    const names = await this.#target.list(runFolder(run), { signal: this.#signal })
+    return {
+      segments: names.flatMap((name) => parseSegmentName(run, name) ?? []),
+      hasManifest: names.includes(runManifestName),
+    }
+  }
+
+  /** Returns the error if the segment is damaged or missing, and throws any other. */
+  async segment(id: SegmentId): Promise<Segment | MetastoreError> {
+    return this.decode(id, this.fetch(id))
+  }
+
+  fetch(id: SegmentId): Promise<Buffer> {
+    const key = segmentKey(id)
+    return this.#target.get(key, { signal: this.#signal }).catch(asMissing(key))
+  }
+
+  /** Like {@link segment}, for one that is already being fetched. */
+  async decode(id: SegmentId, bytes: Promise<Buffer>): Promise<Segment | MetastoreError> {
+    try {
+      return decodeSegment(segmentKey(id), await bytes)
+    } catch (error) {
+      if (hasCode(error, 'data-corrupt')) return error
+      throw error
+    }
+  }
+
+  /** Returns an intact segment of the run that holds the entry `index`, if there is one. */
+  async segmentAt(run: RunId, index: number): Promise<Segment | undefined> {
+    for (const id of (await this.listRun(run)).segments) {
+      if (id.firstIndex > index || id.last.index < index) continue
+      const segment = await this.segment(id)
+      if ('entries' in segment) return segment
+    }
+    return undefined
+  }
+
+  async #manifest<Manifest>(
+    key: string,
+    decode: (key: string, bytes: Buffer) => Manifest,
+    problems: string[],
+  ): Promise<Manifest | undefined> {
+    try {
+      const options = { length: maxManifestHeaderBytes, signal: this.#signal }
+      return decode(key, await this.#target.get(key, options))
+    } catch (error) {
+      if (hasCode(error, 'data-corrupt')) problems.push(error.message)
+      // Retention may have deleted it since the listing.
+      else if (!hasCode(error, 'backup-not-found')) throw error
+      return undefined
+    }
+  }
+}
+
+function compareNames(a: BaseId, b: BaseId): number {
+  return a.snapshot < b.snapshot ? -1 : Number(a.snapshot > b.snapshot)
+}
+
+function stretchesOf(segments: readonly SegmentId[]): Stretch[] {
+  const stretches: Stretch[] = []
+  for (const { run, firstIndex, last } of segments) {
+    const open = stretches.at(-1)
+    if (open === undefined || firstIndex > open.last.index + 1) {
+      stretches.push({ run, afterIndex: firstIndex - 1, last, segments: 1 })
+    } else if (last.index > open.last.index) {
+      stretches[stretches.length - 1] = { ...open, last, segments: open.segments + 1 }
+    }
+  }
+  return stretches
+}
+
+/** Like `map`, a few items at a time. After a failure, it waits for those in progress. */
+export async function inParallel<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
+  for (let at = 0; at < items.length; at += concurrentRequests) {
+    const batch = items.slice(at, at + concurrentRequests).map(work)
+    await Promise.allSettled(batch)
+    results.push(...(await Promise.all(batch)))
+  }
+  return results
+}
