@@ -22,9 +22,12 @@ test.each(modes)('%s is imported as the same keys (typed: %s)', async (format, i
   const isFlat = format === 'env' || format === 'properties'
   const typed = isFlat ? awkwardText.map((text) => JSON.stringify(text)) : typedValue(format)
   const roundTrip = fc.asyncProperty(keysWith(isTyped ? typed : awkwardText), async (drawn) => {
-    const pairs = drawn.map(([key, value], at) => [format === 'env' ? `V${at}` : key, value])
+    const pairs = drawn.map(([key, value], at) => {
+      return [format === 'env' ? `V${at}` : isFlat ? `${key}.${at}` : key, value]
+    })
     const { text } = await exported(format, pairs, isTyped)
-    const wanted = new Map(pairs.map((pair) => pair.map(fromText) as [string, string]))
+    const nameOf = (key = '') => fromText(isFlat ? key.replaceAll('/', '.') : key)
+    const wanted = new Map(pairs.map(([key, value = '']) => [nameOf(key), fromText(value)]))
     expect(await imported(format, text, isTyped)).toEqual(wanted)
   })
   await fc.assert(roundTrip, { numRuns: cases(100) })
@@ -32,7 +35,7 @@ test.each(modes)('%s is imported as the same keys (typed: %s)', async (format, i
 
 test.each([
   ['env', "DB_HOST='café 1'\nDB_PORT=80\nON='[1.10]'\n"],
-  ['properties', 'db/host=caf\\u00e9 1\ndb/port=80\non=[1.10]\n'],
+  ['properties', 'db.host=caf\\u00e9 1\ndb.port=80\non=[1.10]\n'],
   ['nested-yaml', 'db:\n  host: "café 1"\n  port: 80\n"on":\n  - 1.10\n'],
   ['toml', 'on = [1.10]\n\n[db]\nhost = "café 1"\nport = 80\n'],
 ] as const)('%s looks as people write it', async (format, text) => {
@@ -47,6 +50,7 @@ test.each([
   ['nested-yaml', { a: `${'['.repeat(64)}${']'.repeat(64)}` }, /"p\/a": nesting/],
   ['toml', { a: 'null', b: '[{"c":null}]' }, /"p\/a", "p\/b": TOML has no null/],
   ['properties', { '': '', a: '\0' }, /"p\/a": binary.*; "p\/": .*empty/],
+  ['properties', { 'a.b': '', 'a/b': '' }, /"p\/a.b", "p\/a\/b": .*collide as a\.b/],
   ['env', { 'a-b': '', 'a/b': '', c: '"\\u0000"' }, /"p\/a-b", "p\/a\/b": .*A_B; "p\/c": .*NUL/],
   ['env', { optind: 'a[$(date)]', seconds: '5' }, /env: "p\/optind": .*as code$/],
 ] as const)('%s rejects %j', async (format, values, message) => {
