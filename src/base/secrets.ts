@@ -53,6 +53,7 @@ interface Span {
 
 /** Closing quotes are optional, so that malformed text also takes linear time. */
 const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{},:]|[^ \t\r\n"[\]{},:]+/gs
+const pairNames = /^"(?:name|key)"$/
 const settingNames = /^([ \t]*)(?:export |- )?["']?([\w.-]{1,200})["']?[ \t]*[=:][ \t]*/gm
 const privateKeys = /-----BEGIN [A-Z\d ]{0,40}PRIVATE KEY.*?(?:-----END [A-Z\d ]{0,60}-----|$)/dgs
 const urlPasswords = /:\/\/[^ \t\r\n/:"]*:([^ \t\r\n/"]+)@/dg
@@ -80,15 +81,44 @@ function* jsonSecrets(key: string, text: string): Generator<Span> {
 /** Finds `name = value` and `name: value` lines, each with the lines indented under it. */
 function* settingSecrets(text: string): Generator<Span> {
   let end = 0
-  for (const { 0: head, 1: indent = '', 2: name = '', index } of text.matchAll(settingNames)) {
-    if (index < end || !looksSecret(name)) continue
+  /** What a `name: DB_PASS` line calls the `value:` line after it. */
+  let label = ''
+  for (const { 0: head, 1: indent = '', 2: field = '', index } of text.matchAll(settingNames)) {
     const start = index + head.length
+    const name = field === 'value' ? label : field
+    label = field === 'name' ? (/^.*/.exec(text.slice(start, start + 200))?.[0] ?? '') : ''
+    if (index < end || !looksSecret(name)) continue
     const rest = /[\r\n]+([ \t]*)|$/g
     rest.lastIndex = start
     let next = rest.exec(text)
     while ((next?.[1]?.length ?? 0) > indent.length) next = rest.exec(text)
     end = next?.index ?? text.length
     if (end > start) yield { start, end, name }
+  }
+}
+
+/** Finds the `value` of JSON objects such as `{"name":"DB_PASS","value":"x"}`, in either order. */
+function* jsonPairSecrets(text: string): Generator<Span> {
+  const parents: { field?: string; name?: string; start?: number; value?: [number, number] }[] = []
+  let [previous, previousEnd] = ['', 0]
+  for (const { 0: token, index } of text.matchAll(jsonTokens)) {
+    const parent = parents.at(-1) ?? {}
+    if (previous === ':') {
+      if (parent.field === '"value"') parent.start = index
+      else if (pairNames.test(parent.field ?? '') && looksSecret(token)) parent.name = token
+    }
+    if (token === ':') parent.field = previous.toLowerCase()
+    else if (token === '{' || token === '[') parents.push({})
+    else if (token === ',' || token === '}' || token === ']') {
+      if (parent.field === '"value"') parent.value = [parent.start ?? index, previousEnd]
+      parent.field = ''
+      if (token !== ',') {
+        const { name, value } = parents.pop() ?? {}
+        if (name && value) yield { start: value[0], end: value[1], name, isJson: true }
+      }
+    }
+    previous = token
+    previousEnd = index + token.length
   }
 }
 
@@ -104,7 +134,7 @@ function findSecrets(key: string, value: string): Span[] {
   if (looksSecret(key)) return [{ start: 0, end: value.length, name: '' }]
   const isJson = /^(?:\ufeff|\xef\xbb\xbf)?\s*(?:\{|\[\s*[^\sa-zA-Z])/.test(value)
   const found = [
-    ...(isJson ? jsonSecrets(key, value) : settingSecrets(value)),
+    ...(isJson ? [...jsonSecrets(key, value), ...jsonPairSecrets(value)] : settingSecrets(value)),
     ...matchedSecrets(value, privateKeys),
     ...matchedSecrets(value, urlPasswords),
   ]
