@@ -28,6 +28,8 @@ export class ExportContent {
   readonly #format: ReturnType<typeof exportFormatOf> | 'raw'
   readonly #command: Subcommand
   readonly #stderr: CommandProcess['stderr']
+  /** Those of the last rendering, which `--watch` does not repeat. */
+  readonly #warnings = new Set<string>()
 
   /** @throws MetastoreError `configuration-invalid` */
   constructor(command: Subcommand, stderr: CommandProcess['stderr']) {
@@ -58,7 +60,14 @@ export class ExportContent {
     }
     if (format === 'raw') return { content: fromByteString(first.value), revision }
     if (isConfigFormat(format)) {
-      const text = await configFileText(entries, format, prefix, this.#command, this.#stderr)
+      const text = await configFileText(
+        entries,
+        format,
+        prefix,
+        this.#command,
+        this.#stderr,
+        this.#warnings,
+      )
       return { content: Buffer.from(text), revision }
     }
     const writer = new ExportWriter(format)

@@ -33,16 +33,20 @@ export function exportFormatOf({ flags }: Subcommand): ExportFormat | ConfigForm
   return format
 }
 
-/** Returns the whole file, and prints its warnings. */
+/** Returns the whole file, and prints the warnings that are not in `printed`, which it updates. */
 export async function configFileText(
   entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
   format: ConfigFormat,
   prefix: ByteString,
   { flags }: Subcommand,
   stderr: CommandProcess['stderr'],
+  printed = new Set<string>(),
 ): Promise<string> {
   const file = await writeConfigFile(entries, { format, prefix, isTyped: flags.has('typed') })
-  for (const warning of file.warnings) printProblem(stderr, `warning: ${warning}`)
+  const fresh = file.warnings.filter((warning) => !printed.has(warning))
+  for (const warning of fresh) printProblem(stderr, `warning: ${warning}`)
+  printed.clear()
+  for (const warning of file.warnings) printed.add(warning)
   return file.text
 }
 
