@@ -6,11 +6,12 @@ import {
   maxKeyDepth,
   nestKeys,
   parseSetting,
+  setField,
   toObject,
 } from '../../transfer/keys/index.js'
 import type { KeyCodec } from '../keys.js'
 import { UnreadableValueError } from '../values.js'
-import type { PrefixSnapshot } from './prefix-snapshot.js'
+import type { PrefixEntry, PrefixSnapshot } from './prefix-snapshot.js'
 
 type Fields = Record<string, unknown>
 
@@ -21,7 +22,12 @@ export interface Setting {
   readonly name: string
   readonly bytes: Buffer
   readonly revision: number
+  /** The parsed value, kept only if it is a primitive, which no schema can modify. */
+  primitive?: unknown
 }
+
+/** The snapshots of a configuration share the entries of unchanged keys. */
+const knownSettings = new WeakMap<PrefixEntry, Setting>()
 
 /**
  * Returns the settings of each prefix. A key under several prefixes belongs to the longest.
@@ -35,13 +41,21 @@ export function settingsOf(
   return prefixes.map((prefix, index) => {
     const nested = prefixes.filter((other) => other !== prefix && other.startsWith(prefix))
     const settings: Setting[] = []
-    for (const { key: stored, value: bytes, modRevision: revision } of layers[index] ?? []) {
+    for (const entry of layers[index] ?? []) {
+      const known = knownSettings.get(entry)
+      if (known !== undefined) {
+        settings.push(known)
+        continue
+      }
+      const { key: stored, value: bytes, modRevision: revision } = entry
       const key = keys.decode(stored)
       if (!isUtf8(stored))
         throw new UnreadableValueError(key, revision, 'the key is not valid UTF-8')
       const isFolderMarker = bytes.length === 0 && key.endsWith('/')
       if (isFolderMarker || nested.some((other) => key.startsWith(other))) continue
-      settings.push({ key, name: key.slice(prefix.length), bytes, revision })
+      const setting = { key, name: key.slice(prefix.length), bytes, revision, primitive: undefined }
+      knownSettings.set(entry, setting)
+      settings.push(setting)
     }
     return settings
   })
@@ -71,9 +85,12 @@ function nest(settings: readonly Setting[]): unknown {
 }
 
 /** Binary data stays binary, so that it fails a schema that expects text and no other. */
-export function parsedValue({ key, bytes, revision }: Setting): unknown {
+export function parsedValue(setting: Setting): unknown {
+  const { key, bytes, revision, primitive } = setting
+  if (primitive !== undefined) return primitive
   if (!isUtf8(bytes)) return Uint8Array.from(bytes)
   const value = parseSetting(bytes.toString())
+  if (typeof value !== 'object') setting.primitive = value
   if (!isDeeperThan(maxKeyDepth, value)) return value
   throw new UnreadableValueError(
     key,
@@ -116,16 +133,20 @@ export function fieldOf(value: unknown, name: PropertyKey): unknown {
 export function frozenCopy(value: unknown, previous: unknown): unknown {
   const isArray = Array.isArray(value)
   if (!isArray && !isPlain(value)) return value
-  const fields = Object.entries(value).map(
-    ([name, child]) => [name, frozenCopy(child, fieldOf(previous, name))] as const,
-  )
-  const isUnchanged =
+  const names = Object.keys(value)
+  let isUnchanged =
     (isArray ? Array.isArray(previous) : isPlain(previous)) &&
-    Object.keys(previous as Fields).length === fields.length &&
-    fields.every(
-      ([name, child]) =>
-        Object.hasOwn(previous as Fields, name) && Object.is(child, fieldOf(previous, name)),
-    )
+    Object.keys(previous as Fields).length === names.length
+  const children = names.map((name) => {
+    const old = fieldOf(previous, name)
+    const child = frozenCopy((value as Fields)[name], old)
+    isUnchanged &&=
+      Object.is(child, old) && (old !== undefined || Object.hasOwn(previous as Fields, name))
+    return child
+  })
   if (isUnchanged) return previous
-  return Object.freeze(isArray ? fields.map(([, child]) => child) : Object.fromEntries(fields))
+  if (isArray) return Object.freeze(children)
+  const copy: Fields = {}
+  for (const [at, name] of names.entries()) setField(copy, name, children[at])
+  return Object.freeze(copy)
 }

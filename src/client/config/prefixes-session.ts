@@ -29,19 +29,24 @@ export interface PrefixesSessionOptions {
 /** The copy of one range, and the changes that its watch has received since. */
 class Layer {
   readonly range: Required<KeyRange>
-  readonly entries = new Map<ByteString, PrefixEntry>()
+  entries = new Map<ByteString, PrefixEntry>()
   backlog: { readonly events: readonly Event[]; readonly revision: number }[] = []
   /** The revision that `entries` reflects, or 0 before the load. */
   revision = 0
   inSync = false
   #sorted: readonly PrefixEntry[] | undefined
+  /** Only a new key disturbs the order of `entries`. */
+  #isInOrder = true
 
   constructor(range: Required<KeyRange>) {
     this.range = range
   }
 
   get sorted(): readonly PrefixEntry[] {
-    this.#sorted ??= [...this.entries].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each)
+    if (!this.#isInOrder)
+      this.entries = new Map([...this.entries].sort(([a], [b]) => (a < b ? -1 : 1)))
+    this.#isInOrder = true
+    this.#sorted ??= [...this.entries.values()]
     return this.#sorted
   }
 
@@ -74,7 +79,9 @@ class Layer {
   #put({ key, value, modRevision, lease }: KeyValue): void {
     const isLeased = lease !== 0n
     const entry = { key: Buffer.from(key), value: Buffer.from(value), modRevision, isLeased }
-    this.entries.set(toByteString(key), entry)
+    const name = toByteString(key)
+    this.#isInOrder &&= this.entries.has(name)
+    this.entries.set(name, entry)
   }
 }
 

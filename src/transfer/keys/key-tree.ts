@@ -23,37 +23,53 @@ export function nestKeys<T>(leaves: Iterable<readonly [key: string, value: T]>):
   return { tree, problems }
 }
 
+/** Scans the key instead of splitting it, as a configuration nests all of its keys on each change. */
 function insert<T>(root: KeyTree<T>, leaf: Leaf<T>): KeyProblem | undefined {
   const { key } = leaf
-  const names = key.split('/', maxKeyDepth + 1)
-  if (names.length > maxKeyDepth) {
+  if (key.length > maxKeyDepth && key.split('/', maxKeyDepth + 1).length > maxKeyDepth) {
     return { keys: [key], reason: `nesting exceeds the limit of ${maxKeyDepth} levels` }
   }
-  if (names.includes('')) {
+  if (key === '' || key.startsWith('/') || key.endsWith('/') || key.includes('//')) {
     return { keys: [key], reason: 'a name after the prefix or next to a "/" is empty' }
   }
-  const conflict = (other: string) => ({
-    keys: [key, other].sort(),
-    reason: 'a key cannot have both a value and keys below it',
-  })
-  const last = names.pop() ?? ''
   let parent = root
-  for (const name of names) {
-    const child: KeyTree<T> | Leaf<T> = parent.get(name) ?? new Map()
-    if ('key' in child) return conflict(child.key)
-    parent.set(name, child)
+  let start = 0
+  for (let end = key.indexOf('/'); end >= 0; end = key.indexOf('/', start)) {
+    const name = key.slice(start, end)
+    let child = parent.get(name)
+    if (child === undefined) {
+      child = new Map()
+      parent.set(name, child)
+    }
+    if ('key' in child) return conflict(key, child.key)
     parent = child
+    start = end + 1
   }
+  const last = key.slice(start)
   let other = parent.get(last)
   while (other !== undefined && !('key' in other)) other = other.values().next().value
-  if (other !== undefined && other.key !== key) return conflict(other.key)
+  if (other !== undefined && other.key !== key) return conflict(key, other.key)
   parent.set(last, leaf)
   return undefined
 }
 
+function conflict(...keys: string[]): KeyProblem {
+  return { keys: keys.sort(), reason: 'a key cannot have both a value and keys below it' }
+}
+
 /** Converts a tree to plain objects, in which `__proto__` is an ordinary property. */
 export function toObject(tree: KeyTree<unknown>): Record<string, unknown> {
-  return Object.fromEntries(
-    [...tree].map(([name, child]) => [name, 'key' in child ? child.value : toObject(child)]),
-  )
+  const object: Record<string, unknown> = {}
+  for (const [name, child] of tree) {
+    setField(object, name, 'key' in child ? child.value : toObject(child))
+  }
+  return object
+}
+
+/** Sets an own property, even `__proto__`. Several times faster than `Object.fromEntries`. */
+export function setField(object: Record<string, unknown>, name: string, value: unknown): void {
+  if (name in Object.prototype) {
+    const attributes = { value, writable: true, enumerable: true, configurable: true }
+    Object.defineProperty(object, name, attributes)
+  } else object[name] = value
 }

@@ -1,8 +1,9 @@
 import * as v from 'valibot'
-import { type Client, connect } from '../../../src/client.js'
+import type { Client } from '../../../src/client.js'
 import { type RunTime, repeated, type Step } from '../measurement.js'
 import type { EmptyServer } from './call-rows.js'
 
+const builtClient = new URL('../../../dist/client.js', import.meta.url).href
 const prefix = 'service/'
 const settingCount = 20
 const opensAtOnce = 50
@@ -16,6 +17,8 @@ export const configSteps: readonly Step<EmptyServer>[] = [10, 1000].map((count) 
 }))
 
 async function measureFanOut(endpoint: string, count: number, time: RunTime) {
+  // tsx wraps each closure of the source in a call that names it, which users do not pay for.
+  const { connect }: typeof import('../../../src/client.js') = await import(builtClient)
   await using writer = connect(endpoint)
   let version = 0
   await writer.put(`${prefix}version`, `${version}`)
