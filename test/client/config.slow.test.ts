@@ -37,7 +37,11 @@ async function setUp(values) {
   const namespace = `${++count}/`
   const faults = { beforeRead: async () => {}, clock: new FakeClock() }
   const range = (...args) => faults.beforeRead().then(() => store.range(...args))
-  const calls = { range, watch: (listener) => store.watch(listener) }
+  const calls = {
+    range,
+    watch: (listener) => store.watch(listener),
+    admission: () => faults.admission,
+  }
   const processRef = new ProcessRef()
   const root = textClient({ calls, clock: faults.clock, processRef })
   const faulty = root.namespace(namespace)
@@ -182,6 +186,18 @@ describe('the cache file', () => {
       await expect(faulty.config('', Pool, options)).rejects.toMatchObject({ code })
     },
   )
+
+  test('not while the credentials are checked, or once the certificate is rejected', async () => {
+    const { faulty, faults, options } = await withCache()
+    faults.beforeRead = () => new Promise(() => {})
+    faults.admission = 'pending'
+    const opening = faulty.config('', Pool, options)
+    faults.clock.advance(2000)
+    await readFile(options.cacheFile)
+    faults.admission = new Error('certificate rejected')
+    faults.clock.advance(2000)
+    await expect(opening).rejects.toThrow('certificate rejected')
+  })
 
   test('stands in for a first load that fails the schema, and stays as it is', async () => {
     const { client, options, errors, cacheFile } = await withCache()

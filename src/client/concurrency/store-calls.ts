@@ -54,6 +54,11 @@ export interface WatchControl {
 
 /** The store operations used by locks, elections and clients, in-process or remote. */
 export interface StoreCalls {
+  /**
+   * What is known about the credentials before a request has ended: `pending` while they are with a
+   * server that has not failed, or the error if the client certificate was rejected.
+   */
+  admission?(): 'pending' | Error | undefined
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse>
   deleteRange(

@@ -16,6 +16,8 @@ import { SnapshotCache } from './snapshot-cache.js'
 
 /** How long the first load may take before the cache is used. */
 const cacheAfterMs = 2000
+/** The same while a server checks the credentials, so that a slow denial is not taken for an outage. */
+const admissionWaitMs = 10_000
 
 export interface LivePrefixesOptions {
   readonly calls: StoreCalls
@@ -100,7 +102,7 @@ export class LivePrefixes {
   }
 
   async #start(): Promise<void> {
-    const { signal, clock } = this.#options
+    const { signal, clock, calls } = this.#options
     const abort = (): void => this.#stop(readCanceledError(signal?.reason))
     this.#closed.addEventListener('abort', () => signal?.removeEventListener('abort', abort))
     signal?.addEventListener('abort', abort)
@@ -109,10 +111,12 @@ export class LivePrefixes {
       this.#onStarted = resolve
     })
     this.#follow().catch((error) => this.#stop(error))
-    const fallBack = async (): Promise<void> => {
-      if (await this.#inTurn(() => this.#useCache())) this.#onStarted()
+    const fallBack = async (waitedMs: number): Promise<void> => {
+      if (calls.admission?.() === 'pending' && waitedMs < admissionWaitMs) {
+        timer = clock.schedule(cacheAfterMs, () => void fallBack(waitedMs + cacheAfterMs))
+      } else if (await this.#inTurn(() => this.#useCache())) this.#onStarted()
     }
-    const timer = this.#cache && clock.schedule(cacheAfterMs, () => void fallBack())
+    let timer = this.#cache && clock.schedule(cacheAfterMs, () => void fallBack(cacheAfterMs))
     await abortable(started, this.#closed).finally(() => timer?.cancel())
     // A service that exits right after its start must also leave a cache.
     await withLinkedSource(undefined, async (waited) => {
@@ -194,6 +198,8 @@ export class LivePrefixes {
   async #useCache(): Promise<boolean> {
     if (this.#accepted !== undefined) return true
     const snapshot = await this.#cached
+    const admission = this.#options.calls.admission?.()
+    if (admission !== undefined && admission !== 'pending') this.#stop(admission)
     if (snapshot === undefined || this.#hasTriedCache || this.#closed.aborted) return false
     this.#hasTriedCache = true
     try {

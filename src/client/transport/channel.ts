@@ -4,7 +4,7 @@ import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
 import { reasonHeader } from '../../base/reason.js'
 import { backoffMs } from '../../base/time/backoff.js'
-import { mentionsTlsFailure } from '../../net/tls/index.js'
+import { mentionsRejectedCertificate, mentionsTlsFailure } from '../../net/tls/index.js'
 import { authenticateMethod } from '../../wire/generated/auth-service.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../../wire/index.js'
 import { Dialer, type DialerOptions } from './dialer.js'
@@ -66,6 +66,8 @@ export class Channel {
   #lastMove = { atMs: 0, probeTimeoutMs: firstProbeTimeoutMs }
   #isClosed = false
   #wasReached = false
+  #hasRetired = false
+  #certificateError: Error | undefined
   #login: Login | undefined
 
   constructor(options: ChannelOptions) {
@@ -82,6 +84,13 @@ export class Channel {
   /** Whether any server has ever accepted a connection. */
   get wasReached(): boolean {
     return this.#wasReached
+  }
+
+  /** See `StoreCalls.admission`. */
+  admission(): 'pending' | Error | undefined {
+    if (!this.#wasReached) return this.#dialer.hasTriedAll ? this.#certificateError : undefined
+    const hasCredentials = (this.#login ?? this.#options.certificateUser) !== undefined
+    return hasCredentials && !this.#hasRetired ? 'pending' : undefined
   }
 
   /** Returns the error of `request` for its caller, with what the client knows about it. */
@@ -168,6 +177,7 @@ export class Channel {
 
   /** Stops using a connection, so the next request goes to the next server. */
   retire(connection: ServerConnection): void {
+    this.#hasRetired = true
     connection.close()
     if (this.#current === connection) this.#current = undefined
   }
@@ -184,6 +194,12 @@ export class Channel {
     const waitMs = Math.min(Math.max(timeoutMs, dialWait.minMs), dialWait.maxMs)
     this.#dialing ??= loadGrpc()
       .then((grpc) => (this.#isClosed ? undefined : this.#dialer.dial(grpc, waitMs)))
+      .catch((error: unknown) => {
+        if (hasCode(error, 'unreachable') && mentionsRejectedCertificate(error.message)) {
+          this.#certificateError = new MetastoreError('tls-failed', error.message, { cause: error })
+        }
+        throw error
+      })
       .finally(() => {
         this.#dialing = undefined
       })

@@ -93,6 +93,10 @@ export class RemoteStore implements StoreCalls, Rpc {
     return this.#channel.wasReached
   }
 
+  admission(): 'pending' | Error | undefined {
+    return this.#channel.admission()
+  }
+
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
     return this.#read(KvService.range, request, options)
   }

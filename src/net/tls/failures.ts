@@ -21,6 +21,7 @@ export function certificateProblem(code: string): string {
 const timedOut = 'the handshake timed out'
 const remoteCertificate = 'the remote certificate'
 const rejected = 'the remote side rejected the local certificate'
+const required = 'the remote side requires a client certificate'
 
 /** Descriptions of handshake failures, by OpenSSL error code pattern. */
 const handshakeProblems: readonly (readonly [RegExp, string])[] = [
@@ -29,7 +30,7 @@ const handshakeProblems: readonly (readonly [RegExp, string])[] = [
     'the remote side is not using TLS; its URL must start with https://',
   ],
   [/^ERR_TLS_HANDSHAKE_TIMEOUT$/, timedOut],
-  [/ALERT_CERTIFICATE_REQUIRED$/, 'the remote side requires a client certificate'],
+  [/ALERT_CERTIFICATE_REQUIRED$/, required],
   [/ALERT_UNKNOWN_CA$/, `${rejected}: it is signed by an untrusted CA`],
   [/ALERT_CERTIFICATE_EXPIRED$/, `${rejected}: it has expired or is not valid yet`],
   [/ALERT_CERTIFICATE_REVOKED$/, `${rejected}: it has been revoked`],
@@ -61,6 +62,11 @@ export function mentionsTlsFailure(message: string): boolean {
   if (message.includes(timedOut)) return false
   const problems = handshakeProblems.map(([, problem]) => problem)
   return [remoteCertificate, ...problems].some((problem) => message.includes(problem))
+}
+
+/** Whether a message says that the remote side rejected or missed the local certificate. */
+export function mentionsRejectedCertificate(message: string): boolean {
+  return message.includes(rejected) || message.includes(`: ${required}`)
 }
 
 /**

@@ -4,6 +4,11 @@ export {
   Credentials,
   type TlsProtocol,
 } from './credentials.js'
-export { closedReason, describeTlsFailure, mentionsTlsFailure } from './failures.js'
+export {
+  closedReason,
+  describeTlsFailure,
+  mentionsRejectedCertificate,
+  mentionsTlsFailure,
+} from './failures.js'
 export { connectionOptions, connectTls } from './tls-client.js'
 export { type ClientCheck, TlsServer, type TlsServerOptions } from './tls-server.js'
