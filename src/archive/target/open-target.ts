@@ -22,8 +22,9 @@ export async function openTarget(
   { files = systemFileSystem, random = systemRandom }: TargetEnvironment = {},
 ): Promise<Target> {
   if (!isS3Url(location)) return new DirectoryTarget(location, files, random)
-  parseS3Url(location)
-  throw configurationError('S3 support is not installed')
+  const parsed = parseS3Url(location)
+  const { S3Target } = await import('./s3-target.js')
+  return S3Target.open(parsed)
 }
 
 /** Splits the path or URL of one object into the location of its target and its name. */

@@ -1,0 +1,77 @@
+import type { S3Client, S3ClientConfig } from '@aws-sdk/client-s3'
+import { configurationError } from '../../base/errors/errors.js'
+import type { S3Sdk } from './s3-sdk.js'
+
+export interface S3Connection {
+  readonly client: S3Client
+  /** The origin of a custom endpoint. */
+  readonly server: string | undefined
+}
+
+const defaultAttempts = 5
+const ignore = () => {}
+/** The SDK falls back to the console unless it has a logger. */
+const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
+
+/** Configures a client from the `AWS_*` variables and AWS's configuration files. */
+export async function connectToS3(sdk: S3Sdk, idleTimeoutMs: number): Promise<S3Connection> {
+  const { env } = process
+  const defaults = createQuietly(sdk, {}).config
+  const endpoint = await configuredEndpoint(defaults)
+  // The SDK's search ends at EC2's metadata service, which knows nothing about another store.
+  const isSelfContained = endpoint !== undefined && env.AWS_ACCESS_KEY_ID && !env.AWS_PROFILE
+  const searchRegion = () => (isSelfContained ? '' : defaults.region().catch(() => ''))
+  // Most other stores ignore the region, and AWS redirects to the right one.
+  const region = env.AWS_REGION || env.AWS_DEFAULT_REGION || (await searchRegion()) || 'us-east-1'
+  if (!/^[a-z\d][a-z\d-]{0,62}$/i.test(region)) {
+    throw configurationError('invalid AWS region: expected a name such as us-east-1')
+  }
+  const attempts = Number(env.AWS_MAX_ATTEMPTS || defaultAttempts)
+  if (!Number.isInteger(attempts) || attempts < 1) {
+    throw configurationError('AWS_MAX_ATTEMPTS must be a positive integer')
+  }
+  const client = createQuietly(sdk, {
+    region,
+    followRegionRedirects: true,
+    forcePathStyle: endpoint !== undefined,
+    maxAttempts: attempts,
+    // Many stores reject the newer checksums. Uploads carry Content-MD5 instead.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    expectContinueHeader: false,
+    requestHandler: { connectionTimeout: idleTimeoutMs, socketTimeout: idleTimeoutMs, logger },
+  })
+  return { client, server: endpoint?.origin }
+}
+
+/** Closes all connections, and keeps a pending request for credentials from opening another. */
+export function disconnect(client: S3Client): void {
+  client.config.requestHandler.handle = () => Promise.reject(new Error('the client is closed'))
+  client.destroy()
+}
+
+async function configuredEndpoint(config: S3Client['config']): Promise<URL | undefined> {
+  const text = await config.serviceConfiguredEndpoint?.()
+  if (!text) return undefined
+  const url = URL.canParse(text) ? new URL(text) : undefined
+  // The text is not quoted, because it may contain credentials.
+  if (url === undefined || !/^https?:$/.test(url.protocol) || /[@?#]/.test(text)) {
+    throw configurationError(
+      'invalid S3 endpoint: AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_S3 must look like https://HOST:PORT, without credentials or parameters',
+    )
+  }
+  return url
+}
+
+/** The first client would warn that future versions of the SDK drop older versions of Node. */
+function createQuietly(sdk: S3Sdk, config: S3ClientConfig): S3Client {
+  const name = 'AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'
+  const before = process.env[name]
+  process.env[name] = 'true'
+  try {
+    return new sdk.S3Client({ ...config, logger })
+  } finally {
+    if (before === undefined) delete process.env[name]
+    else process.env[name] = before
+  }
+}
