@@ -1,0 +1,238 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { inspect } from 'node:util'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { S3Target } from '../../src/archive/target/s3-target.js'
+import { chunksOf } from '../archive/target/target-contract.js'
+import { testCredentials } from '../support/s3-variables.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
+import { fail, mockServer, type Respond, stall, succeed } from './mock-server.js'
+
+async function open(idleTimeoutMs = 20_000) {
+  const target = await S3Target.open(
+    { bucket: 'bucket', key: 'p' },
+    { idleTimeoutMs, partBytes: 4 },
+  )
+  onTestFinished(() => target.close())
+  return target
+}
+
+const failureOf = (work: Promise<unknown>) =>
+  work.then(
+    () => expect.unreachable(),
+    (error) => error,
+  )
+
+/** Sends the first half of `abcdef`. */
+const half =
+  (then: 'stall' | 'reset'): Respond =>
+  (response) => {
+    response.writeHead(200, { ETag: '"1"', 'Content-Length': 6 })
+    response.write('abc', () => then === 'reset' && response.destroy())
+  }
+
+describe('errors', () => {
+  test.each([
+    [404, 'NoSuchKey', 'backup-not-found'],
+    [404, 'NoSuchBucket', 'backup-failed'],
+    [404, 'NotFound', 'backup-failed'],
+    [403, 'InvalidAccessKeyId', 'backup-denied'],
+    [403, testCredentials.accessKeyId, 'backup-denied'],
+    [400, 'ExpiredToken', 'backup-denied'],
+    [503, 'SlowDown', 'backup-unreachable'],
+    [507, 'XMinioStorageFull', 'backup-failed'],
+  ])('%i %s is %s, without credentials', async (status, name, code) => {
+    await mockServer(fail(status, name))
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '1')
+    vi.stubEnv('AWS_SESSION_TOKEN', 'session-token')
+    const error = await failureOf((await open()).get('a'))
+    expect(error).toMatchObject({ code, message: expect.stringContaining('s3://bucket/p/a') })
+    expect(inspect(error, { depth: 9 })).not.toMatch(/TESTACCESSKEY|session-token/)
+  })
+
+  test('a web server is neither an empty bucket nor a place to store objects', async () => {
+    await mockServer((response) => response.end('<html><body>Welcome</body></html>'))
+    const target = await open()
+    for (const work of [
+      () => target.list(''),
+      () => target.get('a'),
+      () => target.put('a', Buffer.of(1)),
+    ]) {
+      expect(await failureOf(work())).toMatchObject({ code: 'backup-failed' })
+    }
+  })
+
+  test('a truncated listing without a token is not complete', async () => {
+    await mockServer(
+      succeed('<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>'),
+    )
+    expect(await failureOf((await open()).list(''))).toMatchObject({ code: 'backup-failed' })
+  })
+
+  test('an endpoint with a password is rejected without being quoted', async () => {
+    const { endpoint } = await mockServer(stall)
+    vi.stubEnv('AWS_ENDPOINT_URL_S3', endpoint.replace('//', '//id:hunter2@'))
+    await expect(open()).rejects.toThrow(/^invalid S3 endpoint(?!.*hunter2)/)
+  })
+})
+
+describe('requests', () => {
+  test('are retried, and use path style, the region and no newer checksum', async () => {
+    const { requests } = await mockServer(
+      fail(500, 'InternalError'),
+      (response) => response.destroy(),
+      succeed(),
+    )
+    vi.stubEnv('AWS_ENDPOINT_URL_S3', process.env.AWS_ENDPOINT_URL)
+    vi.stubEnv('AWS_ENDPOINT_URL', `${process.env.AWS_ENDPOINT_URL ?? ''}/other`)
+    vi.stubEnv('AWS_DEFAULT_REGION', 'garage')
+    await (await open()).put('a', Buffer.from('abc'))
+    expect(requests.map(({ body }) => body)).toEqual(['abc', 'abc', 'abc'])
+    expect(requests[2]?.url).toMatch(/^\/bucket\/p\/a\b/)
+    expect(requests[2]?.headers.authorization).toContain('/garage/s3/')
+    expect(JSON.stringify(requests)).not.toContain('checksum')
+  })
+
+  test.each([
+    ['response', stall],
+    ['body', half('stall')],
+  ])('time out if the %s stalls', async (_, respond) => {
+    await mockServer(respond)
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '1')
+    const target = await open(50)
+    expect(await failureOf(target.get('a'))).toMatchObject({ code: 'backup-unreachable' })
+    expect(await failureOf(target.list(''))).toMatchObject({ code: 'backup-unreachable' })
+  })
+
+  test('can be canceled before the response and during the body', async () => {
+    const { requests } = await mockServer(stall, half('stall'))
+    const target = await open(600_000)
+    const [first, second] = [new AbortController(), new AbortController()]
+    const listing = failureOf(target.list('', first))
+    await waitFor('the request', () => requests.length === 1)
+    first.abort()
+    expect(await listing).toBe(first.signal.reason)
+    const chunks = target.stream('a', second)[Symbol.asyncIterator]()
+    await chunks.next()
+    const next = failureOf(chunks.next())
+    second.abort()
+    expect(await next).toBe(second.signal.reason)
+  })
+})
+
+describe('a broken download', () => {
+  const rest: Respond = (response, { headers }) => {
+    const start = Number(/\d+/.exec(headers.range ?? '0'))
+    response
+      .writeHead(206, { ETag: '"1"', 'Content-Range': `bytes ${start}-5/6` })
+      .end('abcdef'.slice(start))
+  }
+
+  test.each([
+    ['honors', rest],
+    ['ignores', succeed('abcdef')],
+  ])('resumes if the server %s the range', async (_, respond) => {
+    await mockServer(half('reset'), respond)
+    expect(String(await (await open()).get('a'))).toBe('abcdef')
+  })
+
+  test('never joins two versions of an object', async () => {
+    await mockServer(half('reset'), succeed('ABCDEF', '"2"'))
+    await expect((await open()).get('a')).rejects.toThrow('replaced during the download')
+  })
+})
+
+describe('a multipart upload is aborted', () => {
+  const created = succeed(
+    '<InitiateMultipartUploadResult><UploadId>id</UploadId></InitiateMultipartUploadResult>',
+  )
+  const aborted = { method: 'DELETE', url: expect.stringContaining('uploadId=id') }
+
+  test.each([
+    ['a part is rejected', [fail(403, 'AccessDenied')], 'abcdef'],
+    [
+      'completion fails after "200 OK"',
+      [succeed(), succeed(), fail(200, 'InternalError')],
+      'abcdef',
+    ],
+    ['the source fails', [succeed()], new Error('broken')],
+  ])('if %s', async (_, script, last) => {
+    const { requests } = await mockServer(created, ...script, succeed())
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '1')
+    await failureOf(
+      (await open()).put('a', chunksOf('1', typeof last === 'string' ? '' : '2345', last)),
+    )
+    expect(requests.at(-1)).toMatchObject(aborted)
+  })
+
+  test('if it is canceled, and reads no further than the stalled part', async () => {
+    const { requests } = await mockServer(created, stall, succeed())
+    let read = 0
+    async function* endless() {
+      for (;;) yield Buffer.of(read++)
+    }
+    const controller = new AbortController()
+    const upload = failureOf((await open()).put('a', endless(), controller))
+    await waitFor('the first part', () => requests.length === 2)
+    controller.abort()
+    expect([await upload, read]).toEqual([controller.signal.reason, 5])
+    expect(requests.at(-1)).toMatchObject(aborted)
+  })
+})
+
+describe('a web identity token', () => {
+  async function useToken(...script: Respond[]) {
+    const server = await mockServer(...script)
+    const folder = await temporaryFolder('token')
+    onTestFinished(folder.remove)
+    const path = join(folder.path, 'token')
+    writeFileSync(path, 'first-jwt')
+    vi.stubEnv('AWS_ACCESS_KEY_ID', '')
+    vi.stubEnv('AWS_SECRET_ACCESS_KEY', '')
+    vi.stubEnv('AWS_ENDPOINT_URL_STS', server.endpoint)
+    vi.stubEnv('AWS_WEB_IDENTITY_TOKEN_FILE', path)
+    vi.stubEnv('AWS_ROLE_ARN', 'arn:aws:iam::123456789012:role/backup')
+    return { ...server, path }
+  }
+
+  const credentials = (key: string, expiration: string) =>
+    succeed(`<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
+      <AccessKeyId>${key}</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
+      <SessionToken>session</SessionToken><Expiration>${expiration}</Expiration>
+      </Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`)
+
+  test('is exchanged for credentials, and read again when they expire', async () => {
+    const inHours = (hours: number) => new Date(Date.now() + hours * 3_600_000).toISOString()
+    const { requests, path } = await useToken(
+      credentials('FIRST', inHours(1)),
+      succeed(),
+      credentials('SECOND', inHours(3)),
+      succeed(),
+    )
+    const target = await open()
+    await target.get('a')
+    writeFileSync(path, 'second-jwt')
+    vi.setSystemTime(inHours(2))
+    onTestFinished(() => void vi.useRealTimers())
+    await target.get('a')
+    const seen = requests.map(
+      ({ body, headers }) => /\w+-jwt|FIRST|SECOND/.exec(body + headers.authorization)?.[0],
+    )
+    expect(seen).toEqual(['first-jwt', 'FIRST', 'second-jwt', 'SECOND'])
+  })
+
+  test('that is rejected or missing is reported, but not printed', async () => {
+    const { path } = await useToken(fail(400, 'InvalidIdentityToken'))
+    const error = await failureOf((await open()).size('a'))
+    expect(error).toMatchObject({
+      code: 'backup-denied',
+      message: expect.stringContaining('token is invalid'),
+    })
+    expect(inspect(error)).not.toContain('first-jwt')
+    vi.stubEnv('AWS_WEB_IDENTITY_TOKEN_FILE', `${path}.missing`)
+    await expect((await open()).size('a')).rejects.toThrow('cannot read the token file (ENOENT)')
+    vi.stubEnv('AWS_WEB_IDENTITY_TOKEN_FILE', '')
+    await expect((await open()).size('a')).rejects.toThrow('set AWS_ACCESS_KEY_ID')
+  })
+})
