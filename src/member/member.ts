@@ -1,4 +1,5 @@
 import { auditedStore, clusterStatus } from '../api/grpc/index.js'
+import { openTarget, type Target } from '../archive/target/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import type { Topics } from '../topics/controller/index.js'
 import { ScheduledBackups } from './backup/scheduled-backups.js'
@@ -13,7 +14,7 @@ import { type OpenedData, openData } from './open-data.js'
 import { openTopics } from './open-topics.js'
 import type { PeerHost } from './peer-host.js'
 import { replacingItself } from './self-replacement.js'
-import { CleanupStack, FatalErrorReporter } from './startup.js'
+import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
 
 /** Grace period for in-flight requests at shutdown. */
 const closeGraceMs = 700
@@ -82,13 +83,14 @@ export class Member {
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     const startup = { configuration, environment, cleanup, fatalErrors }
     try {
+      const backupTarget = await openBackupTarget(startup)
       const data = await withAuditLog(startup, (audited) => openData(audited, discardsData))
       const check = startCorruptionCheck(data)
       const { beforeServing } = configuration.corruptionChecks
       if (beforeServing) await check.checkThisMember(environment.signal)
       const { host, topics } = await serveClients(data)
       if (data.hasData) check.checkAfterStart()
-      startBackups(data, topics)
+      if (backupTarget !== undefined) startBackups(data, topics, backupTarget)
       fatalErrors.markStarted()
       return new Member(data, host)
     } catch (error) {
@@ -189,7 +191,20 @@ function startCorruptionCheck(data: OpenedData): CorruptionCheck {
   return check
 }
 
-function startBackups(data: OpenedData, topics: Topics): void {
+/** Sends no request, so an unreachable bucket does not prevent the start. */
+async function openBackupTarget(startup: Startup): Promise<Target | undefined> {
+  const { configuration, environment, cleanup } = startup
+  if (configuration.backups === undefined) return undefined
+  const { disk, random } = environment
+  const target = await openTarget(configuration.backups.directory, {
+    files: disk.fileSystem,
+    random,
+  })
+  cleanup.defer(async () => target.close())
+  return target
+}
+
+function startBackups(data: OpenedData, topics: Topics, target: Target): void {
   const { configuration, cleanup, store, work, statuses } = data
   const { clock, disk, logger } = data.environment
   if (configuration.backups === undefined) return
@@ -199,6 +214,8 @@ function startBackups(data: OpenedData, topics: Topics): void {
     topics,
     work,
     logger,
+    target,
+    owner: data.peers.directories,
     files: disk.fileSystem,
     clock,
     dateMs: clock.dateMs,

@@ -135,6 +135,11 @@ export class PeerHost {
     }
   }
 
+  /** The ID of this member's data directory, and those of its cluster. */
+  get directories(): Pick<Admission, 'directoryId' | 'isOfCluster'> {
+    return this.#admission
+  }
+
   transport(groupId: bigint): Transport {
     return new GatedTransport(this.#network.transport(groupId), this.#admission)
   }

@@ -4,6 +4,7 @@ import { WorkCounts } from '../../src/api/http/index.js'
 import { systemFileSystem as files } from '../../src/base/disk/file-system.js'
 import { ScheduledBackups, writesBackup } from '../../src/member/backup/scheduled-backups.js'
 import { MemberStatus, StatusResponse } from '../../src/wire/index.js'
+import { withoutStallTimer } from '../support/backup-clock.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
@@ -71,7 +72,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
       configuration,
       store,
       files,
-      clock,
+      clock: withoutStallTimer(clock),
       work,
       clusterStatus,
       logger: recordingLogger(lines),
@@ -147,7 +148,7 @@ test.each([
         snapshot: () => server.store.snapshot(),
       },
       files,
-      clock,
+      clock: withoutStallTimer(clock),
       work: new WorkCounts(),
       clusterStatus: async () => ({ members: statuses('L') }),
       logger: recordingLogger([]),

@@ -7,6 +7,7 @@ import { calledNames, readSources, type SourceFile } from './source-tree.js'
  * source file, with the reason why it cannot destroy the last copy.
  */
 const permitted: Record<string, readonly [calls: string, reason: string]> = {
+  'archive/target/directory-target.ts': ['2 remove, 1 rename', 'primitives of a backup target'],
   'base/disk/disk-reserve.ts': ['1 remove', 'the file only holds space'],
   'base/disk/file-system.ts': [
     '2 remove, 2 rename, 1 truncate',
@@ -51,10 +52,13 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '5 remove, 1 rename',
     'staging files and caches; old files are replaced by verified, synced conversions',
   ],
+  'member/backup/backup-bucket.ts': ['1 remove', 'an upload that was never verified'],
+  'member/backup/backup-directory.ts': ['1 moveEntries, 1 remove', 'for scheduled-backups.ts'],
   'member/backup/scheduled-backups.ts': [
-    '1 moveEntries, 1 remove',
+    '1 remove',
     'retention, after backups of another history were set aside',
   ],
+  'cli/commands/snapshot-objects.ts': ['2 remove', 'its own temporary folders'],
   'member/system/logs/audit-file.ts': ['1 rename', 'log rotation'],
   'member/system/directory-lock.ts': ['1 rm, 1 rmdir, 2 unlink', 'the lock folder holds no data'],
   'member/system/etcd-import-record.ts': ['1 replaceFile', 'the import record'],

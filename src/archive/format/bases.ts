@@ -8,13 +8,16 @@ import { archiveFolder, baseKey, parseBaseName } from './names.js'
 
 const digestBytes = 32
 
-/** Returns the snapshots that are bases of any timeline. Only retention by age may delete them. */
+/** Returns the snapshots that are bases, by default of any timeline. Only retention by age may delete them. */
 export async function listBaseSnapshots(
   target: Target,
   signal?: AbortSignal,
+  timeline?: string,
 ): Promise<Set<string>> {
   const names = await target.list(archiveFolder, { signal })
-  return new Set(names.flatMap((name) => parseBaseName(name)?.snapshot ?? []))
+  const bases = names.flatMap((name) => parseBaseName(name) ?? [])
+  const wanted = bases.filter((base) => timeline === undefined || base.timeline === timeline)
+  return new Set(wanted.map(({ snapshot }) => snapshot))
 }
 
 /** @throws `data-corrupt` if the manifest is damaged or missing */

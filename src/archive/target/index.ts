@@ -1,3 +1,4 @@
+export { DirectoryTarget } from './directory-target.js'
 export { openTarget, splitLocation, type TargetEnvironment } from './open-target.js'
 export { isS3Url, parseS3Url } from './s3-url.js'
 export type { ReadOptions, Target, TargetOptions } from './target.js'

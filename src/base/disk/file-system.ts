@@ -66,7 +66,7 @@ export function measureSpace(fileSystem: FileSystem, directory: string): Promise
 
 /** Opens a file read-only for the duration of `read`. */
 export async function readingFile<T>(
-  fileSystem: FileSystem,
+  fileSystem: Pick<FileSystem, 'open'>,
   path: string,
   read: (file: FileHandle) => Promise<T>,
 ): Promise<T> {

@@ -1,3 +1,4 @@
+import { isS3Url } from '../../archive/target/index.js'
 import { systemFileSystem } from '../../base/disk/file-system.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { connectStore, readSnapshot } from '../../client/index.js'
@@ -13,6 +14,7 @@ import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags, stopSignal } from './client-flags.js'
+import { saveBackupTo } from './snapshot-objects.js'
 
 /** For one page of records. Outlasts the server's wait for a partition leader. */
 const timeoutMs = 30_000
@@ -40,15 +42,17 @@ export async function saveSnapshot(command: Subcommand, process: CommandProcess)
       progress.show(`saving: ${counted(records, 'record')}`)
       return page
     })
+  const source = {
+    responses: readSnapshot(endpoints, options, signal),
+    onProgress: (writtenBytes: number, totalBytes: number) =>
+      progress.showBytes(writtenBytes, totalBytes),
+    exportRecords,
+  }
   // Client sockets do not keep the process alive.
   const saving = new ProcessRef().during(
-    saveBackup({
-      files: systemFileSystem,
-      path,
-      responses: readSnapshot(endpoints, options, signal),
-      onProgress: (writtenBytes, totalBytes) => progress.showBytes(writtenBytes, totalBytes),
-      exportRecords,
-    }),
+    isS3Url(path)
+      ? saveBackupTo(path, source, progress, signal)
+      : saveBackup({ ...source, files: systemFileSystem, path }),
   )
   const saved = await saving.finally(() => {
     progress.clear()

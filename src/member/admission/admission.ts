@@ -93,6 +93,12 @@ export class Admission implements Gate {
     return !isAdmitted(this.#own) && this.#own.restoredRevision === 0
   }
 
+  /** Whether the directory is this one, or was admitted to the same bootstrap. */
+  isOfCluster(directoryId: bigint): boolean {
+    const { admitted, directoryId: own } = this.#own
+    return directoryId === own || [...admitted.values()].includes(directoryId)
+  }
+
   /** Whether any directory of the member is on record. */
   remembers(memberId: bigint): boolean {
     return directoryOf(this.#own, memberId) !== undefined

@@ -1,4 +1,4 @@
-import { type FileSystem, readingFile } from '../../base/disk/file-system.js'
+import type { FileHandle } from '../../base/disk/file-system.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import type { Change } from '../../store/mvcc/index.js'
 
@@ -9,15 +9,13 @@ export interface Lineage {
   readonly firstChanges: readonly Change[]
 }
 
-/** Reads only the ends of the file. Returns undefined if it is not a readable snapshot. */
-export function readLineage(files: FileSystem, path: string): Promise<Lineage | undefined> {
-  return readingFile(files, path, async (file) => {
-    const snapshot = await EtcdSnapshot.open(file)
-    const { compactedRevision } = snapshot
-    const firstChanges = (await snapshot.changes().next()).value ?? []
-    const revision = Math.max(snapshot.revision, compactedRevision)
-    return { revision, compactedRevision, firstChanges }
-  }).catch(() => undefined)
+/** Reads only the ends of the file. */
+export async function readLineage(file: FileHandle): Promise<Lineage> {
+  const snapshot = await EtcdSnapshot.open(file)
+  const { compactedRevision } = snapshot
+  const firstChanges = (await snapshot.changes().next()).value ?? []
+  const revision = Math.max(snapshot.revision, compactedRevision)
+  return { revision, compactedRevision, firstChanges }
 }
 
 /** Returns false if `later` cannot have followed from `earlier` by writes and compactions. */

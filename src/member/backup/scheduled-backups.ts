@@ -1,18 +1,22 @@
-import { join } from 'node:path'
 import type { WorkCounts } from '../../api/http/index.js'
-import type { FileSystem } from '../../base/disk/file-system.js'
 import {
-  completeCopy,
-  incompleteCopyName,
-  makeCopyFolder,
-  moveEntries,
-  setAsideFolderName,
-} from '../../base/disk/set-aside.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+  type BaseManifest,
+  encodeBase,
+  listBaseSnapshots,
+  type Origin,
+  type Position,
+} from '../../archive/format/index.js'
+import { DirectoryTarget, isS3Url, type Target } from '../../archive/target/index.js'
+import { abortable } from '../../base/cancel-signal.js'
+import type { FileSystem } from '../../base/disk/file-system.js'
+import { hasCode, invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
+import { systemRandom } from '../../base/random.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
+import { EtcdSnapshot } from '../../store/backup/index.js'
 import type { ReplicatedStore } from '../../store/index.js'
-import { recordsPathOf, type SavedBackup, saveBackup } from '../../topics/backup/index.js'
+import type { BaseState, SnapshotOptions } from '../../store/maintenance/snapshots.js'
+import { recordsPathOf, type SavedBackup } from '../../topics/backup/index.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type {
   ExportRecordsRequest,
@@ -20,15 +24,35 @@ import type {
   MemberStatus,
 } from '../../wire/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
-import { mayContinue, readLineage } from './backup-lineage.js'
+import { BackupBucket, type BackupOwner } from './backup-bucket.js'
+import { BackupDirectory } from './backup-directory.js'
+import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
+import { type Backup, type BackupLocation, parseBackupName } from './backup-location.js'
+import { withStallLimit } from './stall-limit.js'
 
 export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
+
+/** The writer of a continuous backup. Each snapshot becomes a base, on which its segments build. */
+export interface BaseArchive {
+  /** In hexadecimal. */
+  readonly clusterId: string
+  /** Undefined unless this member writes the archive. Only that member takes snapshots. */
+  origin(): Origin | undefined
+  /** Awaited between the verification of a snapshot and the upload of its manifest. */
+  beforeManifest(position: Position): Promise<void>
+  onBase(base: BaseManifest): void
+}
 
 export interface ScheduledBackupsOptions {
   readonly configuration: BackupConfiguration
   readonly store: Pick<ReplicatedStore, 'snapshot' | 'getRaftStatus' | 'range'>
   readonly topics: Pick<Topics, 'exportRecords'>
   readonly clusterStatus: (signal: AbortSignal) => Promise<GetClusterStatusResponse>
+  /** The configured location, which the caller closes. Required for a bucket. */
+  readonly target?: Target
+  /** Required for a bucket. */
+  readonly owner?: BackupOwner
+  readonly archive?: BaseArchive | undefined
   readonly files: FileSystem
   readonly clock: Clock
   /** Wall-clock time in milliseconds since the Unix epoch. */
@@ -41,18 +65,8 @@ export interface ScheduledBackupsOptions {
 /** How often to check whether a backup is due. Also the retry delay after a failure. */
 const checkIntervalMs = 60_000
 
-/**
- * Names contain a timestamp, so they sort chronologically: metastore-2026-01-31T23-59-59.999Z.db
- */
-const namePattern =
-  /^metastore-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.db(\.records|\..+\.part)?$/
-
-interface Backup {
-  readonly name: string
-  readonly dateMs: number
-  /** A `part` is a temporary file. */
-  readonly kind: 'snapshot' | 'records' | 'part'
-}
+/** How long a shutdown waits for a canceled backup, which may be stuck on a network file system. */
+const closeTimeoutMs = 5000
 
 /**
  * Whether this member should write the backup. Followers are preferred, in ID order, because all
@@ -74,26 +88,69 @@ export function writesBackup(ownId: bigint, members: readonly MemberStatus[]): b
  * directory is shared.
  */
 export class ScheduledBackups {
-  readonly #options: ScheduledBackupsOptions
+  readonly #options: ScheduledBackupsOptions & { readonly target: Target }
   readonly #closing = new AbortController()
+  readonly #location: BackupLocation
   #timer: Timer | undefined
-  #checking: Promise<void>
+  /** Settles after all checks and backups that were started. Never rejects. */
+  #queue: Promise<unknown> = Promise.resolve()
   /** The last backup that this member wrote should have had records, but has none. */
   #lacksRecords = false
 
   constructor(options: ScheduledBackupsOptions) {
-    this.#options = {
-      ...options,
-      logger: options.logger.with({ caller: 'member/backup/scheduled-backups.ts' }),
-    }
-    this.#checking = this.#check()
+    const logger = options.logger.with({ caller: 'member/backup/scheduled-backups.ts' })
+    const { configuration, files, owner, dateMs } = options
+    const { directory } = configuration
+    const target = options.target ?? new DirectoryTarget(directory, files, systemRandom)
+    this.#options = { ...options, target, logger }
+    if (isS3Url(directory)) {
+      invariant(owner !== undefined && options.target !== undefined, 'a bucket has an owner')
+      const { signal } = this.#closing
+      this.#location = new BackupBucket({ target, owner, dateMs, logger, signal })
+    } else this.#location = new BackupDirectory(directory, files, logger)
+    void this.#enqueue(() => this.#check())
+  }
+
+  /**
+   * Writes a backup and its base manifest, whether or not one is due. Waits for a backup in
+   * progress first.
+   * @throws MetastoreError `backup-failed` if this member does not write the archive, or any error
+   * from the store or the target
+   */
+  takeBase(signal?: AbortSignal): Promise<BaseManifest> {
+    const stopped = AbortSignal.any([this.#closing.signal, ...(signal ? [signal] : [])])
+    const taking = this.#enqueue(async () => {
+      stopped.throwIfAborted()
+      const origin = this.#options.archive?.origin()
+      if (origin === undefined)
+        throw new MetastoreError('backup-failed', 'this member no longer writes the archive')
+      const { name, base } = await this.#backUp(origin, stopped)
+      invariant(base !== undefined, 'a backup with an origin is a base')
+      await this.#applyRetention(name).catch((error: unknown) => {
+        if (!stopped.aborted) this.#options.logger.warn('failed to remove old backups', { error })
+      })
+      return base
+    })
+    return abortable(taking, stopped)
   }
 
   /** Cancels a backup in progress. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort(new MetastoreError('server-stopped'))
     this.#timer?.cancel()
-    await this.#checking
+    await new Promise<void>((resolve) => {
+      const timeout = this.#options.clock.schedule(closeTimeoutMs, resolve)
+      void this.#queue.then(() => {
+        timeout.cancel()
+        resolve()
+      })
+    })
+  }
+
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work)
+    this.#queue = result.catch(() => {})
+    return result
   }
 
   /** Writes a backup if one is due and schedules the next check. Never rejects. */
@@ -110,33 +167,77 @@ export class ScheduledBackups {
     }
     if (this.#closing.signal.aborted) return
     this.#timer = clock.schedule(Math.min(checkIntervalMs, configuration.everyMs), () => {
-      this.#checking = this.#check()
+      void this.#enqueue(() => this.#check())
     })
   }
 
   async #saveIfDue(): Promise<void> {
-    const { configuration, store, files, dateMs, work, logger, clusterStatus } = this.#options
-    const { directory, everyMs } = configuration
-    await files.makeDirectory(directory)
+    const { configuration, archive, store, dateMs, work, clusterStatus } = this.#options
+    const { signal } = this.#closing
     const backups = await this.#list()
-    const last = backups.findLast(({ kind }) => kind === 'snapshot')
+    const last = await this.#lastOf(backups)
     work.lastBackupMs = last?.dateMs
     // Another member may have written a complete backup since.
     if (last !== undefined && hasRecords(last, backups)) this.#lacksRecords = false
+    if (last !== undefined && dateMs() - last.dateMs < configuration.everyMs) return
+    const origin = archive?.origin()
+    if (origin === undefined) {
+      if (archive !== undefined) return
+      const { members } = await clusterStatus(signal)
+      if (!writesBackup(store.getRaftStatus().nodeId, members)) return
+    }
+    const { name } = await this.#backUp(origin, signal)
+    await this.#applyRetention(name)
+  }
+
+  /** The backup that the schedule counts from. An archive needs bases of its own timeline. */
+  async #lastOf(backups: readonly Backup[]): Promise<Backup | undefined> {
+    const { archive, target } = this.#options
+    const timeline = archive?.origin()?.timeline
+    const bases =
+      timeline === undefined
+        ? undefined
+        : await listBaseSnapshots(target, this.#closing.signal, timeline)
+    return backups.findLast(({ kind, name }) => kind === 'snapshot' && (bases?.has(name) ?? true))
+  }
+
+  /** With an origin, the backup becomes a base. */
+  async #backUp(
+    origin: Origin | undefined,
+    signal: AbortSignal,
+  ): Promise<{ name: string; base?: BaseManifest }> {
+    const { store, dateMs, work } = this.#options
     const startMs = dateMs()
-    const isDue = work.lastBackupMs === undefined || startMs - work.lastBackupMs >= everyMs
-    if (!isDue) return
-    const { signal } = this.#closing
-    const { members } = await clusterStatus(signal)
-    if (!writesBackup(store.getRaftStatus().nodeId, members)) return
     // The linearizable read ensures that a follower has every write acknowledged before the file's
     // timestamp.
     await store.range({ key: Buffer.of(0) }, { signal })
-    const name = `metastore-${new Date(startMs).toISOString().replaceAll(':', '-')}.db`
-    const path = join(directory, name)
-    const { revision, sizeBytes, topics, records, deletedTopics } = await this.#save(path)
-    const lastAgeSeconds = work.lastBackupMs && Math.round((startMs - work.lastBackupMs) / 1000)
+    const name = await this.#location.reserve(startMs)
+    let state: BaseState | undefined
+    const onBaseState = (captured: BaseState) => {
+      state = captured
+    }
+    const saved = await this.#save(name, signal, origin && onBaseState)
+    const base =
+      origin &&
+      state &&
+      (await this.#writeManifest(origin, name, state, signal).catch(async (error: unknown) => {
+        // Otherwise each retry would add a snapshot.
+        await this.#applyRetention(name).catch(() => {})
+        throw error
+      }))
+    this.#logSaved(
+      name,
+      saved,
+      work.lastBackupMs && Math.round((startMs - work.lastBackupMs) / 1000),
+    )
     work.lastBackupMs = startMs
+    return base === undefined ? { name } : { name, base }
+  }
+
+  #logSaved(name: string, saved: SavedBackup, lastAgeSeconds: number | undefined): void {
+    const { configuration, logger } = this.#options
+    const { revision, sizeBytes, topics, records, deletedTopics } = saved
+    const path = this.#location.locate(name)
     logger.info('saved backup', {
       path,
       revision,
@@ -156,75 +257,121 @@ export class ScheduledBackups {
         topic,
       })
     }
-    await this.#setUnrelatedAside(path)
-    await this.#removeOld()
+  }
+
+  /** An unavailable partition does not prevent the backup of keys. */
+  async #save(
+    name: string,
+    signal: AbortSignal,
+    onBaseState: ((state: BaseState) => void) | undefined,
+  ): Promise<SavedBackup> {
+    const { configuration, store, topics, clock, logger } = this.#options
+    const path = this.#location.locate(name)
+    const exportRecords = (request: ExportRecordsRequest) =>
+      topics.exportRecords(request, { signal })
+    const records = {
+      exportRecords: configuration.includesRecords ? exportRecords : undefined,
+      onRecordsFailure: (error: unknown) => {
+        signal.throwIfAborted()
+        logger.error('backup of topic records failed; they are left out', { path, error })
+      },
+    }
+    const options: SnapshotOptions = { signal, onBaseState }
+    const saved = await withStallLimit(store.snapshot(options), clock, (responses, stalled) =>
+      this.#location.save(name, { responses, ...records }, AbortSignal.any([signal, stalled])),
+    )
+    this.#lacksRecords = configuration.includesRecords && saved.records === undefined
+    return saved
+  }
+
+  async #writeManifest(
+    origin: Origin,
+    snapshot: string,
+    state: BaseState,
+    signal: AbortSignal,
+  ): Promise<BaseManifest> {
+    const { archive, target } = this.#options
+    invariant(archive !== undefined, 'only an archive has an origin')
+    const { index, term, revision, timeMs, compactedRevision: compactRevision } = state
+    const file = await this.#location.read(snapshot, async (file) => {
+      const checksum = await (await EtcdSnapshot.open(file)).checksum()
+      invariant(checksum !== undefined, 'a saved snapshot has a checksum')
+      return { sizeBytes: await file.size(), sha256: checksum.toString('hex') }
+    })
+    const base: BaseManifest = {
+      timeline: origin.timeline,
+      writer: origin.writer,
+      clusterId: archive.clusterId,
+      snapshot,
+      position: { index, term, revision, timeMs },
+      ...file,
+      hashes: (['keys', 'all'] as const).map((kind) => ({
+        kind,
+        index,
+        revision,
+        compactRevision,
+        hash: state.hashes[kind],
+      })),
+    }
+    await abortable(archive.beforeManifest(base.position), signal)
+    const { key, bytes } = encodeBase(base, state.applyState)
+    await target.put(key, bytes, { signal })
+    archive.onBase(base)
+    return base
+  }
+
+  /** Bases are left to the retention of their archive, even if this member does not write one. */
+  async #applyRetention(newest: string): Promise<void> {
+    const all = await this.#list()
+    const bases = await listBaseSnapshots(this.#options.target, this.#closing.signal)
+    const protectedNames = new Set([...bases].flatMap((name) => [name, recordsPathOf(name)]))
+    const backups = all.filter(({ name }) => !protectedNames.has(name))
+    const unrelated = await this.#findUnrelated(backups, newest)
+    if (unrelated.length > 0) await this.#location.setAside(unrelated)
+    await this.#removeOld(backups.filter(({ name }) => !unrelated.includes(name)))
   }
 
   /** Retention must not replace the backups of a lost cluster with those of its empty successor. */
-  async #setUnrelatedAside(newestPath: string): Promise<void> {
-    const { configuration, files, logger } = this.#options
-    const { directory } = configuration
-    const newest = await readLineage(files, newestPath)
-    if (newest === undefined) throw new MetastoreError('disk-failed', `cannot read ${newestPath}`)
-    const backups = await this.#list()
+  async #findUnrelated(backups: readonly Backup[], newestName: string): Promise<string[]> {
+    const newest = await this.#readLineage(newestName)
+    if (newest === undefined) {
+      throw new MetastoreError('disk-failed', `cannot read ${this.#location.locate(newestName)}`)
+    }
     const unrelated: string[] = []
     for (const backup of backups) {
-      const path = join(directory, backup.name)
-      if (backup.kind !== 'snapshot' || path >= newestPath) continue
-      const earlier = await readLineage(files, path)
+      if (backup.kind !== 'snapshot' || backup.name >= newestName) continue
+      const earlier = await this.#readLineage(backup.name)
       if (earlier === undefined || mayContinue(earlier, newest)) continue
       // The records move first, because retention deletes a records file without its snapshot.
       if (hasRecords(backup, backups)) unrelated.push(recordsPathOf(backup.name))
       unrelated.push(backup.name)
     }
-    if (unrelated.length === 0) return
-    const copies = join(directory, setAsideFolderName)
-    const copy = join(copies, incompleteCopyName)
-    await makeCopyFolder(files, directory, copy)
-    await moveEntries(files, unrelated, directory, copy)
-    logger.warn(
-      'moved backups aside, because they hold data that this cluster never had or has lost',
-      {
-        ...(await completeCopy(files, copies)),
-      },
-    )
+    return unrelated
   }
 
-  /** An unavailable partition does not prevent the backup of keys. */
-  async #save(path: string): Promise<SavedBackup> {
-    const { configuration, store, topics, files, logger } = this.#options
-    const { signal } = this.#closing
-    const exportRecords = (request: ExportRecordsRequest) =>
-      topics.exportRecords(request, { signal })
-    const saved = await saveBackup({
-      files,
-      path,
-      responses: store.snapshot({ signal }),
-      exportRecords: configuration.includesRecords ? exportRecords : undefined,
-      onRecordsFailure: (error) => {
-        signal.throwIfAborted()
-        logger.error('backup of topic records failed; they are left out', { path, error })
-      },
+  /** Returns undefined if the file is not a readable snapshot. A failed request proves nothing. */
+  #readLineage(name: string): Promise<Lineage | undefined> {
+    return this.#location.read(name, readLineage).catch((error: unknown) => {
+      this.#closing.signal.throwIfAborted()
+      if (hasCode(error, 'backup-denied', 'backup-unreachable', 'backup-failed')) throw error
+      return undefined
     })
-    this.#lacksRecords = configuration.includesRecords && saved.records === undefined
-    return saved
   }
 
   /**
    * Removes old backups and files left by crashes. While records cannot be saved, the newest backup
    * that has them is kept too.
    */
-  async #removeOld(): Promise<void> {
-    const { configuration, files } = this.#options
-    const backups = await this.#list()
+  async #removeOld(backups: readonly Backup[]): Promise<void> {
     const snapshots = backups.filter(({ kind }) => kind === 'snapshot')
-    const kept = snapshots.slice(-configuration.keep)
+    const kept = snapshots.slice(-this.#options.configuration.keep)
     const complete = this.#lacksRecords && snapshots.findLast((each) => hasRecords(each, backups))
     if (complete) kept.push(complete)
     const keptNames = new Set(kept.flatMap(({ name }) => [name, recordsPathOf(name)]))
     // A snapshot sorts before its records file, so a crash cannot leave it without one.
     for (const { name } of backups) {
-      if (!keptNames.has(name)) await files.remove(join(configuration.directory, name))
+      this.#closing.signal.throwIfAborted()
+      if (!keptNames.has(name)) await this.#location.remove(name)
     }
   }
 
@@ -233,16 +380,11 @@ export class ScheduledBackups {
    * clock.
    */
   async #list(): Promise<Backup[]> {
-    const { files, configuration } = this.#options
-    const names = await files.list(configuration.directory)
-    const latestMs = this.#options.dateMs() + configuration.everyMs
-    return names.flatMap((name) => {
-      const [, hour, minute, second, suffix] = namePattern.exec(name) ?? []
-      if (hour === undefined) return []
-      const dateMs = Date.parse(`${hour}:${minute}:${second}`)
-      const kind = suffix === undefined ? 'snapshot' : suffix === '.records' ? 'records' : 'part'
-      return dateMs <= latestMs ? { name, dateMs, kind } : []
-    })
+    const names = await this.#location.list()
+    const latestMs = this.#options.dateMs() + this.#options.configuration.everyMs
+    return names
+      .flatMap((name) => parseBackupName(name) ?? [])
+      .filter(({ dateMs }) => dateMs <= latestMs)
   }
 }
 

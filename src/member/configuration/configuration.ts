@@ -1,7 +1,8 @@
 import { resolve } from 'node:path'
 import * as v from 'valibot'
+import { isS3Url, parseS3Url } from '../../archive/target/index.js'
 import { quote } from '../../base/encoding/quoting.js'
-import { configurationError } from '../../base/errors/errors.js'
+import { configurationError, messageOf } from '../../base/errors/errors.js'
 import type {
   ClientCheck,
   CredentialFile,
@@ -160,7 +161,7 @@ export interface AuditLogConfiguration {
 }
 
 export interface BackupConfiguration {
-  /** Absolute path. */
+  /** An absolute path, or `s3://bucket/prefix`. */
   readonly directory: string
   readonly everyMs: number
   /** Number of backups to keep. */
@@ -293,10 +294,20 @@ function backupConfiguration(values: SettingValues): BackupConfiguration | undef
   if (directory === undefined) return undefined
   const { 'backup-every': everyMs, 'backup-keep': keep } = values
   return {
-    directory: resolve(directory),
+    directory: backupLocation(directory),
     everyMs,
     keep,
     includesRecords: values['backup-include-records'],
+  }
+}
+
+function backupLocation(text: string): string {
+  if (!isS3Url(text)) return resolve(text)
+  try {
+    parseS3Url(text)
+    return text
+  } catch (error) {
+    throw configurationError(`--backup-directory: ${messageOf(error)}`, error)
   }
 }
 

@@ -4,4 +4,4 @@ export {
   raiseRevision,
   type SnapshotSummary,
 } from './etcd-snapshot.js'
-export { type SnapshotFileOptions, writeSnapshotFile } from './snapshot-file.js'
+export { openSavedSnapshot, type SnapshotFileOptions, writeSnapshotFile } from './snapshot-file.js'

@@ -49,14 +49,18 @@ async function fill(
     onProgress?.(writtenBytes, writtenBytes + remainingBytes)
   }
   await file.sync()
-  const snapshot = await EtcdSnapshot.open(file)
-  if (!snapshot.hasChecksum) {
-    throw new MetastoreError(
-      'data-corrupt',
-      'snapshot is incomplete: its SHA-256 checksum is missing',
-    )
-  }
+  const snapshot = await openSavedSnapshot(file)
   const summary = await snapshot.check()
   await beforeRename?.(snapshot)
   return summary
+}
+
+/** Opens a snapshot that a server has sent. @throws MetastoreError `data-corrupt` */
+export async function openSavedSnapshot(file: FileHandle): Promise<EtcdSnapshot> {
+  const snapshot = await EtcdSnapshot.open(file)
+  if (snapshot.hasChecksum) return snapshot
+  throw new MetastoreError(
+    'data-corrupt',
+    'snapshot is incomplete: its SHA-256 checksum is missing',
+  )
 }

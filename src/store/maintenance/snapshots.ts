@@ -6,9 +6,29 @@ import { etcdStorageVersion } from '../../base/version.js'
 import { SnapshotResponse } from '../../wire/index.js'
 import { encodeSnapshot } from '../backup/index.js'
 import type { StoreContext } from '../context.js'
+import type { CapturedContents, Pause } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
 
 type SnapshotsParts = Pick<StoreContext, 'state' | 'members' | 'clock' | 'nextTurn'>
+
+/** What a snapshot needs in addition, if later log entries are to be replayed on top of it. */
+export interface BaseState {
+  readonly index: number
+  readonly term: number
+  readonly revision: number
+  readonly compactedRevision: number
+  /** The recorded time of the revision, or 0. */
+  readonly timeMs: number
+  /** What the HashKV and Hash RPCs return for this state. */
+  readonly hashes: { readonly keys: number; readonly all: number }
+  /** See {@link CapturedContents.applyState}. */
+  readonly applyState: Buffer
+}
+
+export interface SnapshotOptions extends CallOptions {
+  /** Called before the first response, with the state at the snapshot's log index. */
+  readonly onBaseState?: ((state: BaseState) => void) | undefined
+}
 
 /** Snapshots that hold an engine view and buffers. Others wait. */
 const maxOpen = 16
@@ -29,7 +49,7 @@ export class Snapshots {
   }
 
   /** See {@link Store.snapshot}. */
-  async *read(options: CallOptions = {}): AsyncGenerator<SnapshotResponse, void> {
+  async *read(options: SnapshotOptions = {}): AsyncGenerator<SnapshotResponse, void> {
     const turn = this.#open.acquire(1, options)
     if (turn !== undefined) await turn
     const source = this.#encode(options)
@@ -65,13 +85,15 @@ export class Snapshots {
     this.#encoding.rejectWaiting(error)
   }
 
-  async *#encode({ signal }: CallOptions): AsyncGenerator<SnapshotResponse, void> {
+  async *#encode({ signal, onBaseState }: SnapshotOptions): AsyncGenerator<SnapshotResponse, void> {
     const { state, members, nextTurn } = this.#parts
-    const contents = state.keyValues.capture(async () => {
+    const pause = async () => {
       await nextTurn()
       if (signal?.aborted) throw signal.reason
-    })
+    }
+    const contents = state.keyValues.capture(pause)
     try {
+      if (onBaseState !== undefined) onBaseState(await this.#baseState(contents, pause))
       const { appliedIndex, appliedTerm } = contents
       const { sizeBytes, pieces } = await encodeSnapshot(contents, {
         appliedIndex,
@@ -82,6 +104,24 @@ export class Snapshots {
     } finally {
       contents.close()
     }
+  }
+
+  /** Call in the same tick as `contents` was captured. */
+  async #baseState(contents: CapturedContents, pause: Pause): Promise<BaseState> {
+    const { keyValues } = this.#parts.state
+    const { appliedIndex: index, appliedTerm: term, revision, compactedRevision } = contents
+    // `lastTimeMs` may be that of a staged revision.
+    const timeMs = keyValues.revisionInfo(revision)?.timeMs || keyValues.lastTimeMs
+    const work = [
+      keyValues.hashKeyValues(0, pause),
+      keyValues.hashAll(pause),
+      contents.applyState(),
+    ] as const
+    // No scan may outlive a failure of another.
+    await Promise.allSettled(work)
+    const [keys, all, applyState] = await Promise.all(work)
+    const hashes = { keys: keys.hash, all: all.hash }
+    return { index, term, revision, compactedRevision, timeMs, hashes, applyState }
   }
 }
 

@@ -1,6 +1,18 @@
-export { recordsPathOf, type SavedPartition } from './records-file.js'
+export {
+  isRecordsFile,
+  type RecordsSink,
+  recordsPathOf,
+  type SavedPartition,
+} from './records-file.js'
 export { RestorePlan } from './restore-plan.js'
-export { type ExportRecords, type SavedBackup, saveBackup } from './save-backup.js'
+export {
+  type ExportRecords,
+  type RecordsExport,
+  type SaveBackupOptions,
+  type SavedBackup,
+  saveBackup,
+  writeRecords,
+} from './save-backup.js'
 export {
   checkRecords,
   type RecordsSource,

@@ -45,12 +45,15 @@ export interface SavedPartition extends PartitionHeader {
   readonly batches: AsyncIterable<readonly Buffer[]>
 }
 
+/** Written sequentially, and synced once, at the end. */
+export type RecordsSink = Pick<FileHandle, 'write' | 'truncate' | 'sync'>
+
 export class RecordsFileWriter {
-  readonly #file: FileHandle
+  readonly #file: RecordsSink
   #hash: Hash = createHash('sha256')
   #position = 0
 
-  constructor(file: FileHandle) {
+  constructor(file: RecordsSink) {
     this.#file = file
   }
 

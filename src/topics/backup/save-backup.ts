@@ -11,7 +11,12 @@ import {
 } from '../../store/backup/index.js'
 import { ExportRecordsRequest, type ExportRecordsResponse } from '../../wire/index.js'
 import { groupIdOf, type TopicMetadata } from '../controller/index.js'
-import { isRecordsFile, RecordsFileWriter, recordsPathOf } from './records-file.js'
+import {
+  isRecordsFile,
+  RecordsFileWriter,
+  type RecordsSink,
+  recordsPathOf,
+} from './records-file.js'
 import { checkRecords, type RecordsSummary } from './saved-records.js'
 import { SavedTopics } from './saved-topics.js'
 
@@ -55,7 +60,10 @@ export async function saveBackup(options: SaveBackupOptions): Promise<SavedBacku
     topicCount = topics.count
     if (exportRecords === undefined) return
     try {
-      await writeRecords(files, part, snapshot, { topics, exportRecords, deleted })
+      const file = await files.open(part, 'create')
+      await writeRecords(file, snapshot, { topics, exportRecords, deleted }).finally(() =>
+        file.close(),
+      )
       const checked = await checkRecords({ files, path: part, snapshot, topics })
       // The snapshot is renamed last, so it never appears without its records.
       await files.rename(part, path)
@@ -72,41 +80,36 @@ export async function saveBackup(options: SaveBackupOptions): Promise<SavedBacku
   return { ...summary, topics: topicCount, records, deletedTopics: [...deleted], removedRecords }
 }
 
-interface Export {
+export interface RecordsExport {
   readonly topics: SavedTopics
   readonly exportRecords: ExportRecords
   /** Collects the names of topics that no longer exist. */
   readonly deleted: Set<string>
 }
 
-async function writeRecords(
-  files: FileSystem,
-  path: string,
+/** Writes the records of a snapshot's topics. */
+export async function writeRecords(
+  file: RecordsSink,
   snapshot: EtcdSnapshot,
-  work: Export,
+  work: RecordsExport,
 ): Promise<void> {
   const checksum = await snapshot.checksum()
   invariant(checksum !== undefined, 'a saved snapshot has a checksum')
-  const file = await files.open(path, 'create')
-  try {
-    const writer = new RecordsFileWriter(file)
-    await writer.begin(checksum)
-    for (const topic of work.topics.topics()) {
-      for (const partition of topic.partitions.keys()) {
-        await savePartition(writer, topic, partition, work)
-      }
+  const writer = new RecordsFileWriter(file)
+  await writer.begin(checksum)
+  for (const topic of work.topics.topics()) {
+    for (const partition of topic.partitions.keys()) {
+      await savePartition(writer, topic, partition, work)
     }
-    await writer.end()
-  } finally {
-    await file.close()
   }
+  await writer.end()
 }
 
 async function savePartition(
   writer: RecordsFileWriter,
   { name, id }: TopicMetadata,
   partition: number,
-  { exportRecords, deleted }: Export,
+  { exportRecords, deleted }: RecordsExport,
 ): Promise<void> {
   const groupId = groupIdOf(id, partition)
   const request = ExportRecordsRequest.create({ topic: name, topicId: id, partition })

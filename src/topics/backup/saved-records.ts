@@ -6,7 +6,7 @@ import type { SavedTopics } from './saved-topics.js'
 
 /** A records file and the snapshot that it should belong to. */
 export interface RecordsSource {
-  readonly files: FileSystem
+  readonly files: Pick<FileSystem, 'open'>
   readonly path: string
   readonly snapshot: EtcdSnapshot
   readonly topics: SavedTopics

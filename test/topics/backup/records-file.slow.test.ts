@@ -25,6 +25,7 @@ import {
   ReadRequest,
   StatusResponse,
 } from '../../../src/wire/index.js'
+import { withoutStallTimer } from '../../support/backup-clock.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { type Line, recordingLogger } from '../../support/recording-logger.js'
@@ -221,7 +222,7 @@ test('scheduled backups prune records with their snapshot, but keep the last com
     clusterStatus: async () =>
       ({ members: [MemberStatus.create({ memberId: 1n, status })] }) as never,
     files,
-    clock,
+    clock: withoutStallTimer(clock),
     work,
     logger: recordingLogger(lines),
     dateMs: () => clock.nowMs(),

@@ -222,7 +222,7 @@ export const settings = {
     schema: anyText(),
   }),
   'backup-directory': backups.path(
-    'Directory for scheduled backups, which one member writes; set the same value on all members',
+    'Directory or s3://bucket/prefix for scheduled backups, which one member writes; set the same value on all members',
     'no backups',
   ),
   'backup-every': backups.setting<number>({

@@ -1,0 +1,193 @@
+import { mkdtemp } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { basename, dirname, join } from 'node:path'
+import { isS3Url, openTarget, splitLocation, type Target } from '../../archive/target/index.js'
+import {
+  type FileHandle,
+  type FileSystem,
+  systemFileSystem as files,
+  readingFile,
+} from '../../base/disk/file-system.js'
+import { systemCodeOf } from '../../base/disk/io-errors.js'
+import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { openObject, requireSize } from '../../member/backup/object-file.js'
+import {
+  isRecordsFile,
+  recordsPathOf,
+  type SaveBackupOptions,
+  type SavedBackup,
+  saveBackup,
+} from '../../topics/backup/index.js'
+import type { ProgressLine } from '../output/progress-line.js'
+
+const chunkBytes = 1024 * 1024
+/** A snapshot ends with its SHA-256. */
+const checksumBytes = 32
+
+/**
+ * Passes `work` the files through which to read the snapshot at a path or S3 URL, and its records.
+ * Objects are downloaded first, because they are read several times.
+ */
+export async function withSnapshotFiles<T>(
+  location: string,
+  progress: ProgressLine,
+  work: (files: Pick<FileSystem, 'open'>) => Promise<T>,
+): Promise<T> {
+  if (!isS3Url(location)) return work(files)
+  const copies = new Map<string, FileHandle>()
+  try {
+    await withObject(location, async (target, name) => {
+      await requireSize(target, name, {})
+      for (const nameOf of [(each: string) => each, recordsPathOf]) {
+        const size = await target.size(nameOf(name))
+        if (size === undefined) continue
+        const file = await createUnnamedFile().catch(explainStaging)
+        copies.set(nameOf(location), file)
+        let at = 0
+        for await (const chunk of target.stream(nameOf(name))) {
+          await file.write(chunk, at).catch(explainStaging)
+          at += chunk.length
+          progress.show(bytesText('downloading', at, size))
+        }
+      }
+    })
+    return await work({ open: async (path) => borrow(path, copies.get(path)) })
+  } finally {
+    for (const file of copies.values()) await file.close()
+  }
+}
+
+/** The file disappears with the process, however that exits. */
+async function createUnnamedFile(): Promise<FileHandle> {
+  const folder = await mkdtemp(join(tmpdir(), 'metastore-'))
+  return files.open(join(folder, 'download'), 'create').finally(() => files.remove(folder))
+}
+
+function borrow(path: string, file: FileHandle | undefined): FileHandle {
+  if (file === undefined) {
+    throw Object.assign(new Error(`${path} does not exist`), { code: 'ENOENT' })
+  }
+  return new Proxy(file, {
+    get: (_, name: keyof FileHandle) =>
+      name === 'close' ? async () => {} : file[name]?.bind(file),
+  })
+}
+
+/**
+ * Like {@link saveBackup}, for an S3 URL. The backup is verified in a temporary folder, so nothing
+ * in the bucket changes unless it is complete.
+ */
+export function saveBackupTo(
+  url: string,
+  options: Omit<SaveBackupOptions, 'files' | 'path'>,
+  progress: ProgressLine,
+  signal: AbortSignal,
+): Promise<SavedBackup> {
+  return withObject(url, async (target, name) => {
+    const recordsName = recordsPathOf(name)
+    // Also fails early if the bucket is unreachable.
+    const hadRecords =
+      (await target.size(recordsName, { signal })) !== undefined &&
+      (await isRecordsFile(await openObject(target, recordsName, { signal })))
+    const folder = await mkdtemp(join(tmpdir(), 'metastore-')).catch(explainStaging)
+    try {
+      const path = join(folder, 'snapshot.db')
+      const saved = await saveBackup({ ...options, files, path }).catch(explainStaging)
+      const upload = { target, progress, signal }
+      if (saved.records === undefined) {
+        await uploadFile(upload, name, path)
+        if (hadRecords) await target.delete(recordsName, { signal })
+        return { ...saved, removedRecords: hadRecords }
+      }
+      await uploadBoth(upload, name, path, hadRecords)
+      return { ...saved, records: { ...saved.records, path: recordsPathOf(url) } }
+    } finally {
+      await files.remove(folder)
+    }
+  })
+}
+
+interface Upload {
+  readonly target: Target
+  readonly progress: ProgressLine
+  readonly signal?: AbortSignal
+}
+
+/**
+ * The snapshot is stored last, so it never appears without its records. Two objects cannot be
+ * replaced atomically: if the old snapshot is still there after a failure, it gets its records back.
+ */
+async function uploadBoth(
+  upload: Upload,
+  name: string,
+  path: string,
+  hadRecords: boolean,
+): Promise<void> {
+  const { target, progress, signal } = upload
+  const recordsName = recordsPathOf(name)
+  const oldRecords = `${path}.old`
+  if (hadRecords) {
+    progress.show('downloading the records that will be replaced')
+    const local = await openTarget(dirname(path))
+    await local.put(basename(oldRecords), target.stream(recordsName, { signal }))
+  }
+  await uploadFile(upload, recordsName, recordsPathOf(path))
+  try {
+    await uploadFile(upload, name, path)
+  } catch (error) {
+    try {
+      const stored =
+        (await target.size(name)) === undefined ? undefined : await openObject(target, name, {})
+      // A request that failed may have taken effect.
+      if (stored && (await checksumOf(stored)).equals(await readingFile(files, path, checksumOf)))
+        return
+      if (hadRecords) await uploadFile({ target, progress }, recordsName, oldRecords)
+      else await target.delete(recordsName)
+    } catch {
+      const warning = `${target.locate(recordsName)} may not match the snapshot beside it; save again`
+      throw new MetastoreError('backup-failed', `${messageOf(error)}; ${warning}`, { cause: error })
+    }
+    throw error
+  }
+}
+
+async function checksumOf(file: FileHandle): Promise<Buffer> {
+  return file.read(checksumBytes, Math.max((await file.size()) - checksumBytes, 0))
+}
+
+function uploadFile(
+  { target, progress, signal }: Upload,
+  name: string,
+  path: string,
+): Promise<void> {
+  return readingFile(files, path, async (file) => {
+    const size = await file.size()
+    async function* chunks() {
+      for (let at = 0; at < size; at += chunkBytes) {
+        progress.show(bytesText('uploading', at, size))
+        yield await file.read(chunkBytes, at)
+      }
+    }
+    await target.put(name, chunks(), { signal })
+  })
+}
+
+async function withObject<T>(
+  url: string,
+  work: (target: Target, name: string) => Promise<T>,
+): Promise<T> {
+  const { folder, name } = splitLocation(url)
+  const target = await openTarget(folder)
+  return work(target, name).finally(() => target.close())
+}
+
+function bytesText(activity: string, doneBytes: number, totalBytes: number): string {
+  const percent = Math.floor((100 * doneBytes) / totalBytes)
+  return `${activity}: ${percent}% of ${(totalBytes / 1024 ** 2).toFixed(1)} MiB`
+}
+
+function explainStaging(error: unknown): never {
+  if (error instanceof MetastoreError || systemCodeOf(error) === undefined) throw error
+  const advice = 'set TMPDIR to a writable folder with room for the backup'
+  throw configurationError(`cannot use ${tmpdir()}: ${messageOf(error)}; ${advice}`, error)
+}

@@ -1,0 +1,94 @@
+import type { Target, TargetOptions } from '../../archive/target/index.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { type EtcdSnapshot, openSavedSnapshot } from '../../store/backup/index.js'
+import {
+  checkRecords,
+  type RecordsExport,
+  type RecordsSink,
+  type RecordsSummary,
+  recordsPathOf,
+  type SavedBackup,
+  SavedTopics,
+  writeRecords,
+} from '../../topics/backup/index.js'
+import type { BackupSource } from './backup-location.js'
+import { openObject } from './object-file.js'
+
+/** An upload cannot rewind, so it starts again if records are removed before they are saved. */
+const maxRecordsUploads = 5
+
+/**
+ * Streams a snapshot and, optionally, its records to new objects, and verifies them by reading them
+ * back. Uses no local disk. After a failure, the caller deletes both objects.
+ */
+export async function uploadBackup(
+  target: Target,
+  name: string,
+  { responses, exportRecords, onRecordsFailure }: BackupSource,
+  options: TargetOptions,
+): Promise<SavedBackup> {
+  async function* blobs() {
+    for await (const { blob } of responses) yield blob
+  }
+  await target.put(name, blobs(), options)
+  const snapshot = await openSavedSnapshot(await openObject(target, name, options))
+  const summary = await snapshot.check()
+  const topics = await SavedTopics.read(snapshot)
+  const deleted = new Set<string>()
+  let records: RecordsSummary | undefined
+  if (exportRecords !== undefined) {
+    const recordsName = recordsPathOf(name)
+    const put = (contents: AsyncIterable<Uint8Array>) => target.put(recordsName, contents, options)
+    try {
+      await uploadRecords(put, snapshot, { topics, exportRecords, deleted })
+      const files = { open: () => openObject(target, recordsName, options) }
+      records = await checkRecords({ files, path: target.locate(recordsName), snapshot, topics })
+    } catch (error) {
+      if (onRecordsFailure === undefined) throw error
+      onRecordsFailure(error)
+      await target.delete(recordsName, options)
+    }
+  }
+  const deletedTopics = [...deleted]
+  return { ...summary, topics: topics.count, records, deletedTopics, removedRecords: false }
+}
+
+async function uploadRecords(
+  put: (contents: AsyncIterable<Uint8Array>) => Promise<void>,
+  snapshot: EtcdSnapshot,
+  work: RecordsExport,
+): Promise<void> {
+  const message = 'cannot save the records: they are removed faster than they are uploaded'
+  const rewound = new MetastoreError('offset-out-of-range', message)
+  for (let uploads = 1; ; uploads++) {
+    try {
+      return await put(streamRecords(snapshot, work, rewound))
+    } catch (error) {
+      if (error !== rewound || uploads === maxRecordsUploads) throw error
+    }
+  }
+}
+
+/** Yields the records file, and throws `rewound` if it would have to take bytes back. */
+async function* streamRecords(
+  snapshot: EtcdSnapshot,
+  work: RecordsExport,
+  rewound: Error,
+): AsyncGenerator<Uint8Array, void> {
+  type Write = { readonly bytes: Uint8Array; readonly done: () => void }
+  let next = Promise.withResolvers<Write | undefined>()
+  const sink: RecordsSink = {
+    write: (bytes) => new Promise((done) => next.resolve({ bytes, done })),
+    truncate: () => Promise.reject(rewound),
+    sync: async () => {},
+  }
+  writeRecords(sink, snapshot, work).then(
+    () => next.resolve(undefined),
+    (error: unknown) => next.reject(error),
+  )
+  for (let write = await next.promise; write !== undefined; write = await next.promise) {
+    next = Promise.withResolvers()
+    yield write.bytes
+    write.done()
+  }
+}

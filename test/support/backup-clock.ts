@@ -1,0 +1,12 @@
+import type { Clock } from '../../src/base/time/clock.js'
+import { maxStallMs } from '../../src/member/backup/stall-limit.js'
+import type { FakeClock } from './fake-clock.js'
+
+/** Omits the stall timer of scheduled backups, so that one timer means that they are idle. */
+export function withoutStallTimer(clock: FakeClock): Clock {
+  return {
+    nowMs: () => clock.nowMs(),
+    schedule: (delayMs, callback) =>
+      delayMs === maxStallMs ? { cancel: () => {} } : clock.schedule(delayMs, callback),
+  }
+}
