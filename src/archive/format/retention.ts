@@ -34,8 +34,8 @@ export interface RetentionResult {
   readonly damaged: string[]
 }
 
-/** Whether a writer's file that ends at `index` may be deleted, given that it is old enough. */
-type IsOwn = (writer: string, index: number) => boolean
+/** Whether a writer's file about these entries may be deleted, given that it is old enough. */
+type IsOwn = (writer: string, firstIndex: number, lastIndex: number) => boolean
 
 /**
  * Deletes what precedes the *anchor*: the newest intact base that is older than the retention
@@ -48,22 +48,22 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
   const listing = await reader.list()
   const survey = await reader.survey(listing, origin.timeline)
   const histories = await findHistories(reader, survey)
-  const history = histories.find((each) => each.has(origin.writer) && isWhole(each, survey, origin))
+  const history = histories.find((each) => isWhole(each, survey, origin))
   const damaged: string[] = []
   const bases = history === undefined ? [] : contentsOf(survey, history).bases
   const anchor = await findAnchor(bases, listing, options, damaged)
   if (history === undefined || anchor === undefined) return { snapshots: [], segments: 0, damaged }
 
-  const others = [
-    ...histories.filter((each) => each !== history),
-    ...clones(survey, origin, anchor),
-  ]
-  const isOwn: IsOwn = (writer, index) =>
-    index <= (history.get(writer)?.index ?? -1) &&
-    others.every((other) => index > (other.get(writer)?.index ?? -1))
+  const forks = histories.filter((each) => each !== history)
+  const others = [...forks, ...clones(survey, origin, anchor)]
+  const evidence = forks.map((fork) => lastOverlap(survey, history, fork))
+  const isOwn: IsOwn = (writer, first, last) =>
+    last <= (history.get(writer)?.index ?? -1) &&
+    others.every((other) => first > (other.get(writer)?.index ?? -1)) &&
+    evidence.every((index) => index < first || index > last)
   const expired = bases
     .slice(0, bases.indexOf(anchor))
-    .filter(({ writer, position }) => isOwn(writer, position.index))
+    .filter(({ writer, position }) => isOwn(writer, position.index, position.index))
   const snapshots = await deleteBases(expired, listing, options)
   let segments = 0
   for (const run of survey.runs) {
@@ -72,6 +72,14 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
     segments += await trimRun(run, anchor.position.index, isOwn, isOpen, options)
   }
   return { snapshots, segments, damaged }
+}
+
+/** The entry whose segment shows that `fork` differs. Without it, the two would be merged. */
+function lastOverlap(survey: Survey, history: History, fork: History): number {
+  const end = contentsOf(survey, fork).positions.at(-1)?.index ?? 0
+  return contentsOf(survey, history)
+    .stretches.filter(({ afterIndex }) => afterIndex < end)
+    .reduce((index, { last }) => Math.max(index, Math.min(last.index, end)), 0)
 }
 
 function isWhole(history: History, survey: Survey, { writer }: Origin): boolean {
@@ -174,11 +182,11 @@ async function trimRun(
     return id === undefined ? [] : { name, lastIndex: id.last.index, firstIndex: id.firstIndex }
   })
   const expired = segments.filter(
-    ({ firstIndex, lastIndex }) =>
-      lastIndex < index && isOwn(run.writer, firstIndex) && isOwn(run.writer, lastIndex),
+    ({ firstIndex, lastIndex }) => lastIndex < index && isOwn(run.writer, firstIndex, lastIndex),
   )
   await inParallel(expired, ({ name }) => target.delete(`${folder}/${name}`, { signal }))
-  if (expired.length === segments.length && !isOpen && isOwn(run.writer, run.afterIndex)) {
+  const isEmpty = expired.length === segments.length
+  if (isEmpty && !isOpen && isOwn(run.writer, run.afterIndex, run.afterIndex)) {
     if (names.includes(runManifestName)) await target.delete(runKey(run), { signal })
     await target.delete(folder, { signal })
   }
