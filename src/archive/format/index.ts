@@ -19,8 +19,14 @@ export {
   snapshotName,
   timelineOf,
 } from './names.js'
-export { type Plan, type Point, planPeriod, planRestore } from './plan.js'
-export { describePosition, type Position, type RecordedHash } from './position.js'
+export { lastRestorable, type Plan, type Point, planPeriod, planRestore } from './plan.js'
+export {
+  countSchema,
+  describePosition,
+  type Position,
+  positionSchema,
+  type RecordedHash,
+} from './position.js'
 export { readEntries } from './read-entries.js'
 export { applyRetention } from './retention.js'
 export {

@@ -1,20 +1,11 @@
 import { escapeControls, excerpt } from '../../base/encoding/quoting.js'
-import { configurationError } from '../../base/errors/errors.js'
-import { nameFile, restoreDataDirectory, withSnapshot } from '../../member/backup/restore.js'
+import { nameFile, withSnapshot } from '../../member/backup/restore.js'
 import { findRecords } from '../../member/backup/restore-topics.js'
-import {
-  checkInitialCluster,
-  readConfigText,
-  readConfiguration,
-} from '../../member/configuration/index.js'
-import { system } from '../../member/system/index.js'
 import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
-import { counted, printLine, printProblem } from '../output/printing.js'
+import { counted, printLine } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
-
-const defaultRaise = 1_000_000_000
 
 /** Runs `metastore snapshot status`. */
 export async function printStatus(command: Subcommand, process: CommandProcess): Promise<void> {
@@ -23,54 +14,6 @@ export async function printStatus(command: Subcommand, process: CommandProcess):
   const status = await readStatus(path, progress).finally(() => progress.clear())
   const lines = command.flags.has('json') ? [JSON.stringify(status)] : linesOf(status)
   for (const line of lines) printLine(process.stdout, line)
-}
-
-/** Runs `metastore snapshot restore`. */
-export async function restoreSnapshot(
-  { operands: [path = ''], flags }: Subcommand,
-  { env, stdout, stderr }: CommandProcess,
-): Promise<void> {
-  const progress = new ProgressLine(stderr)
-  const { configuration } = readConfiguration({ flags, environment: env, readFile: readConfigText })
-  await checkInitialCluster(configuration, { clock: system.clock, lookUp: system.network.lookUp })
-  const bumpRevision = flags.get('bump-revision')
-  const raise = Number(bumpRevision ?? defaultRaise)
-  if (!Number.isSafeInteger(raise) || raise < 0) {
-    throw configurationError(
-      `--bump-revision: must be a non-negative integer, not ${excerpt(bumpRevision ?? '')}`,
-    )
-  }
-  const onRestored = (changes: number) => progress.show(`restoring: ${counted(changes, 'change')}`)
-  const { revision, changes, leases, topics, records } = await restoreDataDirectory({
-    path,
-    configuration,
-    raisedBy: raise,
-    onRestored,
-  }).finally(() => progress.clear())
-  const { dataDirectory, name } = configuration
-  if (flags.has('json')) {
-    const recordsFields = { records: records?.records, recordsPath: records?.path }
-    const result = { name, dataDirectory, revision, changes, leases, topics, ...recordsFields }
-    printLine(stdout, JSON.stringify(result))
-  } else {
-    printLine(
-      stdout,
-      `restored ${counted(changes, 'change')} and ${counted(leases, 'lease')} for member ${name} into ${dataDirectory}`,
-    )
-    if (records !== undefined) {
-      printLine(
-        stdout,
-        `restored ${counted(records.records, 'record')} in ${counted(topics, 'topic')} from ${records.path}`,
-      )
-    }
-    printLine(stdout, `revision ${revision}`)
-  }
-  if (records === undefined && topics > 0) {
-    printProblem(
-      stderr,
-      `the records of ${counted(topics, 'topic')} are left out because ${recordsPathOf(path)} does not exist; partitions start empty`,
-    )
-  }
 }
 
 type Status = Awaited<ReturnType<typeof readStatus>>

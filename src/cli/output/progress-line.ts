@@ -1,6 +1,8 @@
 import { escapeControls } from '../../base/encoding/quoting.js'
 import type { CommandProcess } from '../serve/serve.js'
 
+const barColumns = 20
+
 /** A progress line that updates in place. Writes nothing unless the output is a terminal. */
 export class ProgressLine {
   readonly #terminal: CommandProcess['stderr'] | undefined
@@ -20,6 +22,12 @@ export class ProgressLine {
   showBytes(doneBytes: number, totalBytes: number): void {
     const percent = Math.floor((100 * doneBytes) / totalBytes)
     this.show(`${percent}% of ${(totalBytes / 1024 ** 2).toFixed(1)} MiB`)
+  }
+
+  showBar(label: string, done: number, total: number): void {
+    const part = total > 0 ? Math.min(done / total, 1) : 1
+    const bar = '#'.repeat(Math.floor(part * barColumns)).padEnd(barColumns, '-')
+    this.show(`${label} [${bar}] ${Math.floor(100 * part)}%`)
   }
 
   clear(): void {

@@ -45,16 +45,26 @@ const snapshot: CommandDefinition = {
     },
     {
       name: 'restore',
-      load: async () => (await import('../commands/snapshot-command.js')).restoreSnapshot,
-      summary: "Create a new member's data directory from a snapshot",
+      load: async () => (await import('../commands/snapshot-restore.js')).restoreSnapshot,
+      summary: "Create a new member's data directory from a snapshot or a continuous backup",
       details:
         `${fileKinds} To restore a cluster, restore every member from the same file. ` +
         'Topic records are restored from <file>.records, if it exists.\n\n' +
         'Accepts the server flags for member identity and data location: --name, --data-dir, ' +
         '--wal-dir, --engine, --initial-cluster, --initial-advertise-peer-urls and ' +
         '--initial-cluster-token.',
-      operands: [file],
+      operands: [['[file]', 'File name, unless --from is given']],
       flags: [
+        flag(
+          '--from <url>',
+          'Restore the continuous backup in this directory or s3://bucket/prefix',
+        ),
+        flag(
+          '--to <time>',
+          'With --from, restore this time or revision, such as 15m (ago) or 2026-03-01T14:30 ' +
+            '(default: the latest state)',
+        ),
+        flag('--timeline <id>', 'With --from, the timeline to restore if there are several'),
         flag(
           bumpRevision,
           'Amount to add to the restored revision, so that revisions cached by clients are older ' +

@@ -49,11 +49,14 @@ export async function findRecords(
   }
 }
 
-/** Creates the member's partition storage, with the replicas that the plan assigns to it. */
+/**
+ * Creates the member's partition storage, with the replicas that the plan assigns to it. Returns the
+ * number of records in all of the plan's partitions.
+ */
 export async function restorePartitions(
   { storage, identity: { memberId } }: DataDirectory,
   records: PlannedRecords | undefined,
-): Promise<void> {
+): Promise<number> {
   const options = {
     fileSystem: storage.fileSystem,
     directory: join(storage.directory, 'partitions'),
@@ -61,20 +64,34 @@ export async function restorePartitions(
     random: new SystemRandom(),
     clock: systemClock,
   }
-  if (records === undefined) return restoreReplicas(options, [])
-  await readRecords(records.source, (partitions) =>
-    restoreReplicas(options, replicasOf(memberId, records.plan, partitions)),
-  )
+  const tally = { records: 0 }
+  if (records === undefined) await restoreReplicas(options, [])
+  else {
+    await readRecords(records.source, (partitions) =>
+      restoreReplicas(options, replicasOf(memberId, records.plan, partitions, tally)),
+    )
+  }
+  return tally.records
 }
 
+/** After a replay, the plan can lack partitions of the records file, and have newer ones. */
 async function* replicasOf(
   memberId: bigint,
   plan: RestorePlan,
   partitions: AsyncIterable<SavedPartition>,
+  tally: { records: number },
 ): AsyncGenerator<RestoredReplica, void> {
+  const unsaved = new Map(plan.replicas)
   for await (const { groupId: id, batches, ...transfer } of partitions) {
     const replicas = plan.replicas.get(id)
+    if (unsaved.delete(id)) tally.records += transfer.endOffset - transfer.offset
     if (replicas?.includes(memberId) !== true) continue
     yield { id, replicas, batches, transfer: transfer.summary.length > 0 ? transfer : undefined }
   }
+  for (const [id, replicas] of unsaved) {
+    if (replicas.includes(memberId))
+      yield { id, replicas, batches: noBatches(), transfer: undefined }
+  }
 }
+
+async function* noBatches(): AsyncGenerator<never, void> {}

@@ -27,9 +27,14 @@ import {
   directoryError,
   type MemberIdentity,
 } from '../data-directory/data-directory.js'
-import { RestoreTarget } from '../data-directory/restore-target.js'
+import { type CreateDirectories, RestoreTarget } from '../data-directory/restore-target.js'
 import { systemDisk } from '../system/disk.js'
-import { findRecords, type PlannedRecords, restorePartitions } from './restore-topics.js'
+import {
+  type FoundRecords,
+  findRecords,
+  type PlannedRecords,
+  restorePartitions,
+} from './restore-topics.js'
 
 /**
  * Opens a snapshot and passes it to `work`.
@@ -59,8 +64,6 @@ export function nameFile(path: string): (error: unknown) => never {
 }
 
 export interface RestoreOptions {
-  /** Path to the snapshot file. */
-  readonly path: string
   readonly configuration: MemberConfiguration
   /** Default: derived from the configuration. */
   readonly identity?: MemberIdentity
@@ -86,12 +89,29 @@ export interface Restored {
  * @throws MetastoreError `data-directory-unusable` if data already exists; `data-corrupt`, naming
  * the file; `no-space`, `disk-failed`
  */
-export function restoreDataDirectory(options: RestoreOptions): Promise<Restored> {
-  return withSnapshot(options.path, (snapshot) => restore(snapshot, options))
+export function restoreDataDirectory(
+  options: RestoreOptions & { readonly path: string },
+): Promise<Restored> {
+  const { path } = options
+  return withSnapshot(path, async (snapshot) => {
+    const { target, identity } = await checkedTarget(options)
+    const topics = await SavedTopics.read(snapshot).catch(nameFile(path))
+    const verify = () => snapshot.checkChecksum().catch(nameFile(path))
+    // A damaged snapshot must not be reported as a mismatched records file.
+    const records = await findRecords(path, snapshot, topics).catch(async (error: unknown) => {
+      await verify()
+      throw error
+    })
+    const source = { contents: snapshot, topics, records, verify, rethrow: nameFile(path) }
+    return target.build((create) => restore(source, identity, create, options))
+  })
 }
 
-async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise<Restored> {
-  const { configuration, path, raisedBy } = options
+/** Checks that the member's directories are new, and derives its identity. */
+export async function checkedTarget(
+  options: Pick<RestoreOptions, 'configuration' | 'identity'>,
+): Promise<{ target: RestoreTarget; identity: MemberIdentity }> {
+  const { configuration } = options
   const { dataDirectory, walDirectory } = configuration
   if (dataDirectory === undefined) throw directoryError('--data-dir is required')
   const configured =
@@ -102,15 +122,31 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   await DataDirectory.finishSettingAside(directories)
   const target = new RestoreTarget(directories)
   await target.check()
-  const savedRevision = Math.max(snapshot.revision, snapshot.compactedRevision)
-  const topics = await SavedTopics.read(snapshot).catch(nameFile(path))
-  // A damaged snapshot must not be reported as a mismatched records file.
-  const found = await findRecords(path, snapshot, topics).catch(async (error: unknown) => {
-    await snapshot.checkChecksum().catch(nameFile(path))
-    throw error
-  })
-  const read = new ReadContents(snapshot, options)
-  let { identity } = configured
+  return { target, identity: configured.identity }
+}
+
+/** The state to restore: a snapshot, or the result of a replay. */
+interface RestoreSource {
+  readonly contents: StateContents & { readonly revision: number }
+  readonly topics: SavedTopics
+  readonly records: FoundRecords | undefined
+  /** Runs once all contents are read. */
+  readonly verify?: () => Promise<void>
+  /** Explains an error in reading the contents. */
+  readonly rethrow?: (error: unknown) => never
+}
+
+export async function restore(
+  source: RestoreSource,
+  configured: MemberIdentity,
+  create: CreateDirectories,
+  options: RestoreOptions,
+): Promise<Restored> {
+  const { topics, records: found } = source
+  const { raisedBy } = options
+  const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
+  const read = new ReadContents(source, options.onRestored)
+  let identity = configured
   let contents: StateContents = read
   let records: PlannedRecords | undefined
   if (found !== undefined && topics.count > 0) {
@@ -121,64 +157,68 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
     records = { source: found.source, plan }
   }
   const revision = savedRevision + (records === undefined ? 0 : 1) + raisedBy
-  await target.create(identity, async (directory) => {
+  let summary = found?.summary
+  await create(identity, async (directory) => {
     await fill(directory, raisedBy === 0 ? contents : raiseRevision(contents, revision))
     const directoryId = randomPositiveId(new SystemRandom())
     await writeIdentities(directory.storage, newIdentities(directoryId, Math.max(revision, 1)))
-    await snapshot.checkChecksum().catch(nameFile(path))
-    if (topics.count > 0) await restorePartitions(directory, records)
+    await source.verify?.()
+    const count = topics.count > 0 ? await restorePartitions(directory, records) : 0
+    summary &&= { ...summary, records: count }
   })
   const { changeCount: changes, leaseCount: leases } = read
-  return { revision, changes, leases, topics: topics.count, records: found?.summary }
+  return { revision, changes, leases, topics: topics.count, records: summary }
 }
 
-/** Counts the items read from a snapshot, and adds the file name to errors. */
+/** Counts the items read from a source, and lets it explain errors. */
 class ReadContents implements StateContents {
-  readonly #snapshot: EtcdSnapshot
-  readonly #options: RestoreOptions
+  readonly #contents: StateContents
+  readonly #rethrow: RestoreSource['rethrow']
+  readonly #onRestored: RestoreOptions['onRestored']
   changeCount = 0
   leaseCount = 0
 
-  constructor(snapshot: EtcdSnapshot, options: RestoreOptions) {
-    this.#snapshot = snapshot
-    this.#options = options
+  constructor({ contents, rethrow }: RestoreSource, onRestored: RestoreOptions['onRestored']) {
+    this.#contents = contents
+    this.#rethrow = rethrow
+    this.#onRestored = onRestored
   }
 
   get compactedRevision(): number {
-    return this.#snapshot.compactedRevision
+    return this.#contents.compactedRevision
   }
 
   get alarms() {
-    return this.#snapshot.alarms
+    return this.#contents.alarms
   }
 
   get auth() {
-    return this.#snapshot.auth
+    return this.#contents.auth
   }
 
   get prefixOwner() {
-    return this.#snapshot.prefixOwner
+    return this.#contents.prefixOwner
   }
 
   changes(): AsyncIterable<readonly Change[]> {
-    return this.#read(this.#snapshot.changes(), (count) => {
+    return this.#read(this.#contents.changes(), (count) => {
       this.changeCount += count
-      this.#options.onRestored(this.changeCount)
+      this.#onRestored(this.changeCount)
     })
   }
 
   leases(): AsyncIterable<readonly Lease[]> {
-    return this.#read(this.#snapshot.leases(), (count) => {
+    return this.#read(this.#contents.leases(), (count) => {
       this.leaseCount += count
     })
   }
 
   revisionInfos(): AsyncIterable<readonly RevisionInfo[]> {
-    return this.#read(this.#snapshot.revisionInfos(), () => {})
+    return this.#read(this.#contents.revisionInfos?.() ?? [], () => {})
   }
 
   async *#read<T>(
-    chunks: AsyncIterable<readonly T[]>,
+    chunks: AsyncIterable<readonly T[]> | [],
     onRead: (count: number) => void,
   ): AsyncGenerator<readonly T[], void> {
     try {
@@ -187,7 +227,8 @@ class ReadContents implements StateContents {
         yield some
       }
     } catch (error) {
-      nameFile(this.#options.path)(error)
+      this.#rethrow?.(error)
+      throw error
     }
   }
 }

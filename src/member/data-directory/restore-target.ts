@@ -14,6 +14,15 @@ import {
 } from './data-directory.js'
 import { buildingFolder, isCreatedByRestore, isCreatedByStart } from './restored-files.js'
 
+/** In the data directory's building folder. */
+const scratchFolder = 'scratch'
+
+/** Creates the directories with what `fill` writes. */
+export type CreateDirectories = (
+  identity: MemberIdentity,
+  fill: (directory: DataDirectory) => Promise<void>,
+) => Promise<void>
+
 /**
  * The directories that a restore fills. The data is built in a subfolder of each, on the same file
  * system, and then moved up. Moving the data directory's record is the commit point. Until then no
@@ -24,12 +33,14 @@ export class RestoreTarget {
   readonly #files: FileSystem
   /** The data directory comes last. */
   readonly #folders: readonly string[]
+  readonly #scratch: string
 
   constructor(options: DataDirectoryOptions) {
     const { disk, dataDirectory, walDirectory } = options
     this.#options = options
     this.#files = disk.fileSystem
     this.#folders = walDirectory === undefined ? [dataDirectory] : [walDirectory, dataDirectory]
+    this.#scratch = join(dataDirectory, buildingFolder, scratchFolder)
   }
 
   /**
@@ -39,28 +50,24 @@ export class RestoreTarget {
   async check(): Promise<void> {
     const { disk, dataDirectory } = this.#options
     const building = this.#folders.map((folder) => join(folder, buildingFolder))
-    const hidden = new Set([...building, ...(await this.#movedPaths())])
-    const list = async (folder: string) =>
-      (await this.#files.list(folder)).filter((name) => !hidden.has(join(folder, name)))
-    const fileSystem = Object.assign(Object.create(this.#files) as FileSystem, { list })
+    const fileSystem = this.#filesWithout([...building, ...(await this.#movedPaths())])
     const owner = await DataDirectory.inspect({ ...this.#options, disk: { ...disk, fileSystem } })
     if (owner === undefined) return
     throw directoryError(`data directory ${dataDirectory}: already contains member data`)
   }
 
   /**
-   * Creates the directories with what `fill` writes. Call {@link check} first. After a failure,
-   * they are as before.
-   * @throws MetastoreError `data-directory-unusable`, or what `fill` throws
+   * Locks the directories and runs `work`, which calls `create` once. It can keep temporary files in
+   * the folder `scratch`, which is on the data's disk. Call {@link check} first. After a failure,
+   * the directories are as before.
+   * @throws MetastoreError `data-directory-unusable`, or what `work` throws
    */
-  async create(
-    identity: MemberIdentity,
-    fill: (directory: DataDirectory) => Promise<void>,
-  ): Promise<void> {
+  async build<T>(work: (create: CreateDirectories, scratch: string) => Promise<T>): Promise<T> {
     const files = this.#files
     const created: string[] = []
     const locks: DiskLock[] = []
     const unlock = () => Promise.all(locks.map((lock) => lock.close()))
+    let result: T
     try {
       for (const folder of this.#folders.toReversed()) {
         const building = join(folder, buildingFolder)
@@ -75,7 +82,7 @@ export class RestoreTarget {
       }
       // A member or another restore may have used the directories in the meantime.
       await this.check()
-      await this.#buildAndMove(identity, fill).catch(async (error: unknown) => {
+      result = await this.#inScratch(work).catch(async (error: unknown) => {
         // If this fails too, the next restore does it.
         await this.#clear()
           .then(unlock)
@@ -87,6 +94,21 @@ export class RestoreTarget {
       await unlock()
     }
     for (const folder of this.#folders) await files.remove(join(folder, buildingFolder))
+    return result
+  }
+
+  async #inScratch<T>(
+    work: (create: CreateDirectories, scratch: string) => Promise<T>,
+  ): Promise<T> {
+    await this.#clear()
+    await this.#files.makeDirectory(this.#scratch)
+    return work((identity, fill) => this.#buildAndMove(identity, fill), this.#scratch)
+  }
+
+  #filesWithout(paths: readonly string[]): FileSystem {
+    const list = async (folder: string) =>
+      (await this.#files.list(folder)).filter((name) => !paths.includes(join(folder, name)))
+    return Object.assign(Object.create(this.#files) as FileSystem, { list })
   }
 
   async #buildAndMove(
@@ -94,9 +116,9 @@ export class RestoreTarget {
     fill: (directory: DataDirectory) => Promise<void>,
   ): Promise<void> {
     const { disk, dataDirectory, walDirectory } = this.#options
-    await this.#clear()
+    const fileSystem = this.#filesWithout([this.#scratch])
     const directory = await DataDirectory.open({
-      disk: { ...disk, lock: async () => alreadyHeld },
+      disk: { ...disk, fileSystem, lock: async () => alreadyHeld },
       dataDirectory: join(dataDirectory, buildingFolder),
       walDirectory: walDirectory && join(walDirectory, buildingFolder),
       configured: { identity, source: undefined },
@@ -112,6 +134,7 @@ export class RestoreTarget {
 
   /** Removes the data of an unfinished restore. The building folders stay, so no member starts. */
   async #clear(): Promise<void> {
+    await this.#files.remove(this.#scratch)
     const moved = await this.#movedPaths()
     for (const folder of this.#folders) {
       const record = join(folder, recordFileName)
@@ -156,7 +179,7 @@ export class RestoreTarget {
 
   async #builtNames(folder: string): Promise<string[]> {
     const names = await this.#files.list(join(folder, buildingFolder))
-    return names.filter((name) => name !== lockFolderName)
+    return names.filter((name) => name !== lockFolderName && name !== scratchFolder)
   }
 
   async #move(name: string, from: string, to: string): Promise<void> {

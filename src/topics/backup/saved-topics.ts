@@ -1,5 +1,5 @@
 import { reservedSpan } from '../../base/reserved-keys.js'
-import type { EtcdSnapshot } from '../../store/backup/index.js'
+import type { StateContents } from '../../store/mvcc/index.js'
 import { KeyValue } from '../../wire/index.js'
 import { decodeTopic, folders, groupIdOf, type TopicMetadata } from '../controller/index.js'
 
@@ -13,7 +13,7 @@ export class SavedTopics {
   }
 
   /** @throws MetastoreError `data-corrupt` */
-  static async read(snapshot: EtcdSnapshot): Promise<SavedTopics> {
+  static async read(snapshot: StateContents): Promise<SavedTopics> {
     const keys = new Map<string, KeyValue>()
     if (snapshot.prefixOwner === 'users') return new SavedTopics(keys)
     const prefix = reservedSpan.start

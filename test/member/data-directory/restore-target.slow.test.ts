@@ -49,10 +49,12 @@ function write(path: string, text = 'real data'): void {
   writeFileSync(path, text)
 }
 
+const build = (target: RestoreTarget, fill) => target.build((create) => create(identity, fill))
+
 async function restore(options, text: string): Promise<void> {
   const target = new RestoreTarget(options)
   await target.check()
-  await target.create(identity, async ({ levelFolder, storage }) => {
+  await build(target, async ({ levelFolder, storage }) => {
     write(join(levelFolder, text), text)
     write(join(storage.directory, 'log', text), text)
   })
@@ -88,7 +90,7 @@ describe.each([undefined, 'wal', 'data/wal'])('with WAL directory %s', (wal) => 
 
   test('a failed restore leaves nothing, but does not hide an unfinished one', async () => {
     const fail = () =>
-      new RestoreTarget(optionsOf(wal)).create(identity, () => Promise.reject(new Error('bad')))
+      build(new RestoreTarget(optionsOf(wal)), () => Promise.reject(new Error('bad')))
     await expect(fail()).rejects.toThrow('bad')
     expect(await systemDisk.fileSystem.list(folder.path)).toEqual([])
     await succeeds(restore(optionsOf(wal, dyingAtCommit()), 'old'))
@@ -98,7 +100,7 @@ describe.each([undefined, 'wal', 'data/wal'])('with WAL directory %s', (wal) => 
 })
 
 test('a second restore is rejected while the first one runs', async () => {
-  await new RestoreTarget(optionsOf(undefined)).create(identity, async ({ levelFolder }) => {
+  await build(new RestoreTarget(optionsOf(undefined)), async ({ levelFolder }) => {
     write(join(levelFolder, 'first'))
     await expect(restore(optionsOf(undefined), 'second')).rejects.toThrow('in use')
   })

@@ -1,0 +1,112 @@
+import { asBuffer } from '../../base/encoding/bytes.js'
+import { isPromise } from '../../base/realm.js'
+import type { Engine } from '../../store/engine/index.js'
+import {
+  KeyValueState,
+  restoreApplyState,
+  restoreContents,
+  type StateContents,
+  Sweeper,
+} from '../../store/mvcc/index.js'
+import { Command } from '../../wire/index.js'
+import type { ArchivedEntry, BaseManifest, Segment } from '../format/index.js'
+import { Expectations, noPause } from './expectations.js'
+
+const entriesPerCommit = 1024
+const rowCacheBytes = 16 * 1024 * 1024
+
+/** Returns undefined for an empty entry. @throws MetastoreError `malformed-message` */
+export function commandOf({ data }: ArchivedEntry): Command | undefined {
+  if (data.length === 0) return undefined
+  const command = Command.decode(asBuffer(data))
+  // Users and roles stay in memory, and must not keep their whole segment there.
+  return command.changeAuth === undefined ? command : Command.decode(Buffer.from(data))
+}
+
+/** Applies archived entries to a base as a member does, and checks the results. */
+export class Replayer {
+  readonly state: KeyValueState
+  readonly expectations: Expectations
+  readonly #engine: Engine
+  readonly #sweeper: Sweeper
+  /** The last index of the last segment whose records were added to {@link expectations}. */
+  #expectedThrough = 0
+
+  private constructor(engine: Engine, state: KeyValueState) {
+    this.#engine = engine
+    this.state = state
+    this.expectations = new Expectations(state)
+    this.#sweeper = new Sweeper(engine, state, noPause)
+  }
+
+  /** `engine` must be empty. @throws MetastoreError `data-corrupt`, `program-too-old` */
+  static async load(
+    engine: Engine,
+    snapshot: StateContents,
+    base: BaseManifest,
+    applyState: Buffer,
+  ): Promise<Replayer> {
+    await restoreContents(engine, snapshot, base.position)
+    await restoreApplyState(engine, applyState, base.position.index)
+    const replayer = new Replayer(engine, await KeyValueState.open(engine, { rowCacheBytes }))
+    replayer.expectations.add(base.position, base.hashes)
+    await replayer.#settle()
+    return replayer
+  }
+
+  /**
+   * Applies a segment's entries up to `lastIndex`, skipping any that are already applied. Returns
+   * false if it stops before an entry that creates a revision for which `isBeyond` holds. That
+   * entry stays staged, so the state can then only be read.
+   * @throws MetastoreError `data-corrupt` if the results differ from the cluster's,
+   * `program-too-old`
+   */
+  async apply(
+    segment: Segment,
+    { lastIndex = segment.last.index, lastRevision, isBeyond }: Limits,
+  ): Promise<boolean> {
+    const { state, expectations } = this
+    if (segment.last.index > this.#expectedThrough) expectations.add(segment.last, segment.hashes)
+    this.#expectedThrough = Math.max(this.#expectedThrough, segment.last.index)
+    let revision = state.revision
+    let uncommitted = 0
+    for (const entry of segment.entries) {
+      const { index, term } = entry
+      if (index <= state.appliedIndex) continue
+      if (index > lastIndex || revision === lastRevision) break
+      const command = commandOf(entry)
+      const isTrial = command !== undefined && isBeyond?.(command) === true
+      if (isTrial) await this.#settle()
+      const applied = state.apply(index, term, command, false)
+      const outcome = isPromise(applied) ? await applied : applied
+      if (isTrial && outcome !== undefined && outcome.revision > revision) return false
+      revision = outcome?.revision ?? revision
+      const compaction = outcome?.compaction
+      if (compaction !== undefined) {
+        state.commit()
+        await expectations.compacted(compaction)
+      }
+      if (compaction || ++uncommitted === entriesPerCommit || index >= expectations.nextIndex) {
+        uncommitted = 0
+        await this.#settle()
+      }
+    }
+    await this.#settle()
+    return true
+  }
+
+  async #settle(): Promise<void> {
+    this.state.commit()
+    await this.expectations.check()
+    if (this.state.canSweep) await this.#sweeper.sweep()
+    if (this.#engine.congested) await this.#engine.flush()
+    const { failure } = this.#engine
+    if (failure !== undefined) throw failure
+  }
+}
+
+export interface Limits {
+  readonly lastIndex?: number | undefined
+  readonly lastRevision?: number | undefined
+  readonly isBeyond?: ((command: Command) => boolean) | undefined
+}

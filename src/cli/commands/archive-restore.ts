@@ -1,0 +1,106 @@
+import { type Point, snapshotDateMs } from '../../archive/format/index.js'
+import { openTarget, type Target } from '../../archive/target/index.js'
+import { escapeControls } from '../../base/encoding/quoting.js'
+import { messageOf } from '../../base/errors/errors.js'
+import { parsePointInTime } from '../../base/time/point-in-time.js'
+import { type RestoredArchive, restoreFromArchive } from '../../member/backup/restore-archive.js'
+import { recordsPathOf } from '../../topics/backup/index.js'
+import type { Subcommand } from '../parsing/command-definition.js'
+import { pointOf } from '../parsing/request-flags.js'
+import type { CommandProcess } from '../serve/serve.js'
+import { stopSignal } from './client-flags.js'
+import type { RestoreReport, RestoreRequest } from './snapshot-restore.js'
+
+const yearMs = 366 * 24 * 3_600_000
+
+const dateOf = (timeMs: number) => new Date(timeMs).toISOString()
+
+/** Runs `metastore snapshot restore --from`. */
+export async function restoreArchive(
+  command: Subcommand,
+  request: RestoreRequest,
+  process: CommandProcess,
+): Promise<RestoreReport> {
+  const { flags } = command
+  const parsed = pointOf(command, 'to')
+  let point: Point = { kind: 'latest' }
+  if (parsed !== undefined) {
+    point = 'revision' in parsed ? { kind: 'revision', ...parsed } : { kind: 'time', ...parsed }
+  }
+  const text = flags.get('to') ?? ''
+  const target = await openTarget(flags.get('from') ?? '')
+  try {
+    const restored = await restoreFromArchive({
+      ...request,
+      target,
+      point,
+      relativeText: point.kind === 'time' && isRelative(text, point.timeMs) ? text : undefined,
+      timeline: flags.get('timeline'),
+      signal: stopSignal(process),
+      onProgress: (step, done, total) => request.progress.showBar(step, done, total),
+    })
+    const warnings = warningsOf(restored, target)
+    await restored.planned.finish?.().catch((error: unknown) => {
+      warnings.push(`another restore of this member may reuse this point: ${messageOf(error)}`)
+    })
+    return { ...restored, ...describe(restored, target), warnings }
+  } finally {
+    target.close()
+  }
+}
+
+function isRelative(text: string, timeMs: number): boolean {
+  try {
+    const later = parsePointInTime(text, Date.now() + yearMs)
+    return !('timeMs' in later) || later.timeMs !== timeMs
+  } catch {
+    return true
+  }
+}
+
+function describe({ replayed, planned }: RestoredArchive, target: Target) {
+  const { revision, timeMs, timeline, base } = replayed
+  const { choice, isFollowed } = planned
+  const time = timeMs > 0 ? dateOf(timeMs) : undefined
+  const lines = [
+    `replayed timeline ${timeline} to revision ${revision}${time ? ` of ${time}` : ''}`,
+  ]
+  const chosen = choice && { chosenBy: choice.chosenBy, chosenAt: dateOf(choice.chosenAtMs) }
+  if (chosen !== undefined) {
+    lines.push(
+      isFollowed
+        ? `followed the point that member ${escapeControls(chosen.chosenBy)} chose at ${chosen.chosenAt}`
+        : 'recorded this point in the archive; the other members follow it if restored within an hour',
+    )
+  }
+  const snapshot = target.locate(base.snapshot)
+  const fields = { timeline, restoredRevision: revision, restoredTime: time, snapshot, ...chosen }
+  return { lines, fields, recordsPath: recordsPathOf(snapshot) }
+}
+
+function warningsOf({ replayed, planned, records }: RestoredArchive, target: Target): string[] {
+  const { revision, timeMs, base, damagedBases, plan } = replayed
+  const warnings = damagedBases.map((problem) => `used an older snapshot instead of ${problem}`)
+  const savedMs = snapshotDateMs(base.snapshot) ?? 0
+  if (records !== undefined) {
+    warnings.push(
+      `topic records are as of the snapshot of ${dateOf(savedMs)}; later ones are not in the archive`,
+    )
+  }
+  if (plan.point.kind !== 'latest') return warnings
+  const { end } = plan.timeline
+  if (planned.isFollowed && end.revision > revision) {
+    warnings.push(
+      `the archive has grown to revision ${end.revision} since; to include that, restore every member with a new --initial-cluster-token`,
+    )
+  }
+  const newest = planned.catalogue.snapshots.findLast(
+    ({ dateMs }) => dateMs > Math.max(timeMs, savedMs),
+  )
+  if (newest !== undefined) {
+    warnings.push(
+      `${target.locate(newest.name)} is newer, but is not part of the continuous backup`,
+    )
+  }
+  return warnings
+}

@@ -1,0 +1,113 @@
+import { excerpt } from '../../base/encoding/quoting.js'
+import { configurationError } from '../../base/errors/errors.js'
+import { type Restored, restoreDataDirectory } from '../../member/backup/restore.js'
+import {
+  checkInitialCluster,
+  type MemberConfiguration,
+  readConfigText,
+  readConfiguration,
+} from '../../member/configuration/index.js'
+import { system } from '../../member/system/index.js'
+import { recordsPathOf } from '../../topics/backup/index.js'
+import { counted, printLine, printProblem } from '../output/printing.js'
+import { ProgressLine } from '../output/progress-line.js'
+import type { Subcommand } from '../parsing/command-definition.js'
+import type { CommandProcess } from '../serve/serve.js'
+
+const defaultRaise = 1_000_000_000
+
+export interface RestoreRequest {
+  readonly configuration: MemberConfiguration
+  readonly raisedBy: number
+  readonly progress: ProgressLine
+}
+
+/** The result of a restore, with what its source adds to the output. */
+export interface RestoreReport extends Restored {
+  readonly fields?: object
+  readonly lines?: readonly string[]
+  readonly warnings?: readonly string[]
+  /** Where the records were expected. */
+  readonly recordsPath: string
+}
+
+/** Runs `metastore snapshot restore`. */
+export async function restoreSnapshot(command: Subcommand, process: CommandProcess): Promise<void> {
+  const { flags } = command
+  const path = pathOf(command)
+  const progress = new ProgressLine(process.stderr)
+  const sources = { flags, environment: process.env, readFile: readConfigText }
+  const { configuration } = readConfiguration(sources)
+  await checkInitialCluster(configuration, { clock: system.clock, lookUp: system.network.lookUp })
+  const request = { configuration, raisedBy: raiseOf(command), progress }
+  const restoring =
+    path === undefined
+      ? (await import('./archive-restore.js')).restoreArchive(command, request, process)
+      : restoreFile(path, request)
+  const report = await restoring.finally(() => progress.clear())
+  printReport(report, configuration, flags.has('json'), process)
+}
+
+/** Returns undefined with `--from`. */
+function pathOf({ operands: [path], flags }: Subcommand): string | undefined {
+  const fail = (problem: string) => configurationError(`snapshot restore: ${problem}`)
+  if (flags.has('from')) {
+    if (path !== undefined) throw fail('give a file or --from, not both')
+    if (flags.get('from') === '') throw fail('--from needs a directory or s3://BUCKET/PREFIX')
+    return undefined
+  }
+  const stray = ['to', 'timeline'].find((name) => flags.has(name))
+  if (stray !== undefined) throw fail(`--${stray} needs --from`)
+  if (path === undefined) throw fail('missing file name')
+  return path
+}
+
+function raiseOf({ flags }: Subcommand): number {
+  const text = flags.get('bump-revision')
+  const raise = Number(text ?? defaultRaise)
+  if (Number.isSafeInteger(raise) && raise >= 0) return raise
+  throw configurationError(
+    `--bump-revision: must be a non-negative integer, not ${excerpt(text ?? '')}`,
+  )
+}
+
+async function restoreFile(path: string, request: RestoreRequest): Promise<RestoreReport> {
+  const onRestored = (changes: number) =>
+    request.progress.show(`restoring: ${counted(changes, 'change')}`)
+  const restored = await restoreDataDirectory({ ...request, path, onRestored })
+  return { ...restored, recordsPath: recordsPathOf(path) }
+}
+
+function printReport(
+  report: RestoreReport,
+  { dataDirectory, name }: MemberConfiguration,
+  isJson: boolean,
+  { stdout, stderr }: CommandProcess,
+): void {
+  const { revision, changes, leases, topics, records } = report
+  if (isJson) {
+    const recordsFields = { records: records?.records, recordsPath: records?.path }
+    const result = { name, dataDirectory, revision, changes, leases, topics, ...recordsFields }
+    printLine(stdout, JSON.stringify({ ...result, ...report.fields }))
+  } else {
+    for (const line of report.lines ?? []) printLine(stdout, line)
+    printLine(
+      stdout,
+      `restored ${counted(changes, 'change')} and ${counted(leases, 'lease')} for member ${name} into ${dataDirectory}`,
+    )
+    if (records !== undefined) {
+      printLine(
+        stdout,
+        `restored ${counted(records.records, 'record')} in ${counted(topics, 'topic')} from ${records.path}`,
+      )
+    }
+    printLine(stdout, `revision ${revision}`)
+  }
+  if (records === undefined && topics > 0) {
+    printProblem(
+      stderr,
+      `the records of ${counted(topics, 'topic')} are left out because ${report.recordsPath} does not exist; partitions start empty`,
+    )
+  }
+  for (const warning of report.warnings ?? []) printProblem(stderr, warning)
+}

@@ -1,0 +1,123 @@
+import { createHash } from 'node:crypto'
+import {
+  download,
+  type Replayed,
+  type ReplayOptions,
+  replayPlan,
+  withWorkspace,
+} from '../../archive/replay/index.js'
+import { systemFileSystem as files } from '../../base/disk/file-system.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import type { EtcdSnapshot } from '../../store/backup/index.js'
+import type { CapturedContents } from '../../store/mvcc/index.js'
+import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
+import { Alarm } from '../../wire/index.js'
+import type { MemberIdentity } from '../data-directory/data-directory.js'
+import type { CreateDirectories } from '../data-directory/restore-target.js'
+import {
+  checkedTarget,
+  type Restored,
+  type RestoreOptions,
+  restore,
+  withSnapshot,
+} from './restore.js'
+import { type PlannedPoint, type PointRequest, planPoint } from './restore-point.js'
+import { type FoundRecords, findRecords } from './restore-topics.js'
+
+export interface ArchiveRestoreOptions extends Omit<RestoreOptions, 'onRestored'>, PointRequest {
+  readonly onProgress: (
+    step: 'downloading' | 'replaying' | 'restoring',
+    done: number,
+    total: number,
+  ) => void
+}
+
+export interface RestoredArchive extends Restored {
+  readonly planned: PlannedPoint
+  readonly replayed: Omit<Replayed, 'state' | 'snapshotPath'>
+}
+
+/**
+ * Like `restoreDataDirectory`, for a point in a continuous backup. The replay's temporary files are
+ * in the new data directory.
+ * @throws MetastoreError see also {@link planPoint} and {@link replayPlan}
+ */
+export async function restoreFromArchive(options: ArchiveRestoreOptions): Promise<RestoredArchive> {
+  const { target: directories, identity } = await checkedTarget(options)
+  const planned = await planPoint(options, identity)
+  const { target, signal, onProgress } = options
+  const progress: Pick<ReplayOptions, 'onDownload' | 'onProgress'> = {
+    onDownload: (done, total) => onProgress('downloading', done, total),
+    onProgress: (done, total) => onProgress('replaying', done, total),
+  }
+  const { plan } = planned
+  return directories.build((create, scratch) =>
+    withWorkspace(scratch, async (workspace) => {
+      const replayed = await replayPlan({ target, workspace, plan, signal, ...progress })
+      const restored = await withSnapshot(replayed.snapshotPath, (base) =>
+        restoreReplayed(replayed, base, identity, create, options),
+      )
+      return { ...restored, planned, replayed }
+    }),
+  )
+}
+
+async function restoreReplayed(
+  replayed: Replayed,
+  base: EtcdSnapshot,
+  identity: MemberIdentity,
+  create: CreateDirectories,
+  options: ArchiveRestoreOptions,
+): Promise<Restored> {
+  const { state, revision } = replayed
+  const pause = async () => options.signal?.throwIfAborted()
+  // Members that were restored to different states must not accept each other.
+  const { hash } = await state.hashAll(pause)
+  const digest = createHash('sha256').update(`${identity.clusterId}:${revision}:${hash}`).digest()
+  const derived = { ...identity, clusterId: digest.readBigUInt64BE() }
+  const captured = state.capture(pause)
+  try {
+    const contents = asInSnapshot(captured)
+    const topics = await SavedTopics.read(contents)
+    const records = topics.count > 0 ? await fetchRecords(replayed, base, options) : undefined
+    const onRestored = (changes: number) =>
+      options.onProgress('restoring', changes, captured.known.changes)
+    return await restore({ contents, topics, records }, derived, create, { ...options, onRestored })
+  } finally {
+    captured.close()
+  }
+}
+
+/** Drops what refers to the old cluster's members, quota and log, as saving a snapshot does. */
+function asInSnapshot(contents: CapturedContents): CapturedContents {
+  return {
+    ...contents,
+    alarms: contents.alarms
+      .filter(({ memberStops }) => !memberStops)
+      .map(({ memberId, kind }) => Alarm.create({ memberId, kind })),
+    async *leases() {
+      for await (const leases of contents.leases()) {
+        yield leases.map((lease) => ({ ...lease, grantIndex: undefined }))
+      }
+    },
+  }
+}
+
+/** The base's records fit any later point: a topic's ID is never reused, and offsets never change. */
+async function fetchRecords(
+  { base: { snapshot }, snapshotPath }: Replayed,
+  base: EtcdSnapshot,
+  { target, signal, onProgress }: ArchiveRestoreOptions,
+): Promise<FoundRecords | undefined> {
+  const [name, path] = [recordsPathOf(snapshot), recordsPathOf(snapshotPath)]
+  const report = (done: number, total: number) => onProgress('downloading', done, total)
+  await download({ target, name, files, path, signal, onProgress: report })
+  const location = target.locate(name)
+  const found = await findRecords(snapshotPath, base, await SavedTopics.read(base)).catch(
+    (cause: unknown) => {
+      if (!hasCode(cause, 'data-corrupt')) throw cause
+      throw new MetastoreError(cause.code, cause.message.split(path).join(location), { cause })
+    },
+  )
+  return found && { ...found, summary: { ...found.summary, path: location } }
+}

@@ -1,0 +1,117 @@
+import { setTimeout as wait } from 'node:timers/promises'
+import {
+  type Catalogue,
+  lastRestorable,
+  type Plan,
+  type Point,
+  planRestore,
+  readCatalogue,
+} from '../../archive/format/index.js'
+import { agreeOnPoint, type Choice } from '../../archive/replay/index.js'
+import type { Target } from '../../archive/target/index.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { MemberIdentity } from '../data-directory/data-directory.js'
+
+export interface PointRequest {
+  readonly target: Target
+  readonly point: Point
+  /** The text that `point` was parsed from, if its meaning depends on the current time. */
+  readonly relativeText: string | undefined
+  readonly timeline: string | undefined
+  readonly signal: AbortSignal | undefined
+}
+
+export interface PlannedPoint {
+  readonly catalogue: Catalogue
+  readonly plan: Plan
+  /** Set if the members of the new cluster have agreed on the point. */
+  readonly choice?: Choice
+  /** Whether an earlier command chose the point. */
+  readonly isFollowed?: boolean
+  /** Call once the member is restored. */
+  finish?(): Promise<void>
+}
+
+/**
+ * Plans a restore. The members of a cluster get the same plan even while the archive grows.
+ * @throws MetastoreError see {@link planRestore} and {@link agreeOnPoint}
+ */
+export async function planPoint(
+  request: PointRequest,
+  identity: MemberIdentity,
+): Promise<PlannedPoint> {
+  const { target, point, relativeText, timeline, signal } = request
+  const catalogue = await readCatalogue(target, signal)
+  const ownPlan = () => planWithin(catalogue, request)
+  if (identity.initialMembers.length < 2) return { catalogue, plan: ownPlan() }
+  let own: Choice | undefined
+  const agreement = await agreeOnPoint({
+    target,
+    request: JSON.stringify([toHexId(identity.clusterId), relativeText ?? point, timeline]),
+    member: toHexId(identity.memberId),
+    choose: () => {
+      own = choiceOf(ownPlan(), identity.name)
+      return own
+    },
+    nowMs: Date.now,
+    wait,
+    signal,
+  }).catch((error: unknown) => {
+    if (!hasCode(error, 'backup-denied', 'backup-failed')) throw error
+    // A fixed point needs no agreement.
+    if (point.kind !== 'latest' && relativeText === undefined) return undefined
+    throw readOnlyError(error, ownPlan())
+  })
+  if (agreement === undefined) return { catalogue, plan: ownPlan() }
+  const { choice, finish } = agreement
+  if (choice === own) return { catalogue, plan: ownPlan(), choice, finish }
+  // The other member may have seen more of the archive.
+  const current = await readCatalogue(target, signal)
+  const plan = planOf(choice, current, point)
+  return { catalogue: current, plan, choice, isFollowed: true, finish }
+}
+
+function planWithin(catalogue: Catalogue, { target, point, timeline }: PointRequest): Plan {
+  if (catalogue.timelines.length + catalogue.problems.length === 0) {
+    const newest = catalogue.snapshots.at(-1)
+    const advice = newest
+      ? `; to restore its newest snapshot, give ${target.locate(newest.name)} instead of --from`
+      : ''
+    throw new MetastoreError(
+      'backup-not-found',
+      `${target.locate()} has no continuous backup${advice}`,
+    )
+  }
+  const plan = planRestore(catalogue, point, timeline)
+  const { end } = plan.timeline
+  if (point.kind !== 'time' || point.timeMs <= end.timeMs) return plan
+  // The archive cannot tell an idle cluster from one whose later changes were not archived.
+  const message = `${new Date(point.timeMs).toISOString()} is after the archive's last change; ${lastRestorable(end)}: use --to ${end.revision}, or no --to`
+  throw new MetastoreError('future-revision', message)
+}
+
+function choiceOf({ timeline, bases, through, point }: Plan, chosenBy: string): Choice {
+  const timeMs = point.kind === 'time' ? point.timeMs : undefined
+  const snapshot = bases[0]?.snapshot ?? ''
+  return { chosenBy, chosenAtMs: Date.now(), timeline: timeline.id, snapshot, through, timeMs }
+}
+
+function planOf(choice: Choice, { timelines }: Catalogue, requested: Point): Plan {
+  const { through, snapshot, chosenBy, timeMs } = choice
+  const point: Point = timeMs === undefined ? requested : { kind: 'time', timeMs }
+  const timeline = timelines.find(({ id }) => id === choice.timeline)
+  for (const { bases, last } of timeline?.periods ?? []) {
+    const count = bases.findIndex((base) => base.snapshot === snapshot) + 1
+    if (timeline === undefined || count === 0 || last.index < through.index) continue
+    return { timeline, point, bases: bases.slice(0, count).reverse(), through }
+  }
+  const message = `the point that member ${chosenBy} chose is no longer in the archive; restore every member with a new --initial-cluster-token`
+  throw new MetastoreError('backup-not-found', message)
+}
+
+function readOnlyError(cause: MetastoreError, { through, timeline, point }: Plan) {
+  const to = point.kind === 'time' ? new Date(point.timeMs).toISOString() : through.revision
+  const message = `cannot record the point for the other members to restore (${messageOf(cause)}); give every member --timeline ${timeline.id} --to ${to}`
+  return new MetastoreError(cause.code, message, { cause })
+}

@@ -1,0 +1,105 @@
+import { createHash } from 'node:crypto'
+import {
+  type ArchivedEntry,
+  compressInline,
+  encodeBase,
+  encodeRun,
+  encodeSegment,
+  type Position,
+  type RecordedHash,
+  snapshotName,
+} from '../../src/archive/format/index.js'
+import type { Target } from '../../src/archive/target/index.js'
+import { encodeSnapshot } from '../../src/store/backup/index.js'
+import { MemoryEngine } from '../../src/store/engine/index.js'
+import { KeyValueState } from '../../src/store/mvcc/index.js'
+import { Command, Stamp } from '../../src/wire/index.js'
+import { collect } from '../store/backup/memory-file.js'
+
+export const noPause = async () => {}
+const origin = { timeline: 'a'.repeat(16), writer: 'b'.repeat(16), clusterId: 'c' }
+
+export function at(timeMs: number, command: Command, stamp: Partial<Stamp> = {}): Command {
+  return Command.create({ ...command, stamp: Stamp.create({ timeMs, author: 'ann', ...stamp }) })
+}
+
+/** A state machine that writes its own archive, without a member. */
+export class ArchivedState {
+  hashes: RecordedHash[] = []
+  #entries: ArchivedEntry[] = []
+  #after: Position
+  #bases = 0
+
+  private constructor(
+    readonly target: Target,
+    readonly state: KeyValueState,
+  ) {
+    this.#after = this.position
+  }
+
+  static async open(target: Target): Promise<ArchivedState> {
+    const archived = new ArchivedState(target, await KeyValueState.open(new MemoryEngine()))
+    await archived.#put(encodeRun({ ...origin, member: 'old', after: archived.position }))
+    return archived
+  }
+
+  get position(): Position {
+    const { appliedIndex: index, revision, lastTimeMs: timeMs } = this.state
+    return { index, term: Math.min(index, 1), revision, timeMs }
+  }
+
+  async apply(...commands: Command[]): Promise<void> {
+    for (const command of commands) {
+      const entry = { index: this.state.appliedIndex + 1, term: 1, data: Command.encode(command) }
+      this.#entries.push(entry)
+      const outcome = await this.state.apply(entry.index, 1, Command.decode(entry.data))
+      this.state.commit()
+      if (outcome?.compaction === undefined) continue
+      this.hashes.push(
+        this.#recorded('compaction', await this.state.hashCompaction(outcome.compaction, noPause)),
+      )
+    }
+  }
+
+  /** Returns the segment's name. */
+  async segment(...commands: Command[]): Promise<string> {
+    await this.apply(...commands)
+    const [entries, hashes] = [this.#entries.splice(0), this.hashes.splice(0)]
+    const run = { ...origin, afterIndex: 0 }
+    const segment = { run, after: this.#after, last: this.position, entries, hashes }
+    this.#after = segment.last
+    return this.#put(await encodeSegment(segment, compressInline))
+  }
+
+  /** Returns the snapshot's name. */
+  async base(): Promise<string> {
+    const contents = this.state.capture(noPause)
+    const { pieces } = await encodeSnapshot(contents, { ...contents, members: [] })
+    const database = Buffer.concat(await collect(pieces))
+    const digest = createHash('sha256').update(database).digest()
+    const snapshot = snapshotName(Date.UTC(2026, 0, ++this.#bases))
+    await this.target.put(snapshot, Buffer.concat([database, digest]))
+    const hashes = [await this.hashAll()]
+    const file = { snapshot, sizeBytes: database.length + 32, sha256: digest.toString('hex') }
+    const manifest = { ...origin, ...file, position: this.position, hashes }
+    await this.#put(encodeBase(manifest, await contents.applyState()))
+    contents.close()
+    return snapshot
+  }
+
+  async hashAll(): Promise<RecordedHash> {
+    return this.#recorded('all', await this.state.hashAll(noPause))
+  }
+
+  #recorded(
+    kind,
+    { hash, hashRevision: revision, compactedRevision: compactRevision },
+  ): RecordedHash {
+    return { kind, index: this.state.appliedIndex, revision, compactRevision, hash }
+  }
+
+  async #put({ key, bytes }): Promise<string> {
+    await this.target.put(key, bytes)
+    return key
+  }
+}

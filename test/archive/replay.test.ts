@@ -1,0 +1,184 @@
+import { expect, test } from 'vitest'
+import type { Point } from '../../src/archive/format/index.js'
+import { agreeOnPoint, replayArchive } from '../../src/archive/replay/index.js'
+import { openTarget } from '../../src/archive/target/index.js'
+import { MemoryEngine } from '../../src/store/engine/index.js'
+import {
+  ClockGlitch,
+  Command,
+  CommandHeader,
+  RangeRequest,
+  SetQuota,
+} from '../../src/wire/index.js'
+import { SimulatedDisk } from '../sim/simulated-disk.js'
+import { everything, rollback } from '../store/mvcc/rollback-commands.js'
+import { operation } from '../store/mvcc/state-harness.js'
+import { seededRandom } from '../support/seeded-random.js'
+import { ArchivedState, at, noPause } from './archived-state.js'
+
+const put = (timeMs: number, key = 'k', value = `${timeMs}`, lease = 0n) =>
+  at(timeMs, operation.put(key, value, lease))
+const withHeader = (command: Command, header) => ({
+  ...command,
+  header: CommandHeader.create(header),
+})
+const noChange = (timeMs: number) => at(timeMs, operation.deleteRange('absent', ''))
+
+const instantClock = {
+  now: () => 0,
+  schedule: (_, run) => ({ cancel: () => {}, done: queueMicrotask(run) }),
+}
+
+async function setUp() {
+  const files = new SimulatedDisk(instantClock, seededRandom(1))
+  await files.makeDirectory('/work')
+  const target = await openTarget('/archive', { files })
+  const cluster = await ArchivedState.open(target)
+  const replay = (point?: Point) =>
+    replayArchive({
+      target,
+      point,
+      workspace: { engine: new MemoryEngine(), files, directory: '/work' },
+    })
+  const replayTo = (timeMs: number) => replay({ kind: 'time', timeMs })
+  return { target, cluster, replay, replayTo }
+}
+
+test('commands have the outcomes that they had in the cluster, also where a snapshot lacks the cause', async () => {
+  const { cluster, replay } = await setUp()
+  const setQuota = Command.create({ setQuota: SetQuota.create({ bytes: 3000 }) })
+  const expiry = (id: bigint, grantIndex: number) =>
+    at(20, withHeader(operation.revoke(id), { expiredGrant: { grantIndex } }))
+  await cluster.apply(put(1), operation.grant(1n), operation.grant(2n), setQuota)
+  await cluster.apply(put(2, 'a', '', 1n), put(3, 'b', '', 2n), put(4), operation.compact(4))
+  await cluster.apply(put(5, 'large', 'x'.repeat(3000)))
+  await cluster.base()
+  await cluster.segment(put(6, 'rejected by the alarm'), expiry(1n, 0), expiry(2n, 3))
+  await cluster.segment(
+    put(21, 'fits'),
+    put(22, 'too large', 'x'.repeat(3000)),
+    operation.compact(6),
+  )
+  await cluster.apply(at(23, rollback(everything, 5)), put(24, '__metastore/x'))
+  await cluster.apply(at(25, rollback(everything, 6), { reason: 'undo' }))
+  cluster.hashes.push(await cluster.hashAll())
+  await cluster.segment()
+  const { state, revision, timeMs, checkedHashes } = await replay()
+  expect(state.leases.ids()).toEqual([1n])
+  expect([revision, timeMs, checkedHashes]).toEqual([8, 25, 3])
+  expect(state.revisionInfo(8)).toMatchObject({ author: 'ann', reason: 'undo' })
+  expect(state.quota).toEqual(cluster.state.quota)
+  expect(state.canSweep).toBe(false)
+})
+
+test('a revision is the state right after its entry, and the latest state includes what follows', async () => {
+  const { cluster, replay } = await setUp()
+  await cluster.base()
+  await cluster.segment(put(1), operation.grant(1n), put(2), operation.grant(2n))
+  const leasesAt = async (point?: Point) => (await replay(point)).state.leases.ids()
+  expect(await leasesAt({ kind: 'revision', revision: 2 })).toEqual([])
+  expect(await leasesAt({ kind: 'revision', revision: 3 })).toEqual([1n])
+  expect(await leasesAt()).toEqual([1n, 2n])
+})
+
+test('a time resolves as in the cluster, although stamps are out of order and history is compacted', async () => {
+  const { cluster, replayTo } = await setUp()
+  await cluster.base()
+  await cluster.segment(put(10), noChange(30))
+  await cluster.segment(put(20), put(50, 'other'))
+  await cluster.segment(put(40), operation.grant(1n))
+  await cluster.apply(put(60))
+  const times = [5, 10, 19, 20, 35, 45, 50, 59, 60]
+  const expected: unknown[] = []
+  for (const timeMs of times) {
+    const revision = cluster.state.timeline.revisionAt(timeMs) as number
+    expected.push([revision, (await cluster.state.hashKeyValues(revision, noPause)).hash])
+  }
+  await cluster.segment(operation.compact(6))
+  for (const [place, timeMs] of times.entries()) {
+    const { state, revision } = await replayTo(timeMs)
+    expect([revision, (await state.hashKeyValues(0, noPause)).hash]).toEqual(expected[place])
+  }
+  const other = RangeRequest.create({ key: Buffer.from('other') })
+  expect((await (await replayTo(45)).state.range(other)).count).toBe(0)
+  // The grant may have come after this time.
+  expect((await replayTo(59)).state.leases.size).toBe(0)
+})
+
+test('a time during a clock glitch is rejected, and a later one is not cut short by it', async () => {
+  const { cluster, replayTo } = await setUp()
+  await cluster.base()
+  const glitch = ClockGlitch.create({ firstRevision: 3, afterMs: 10 })
+  await cluster.segment(put(10), put(9000), at(30, put(30), { glitch }), put(40), put(50))
+  await expect(replayTo(20)).rejects.toThrow('such as 2 (the last before the jump)')
+  expect((await replayTo(45)).revision).toBe(5)
+})
+
+test('a result that differs from the recorded one is an error', async () => {
+  const { cluster, replay } = await setUp()
+  await cluster.base()
+  await cluster.segment(put(1))
+  await cluster.apply(put(2))
+  cluster.hashes.push({ ...(await cluster.hashAll()), hash: 7 })
+  await cluster.segment()
+  await expect(replay()).rejects.toThrow(/the cluster recorded 7; the last point .* is revision 1$/)
+
+  const second = await setUp()
+  await second.cluster.base()
+  await second.cluster.segment(put(1))
+  await second.cluster.apply(noChange(2))
+  Object.defineProperty(second.cluster, 'position', {
+    value: { ...second.cluster.position, revision: 3 },
+  })
+  await second.cluster.segment()
+  await expect(second.replay()).rejects.toThrow(
+    /the cluster had revision 3; the last point .* is revision 2$/,
+  )
+})
+
+test('an older snapshot stands in for a damaged one', async () => {
+  const { target, cluster, replay } = await setUp()
+  const older = await cluster.base()
+  await cluster.segment(put(1))
+  const newer = await cluster.base()
+  await cluster.segment(put(2))
+  const damage = async (name: string) =>
+    target.put(name, (await target.get(name)).fill(1, 9000, 9001))
+  await damage(newer)
+  expect(await replay()).toMatchObject({
+    revision: 3,
+    damagedBases: [expect.stringContaining(newer)],
+  })
+  await damage(older)
+  await expect(replay()).rejects.toThrow('no earlier point can be restored')
+})
+
+test('members agree on a point, which binds only those that have not restored it, for an hour', async () => {
+  const { target } = await setUp()
+  let nowMs = 0
+  let revision = 0
+  const agree = (member: string, request = 'latest') => {
+    const through = { index: 1, term: 1, revision: ++revision, timeMs: 0 }
+    const choice = { chosenBy: member, chosenAtMs: ++nowMs, timeline: 't', snapshot: 's', through }
+    return agreeOnPoint({
+      target,
+      request,
+      member,
+      choose: () => choice,
+      nowMs: () => nowMs,
+      wait: noPause,
+    })
+  }
+  const chooser = async (member: string, request?: string) =>
+    (await agree(member, request)).choice.chosenBy
+  const [a, ...others] = await Promise.all([agree('a'), agree('b'), agree('c')])
+  for (const { choice } of others) expect(choice).toEqual(a.choice)
+  // An interrupted restore is repeated with the same point.
+  expect((await agree('b')).choice).toEqual(a.choice)
+  expect(await chooser('c', 'another request')).toBe('c')
+  await others[0]?.finish()
+  expect([await chooser('b'), await chooser('a')]).toEqual(['b', 'b'])
+  nowMs += 3_600_000
+  expect([await chooser('c'), await chooser('a')]).toEqual(['c', 'c'])
+  expect(await target.list('restores')).toHaveLength(3)
+})
