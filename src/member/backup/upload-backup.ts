@@ -69,25 +69,34 @@ async function uploadRecords(
   }
 }
 
+interface Write {
+  readonly bytes: Uint8Array
+  readonly done: () => void
+}
+
 /** Yields the records file, and throws `rewound` if it would have to take bytes back. */
 async function* streamRecords(
   snapshot: EtcdSnapshot,
   work: RecordsExport,
   rewound: Error,
 ): AsyncGenerator<Uint8Array, void> {
-  type Write = { readonly bytes: Uint8Array; readonly done: () => void }
-  let next = Promise.withResolvers<Write | undefined>()
+  let deliver: (next: Write | Promise<never> | undefined) => void
+  const nextWrite = () =>
+    new Promise<Write | undefined>((resolve) => {
+      deliver = resolve
+    })
   const sink: RecordsSink = {
-    write: (bytes) => new Promise((done) => next.resolve({ bytes, done })),
+    write: (bytes) => new Promise((done) => deliver({ bytes, done })),
     truncate: () => Promise.reject(rewound),
     sync: async () => {},
   }
+  let next = nextWrite()
   writeRecords(sink, snapshot, work).then(
-    () => next.resolve(undefined),
-    (error: unknown) => next.reject(error),
+    () => deliver(undefined),
+    (error: unknown) => deliver(Promise.reject(error)),
   )
-  for (let write = await next.promise; write !== undefined; write = await next.promise) {
-    next = Promise.withResolvers()
+  for (let write = await next; write !== undefined; write = await next) {
+    next = nextWrite()
     yield write.bytes
     write.done()
   }

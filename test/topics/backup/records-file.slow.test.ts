@@ -1,11 +1,14 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { basename, dirname } from 'node:path'
 import { Readable } from 'node:stream'
 import { brotliDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { WorkCounts } from '../../../src/api/http/index.js'
+import { openTarget } from '../../../src/archive/target/index.js'
 import { systemFileSystem as files } from '../../../src/base/disk/file-system.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { ScheduledBackups } from '../../../src/member/backup/scheduled-backups.js'
+import { uploadBackup } from '../../../src/member/backup/upload-backup.js'
 import { recordFileName } from '../../../src/member/data-directory/data-directory.js'
 import { saveBackup } from '../../../src/topics/backup/index.js'
 import { RecordsFileReader } from '../../../src/topics/backup/records-file.js'
@@ -151,13 +154,14 @@ test('members that are restored with and without records belong to different clu
 function saveWith(
   path: string,
   beforePage: (page: number, records: Records) => 'deleted' | undefined,
+  save = saveBackup,
 ) {
   const [full, empty] = [new Records(new MemoryRecordStore()), new Records(new MemoryRecordStore())]
   for (const letter of 'abcd') {
     full.add(encodeRecords([Buffer.alloc(1 << 20, letter)], { producerId: 0n, sequence: 0 }, 5))
   }
   let pages = 0
-  return saveBackup({
+  return save({
     files,
     path,
     responses: Readable.from([{ blob: snapshot, remainingBytes: 0 }]),
@@ -170,11 +174,21 @@ function saveWith(
   })
 }
 
-test('a partition is read again if retention overtakes the save', async () => {
+const upload = async ({ path, ...source }) =>
+  uploadBackup(await openTarget(dirname(path)), basename(path), source, {})
+
+test.each([
+  ['save', saveBackup],
+  ['upload', upload],
+])('a partition is read again if retention overtakes the %s', async (_, save) => {
   await using folder = await backupFolder()
-  await saveWith(folder.file, (page, partition) => {
-    if (page === 2) partition.add(encodeRemoval({ from: 0, to: 3, bytes: 0 }))
-  })
+  await saveWith(
+    folder.file,
+    (page, partition) => {
+      if (page === 2) partition.add(encodeRemoval({ from: 0, to: 3, bytes: 0 }))
+    },
+    save,
+  )
   const [first] = await savedPartitions(folder.file)
   expect([first?.offset, first?.records.map((record) => record[0])]).toEqual([3, ['d']])
 })
