@@ -2,6 +2,7 @@ import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Catalogue, type Gap, type Period, startMsOf, type Timeline } from './catalogue.js'
 import type { BaseManifest } from './manifests.js'
+import { snapshotDateMs } from './names.js'
 import { describePosition, describeTime, type Position } from './position.js'
 
 export type Point =
@@ -49,14 +50,20 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
       throw new MetastoreError('future-revision', message)
     }
   }
+  // A base that was taken while the clock was far behind would precede every time.
+  const dateOf = (base: BaseManifest | undefined) => snapshotDateMs(base?.snapshot ?? '') ?? 0
+  const dated = period.bases.filter(
+    (base) => point.kind !== 'time' || dateOf(base) >= dateOf(period.bases[0]),
+  )
   const bases = [
-    ...period.bases.filter(({ position }) => isBefore(position)).reverse(),
-    ...period.bases.filter(({ position }) => hasReached(position) && !isBefore(position)),
+    ...dated.filter(({ position }) => isBefore(position)).reverse(),
+    ...dated.filter(({ position }) => hasReached(position) && !isBefore(position)),
   ]
+  const isPast = pastTest(timeline, point)
   const from = Math.max(...bases.map(({ position }) => position.index))
   const through = timeline.stretches
     .map(({ last }) => last)
-    .filter((last) => last.index >= from && isPast(last, point))
+    .filter((last) => last.index >= from && isPast(last))
     .reduce((least, last) => (last.index < least.index ? last : least), period.last)
   return { timeline, point, bases, through }
 }
@@ -66,9 +73,18 @@ export function planPeriod(timeline: Timeline, period: Period): Plan {
   return { timeline, point: { kind: 'latest' }, bases: period.bases, through: period.last }
 }
 
-/** Whether no entry after `position` is needed to restore `point`. */
-export function isPast(position: Position, point: Point): boolean {
-  return compare(position, point) >= (point.kind === 'revision' ? 0 : 1)
+/**
+ * Returns a test for whether no entry after a position is needed to restore `point`. A time does not
+ * count if the clock later stepped back from it, unless to a time before the archive began.
+ */
+export function pastTest(timeline: Timeline, point: Point): (position: Position) => boolean {
+  if (point.kind !== 'time') return (position) => compare(position, point) >= 0
+  const startMs = startMsOf(timeline)
+  const steps = timeline.stretches
+    .flatMap(({ stepsBack }) => stepsBack)
+    .filter(({ timeMs }) => timeMs >= startMs)
+  return ({ index, timeMs }) =>
+    timeMs > point.timeMs && !steps.some((step) => step.index > index && step.timeMs < timeMs)
 }
 
 export function lastRestorable(position: Position): string {

@@ -2,7 +2,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import type { Target } from '../target/index.js'
 import type { BaseManifest } from './manifests.js'
 import { type SegmentId, segmentKey } from './names.js'
-import { isPast, lastRestorable, type Plan } from './plan.js'
+import { lastRestorable, type Plan, pastTest } from './plan.js'
 import { areCompatible, type Position } from './position.js'
 import type { Segment } from './segment.js'
 import { ArchiveReader, type Stretch } from './survey.js'
@@ -23,7 +23,8 @@ export async function* readEntries(
 ): AsyncGenerator<Segment> {
   const reader = new ArchiveReader(target, signal)
   let at = base.position
-  const isDone = () => at.index >= through.index || isPast(at, point)
+  const isPast = pastTest(timeline, point)
+  const isDone = () => at.index >= through.index || isPast(at)
   while (!isDone()) {
     const from = at
     let fault = `the archive has a gap (log entry ${at.index + 1} is missing)`

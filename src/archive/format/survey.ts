@@ -31,6 +31,8 @@ export interface Stretch {
   readonly afterIndex: number
   readonly last: Position
   readonly segments: number
+  /** The ends of the segments in which the cluster's clock stepped back. Normally empty. */
+  readonly stepsBack: readonly Position[]
 }
 
 /** The files of one timeline. Its size depends on the number of runs, not of segments. */
@@ -93,7 +95,7 @@ export class ArchiveReader {
       const manifest = hasManifest
         ? await this.#manifest(runKey(run), decodeRun, problems)
         : undefined
-      return { manifest, stretches: stretchesOf(segments) }
+      return { manifest, stretches: stretchesOf(segments, manifest?.after.timeMs ?? 0) }
     })
     return {
       timeline,
@@ -165,14 +167,16 @@ function compareNames(a: BaseId, b: BaseId): number {
   return a.snapshot < b.snapshot ? -1 : Number(a.snapshot > b.snapshot)
 }
 
-function stretchesOf(segments: readonly SegmentId[]): Stretch[] {
+function stretchesOf(segments: readonly SegmentId[], startMs: number): Stretch[] {
   const stretches: Stretch[] = []
   for (const { run, firstIndex, last } of segments) {
     const open = stretches.at(-1)
+    const step = last.timeMs < (open?.last.timeMs ?? startMs) ? [last] : []
     if (open === undefined || firstIndex > open.last.index + 1) {
-      stretches.push({ run, afterIndex: firstIndex - 1, last, segments: 1 })
+      stretches.push({ run, afterIndex: firstIndex - 1, last, segments: 1, stepsBack: step })
     } else if (last.index > open.last.index) {
-      stretches[stretches.length - 1] = { ...open, last, segments: open.segments + 1 }
+      const stepsBack = step.length === 0 ? open.stepsBack : [...open.stepsBack, ...step]
+      stretches[stretches.length - 1] = { ...open, last, segments: open.segments + 1, stepsBack }
     }
   }
   return stretches

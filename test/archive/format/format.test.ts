@@ -116,6 +116,18 @@ describe('the catalogue', () => {
     expect(await archive.restore(atHour(4))).toBe('[2] 3 4')
   })
 
+  test('a clock glitch does not cut a plan short, or mislead it', async () => {
+    const archive = new SampleArchive()
+    archive.wrongHours = { 3: 9000, 4: 9001, 8: 0.5 }
+    archive.base('a', 1)
+    archive.base('a', 8, { hour: 0.5 })
+    await archive.run('a', range(1, 4))
+    await archive.run('a', range(4, 9))
+    expect(await archive.restore(atHour(5.5))).toBe('[1] 2 3 4 5 6')
+    expect(await archive.restore(atHour(4.5))).toBe('[1] 2 3 4 5')
+    expect(await archive.restore(atHour(1.5))).toBe('[1] 2')
+  })
+
   test('a later base starts a new period', async () => {
     const archive = new SampleArchive()
     archive.base('a', 2)

@@ -27,6 +27,8 @@ export const position = (index: number) => ({
 /** An archive in memory. Writers and timelines are named by one hexadecimal digit. */
 export class SampleArchive implements Target {
   readonly files = new Map<string, Buffer>()
+  /** The hours of the entries that a wrong clock dated. */
+  wrongHours: Record<number, number> = {}
   before: (operation: 'list' | 'delete', name: string) => void = () => {}
 
   locate = (name = '') => name
@@ -57,6 +59,10 @@ export class SampleArchive implements Target {
     this.files.delete(name)
   }
 
+  position(index: number) {
+    return { ...position(index), timeMs: (this.wrongHours[index] ?? index) * hourMs }
+  }
+
   base(writer: string, index: number, { timeline = '1', hour = index } = {}) {
     const snapshot = snapshotName(hour * hourMs)
     const contents = Buffer.from(`${timeline} ${writer} ${index}`)
@@ -67,7 +73,7 @@ export class SampleArchive implements Target {
       writer: id(writer),
       clusterId: 'c',
       snapshot,
-      position: position(index),
+      position: this.position(index),
       sizeBytes: contents.length + 32,
       sha256: digest.toString('hex'),
       hashes: [],
@@ -82,7 +88,7 @@ export class SampleArchive implements Target {
     const [afterIndex = 0, ...ends] = bounds
     const run = { timeline: id(timeline), writer: id(writer), afterIndex }
     const common = { clusterId: 'c', member: 'm', parent: id(parent) || undefined }
-    const files = [encodeRun({ ...run, ...common, after: position(afterIndex) })]
+    const files = [encodeRun({ ...run, ...common, after: this.position(afterIndex) })]
     for (const [at, end] of ends.entries()) {
       const start = bounds[at] ?? 0
       const entries = range(start + 1, end).map((index) => ({
@@ -90,7 +96,13 @@ export class SampleArchive implements Target {
         term: 1,
         data: Buffer.from(`${text}${index}`),
       }))
-      const segment = { run, after: position(start), last: position(end), entries, hashes: [] }
+      const segment = {
+        run,
+        after: this.position(start),
+        last: this.position(end),
+        entries,
+        hashes: [],
+      }
       files.push(await encodeSegment(segment, compressInline))
     }
     for (const { key, bytes } of files) this.files.set(key, bytes)
