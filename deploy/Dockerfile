@@ -6,11 +6,13 @@ FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY . .
 # An installed package or an unpacked archive has no build scripts, so it is given the archive's layout here.
+# npm installs the AWS SDK once it is no longer an optional peer.
 RUN if [ -d src ]; then \
     npm ci && npm run build:archive -- /archive && mkdir /opt/metastore \
     && tar -xzf /archive/*.tar.gz -C /opt/metastore --strip-components=1; \
   else \
-    npm pkg delete scripts.prepare devDependencies && npm install --omit=dev \
+    npm pkg delete scripts.prepare devDependencies 'peerDependenciesMeta.@aws-sdk/client-s3' \
+    && npm install --omit=dev \
     && install -D deploy/launcher.sh bin/metastore && install -D /usr/local/bin/node runtime/bin/node \
     && cp /usr/local/LICENSE runtime/ && cp -R . /opt/metastore && chmod -R a+rX /opt/metastore; \
   fi

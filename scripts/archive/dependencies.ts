@@ -38,7 +38,10 @@ function productionPackages(): Packages {
     if (from === '.') throw new Error(`${name} is not in package-lock.json: run "npm install"`)
     return locate(name, dirname(from))
   }
-  const packages: Packages = new Map([['.', readJson('package.json')]])
+  const own = readJson('package.json')
+  // Nobody can add an optional peer to an archive, so it comes with S3 support.
+  delete own.peerDependenciesMeta['@aws-sdk/client-s3']
+  const packages: Packages = new Map([['.', own]])
   // The loop also visits the entries that it adds.
   for (const [from, dependent] of packages) {
     for (const name of requiredBy(dependent)) {
