@@ -1,6 +1,7 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { AuditLog, MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
+import type { Compress } from '../archive/format/index.js'
 import type { FileSystem } from '../base/disk/file-system.js'
 import type { Logger } from '../base/logging/logger.js'
 import type { Random } from '../base/random.js'
@@ -207,6 +208,7 @@ export interface MemberTuning {
     | Pick<NodeStorage, 'segmentBytes' | 'snapshotThresholdBytes' | 'catchUpBytes'>
     | undefined
   readonly indexSaving?: { readonly intervalMs: number; readonly leastChanges: number } | undefined
+  readonly archive?: { readonly compress?: Compress; readonly appliedLogBytes?: number } | undefined
   /** Number of keys that a request processes before yielding. */
   readonly keysPerTurn?: number | undefined
   readonly requestTimeoutMs?: number | undefined

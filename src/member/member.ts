@@ -1,8 +1,8 @@
-import { auditedStore, clusterStatus } from '../api/grpc/index.js'
+import { auditedStore } from '../api/grpc/index.js'
 import { openTarget, type Target } from '../archive/target/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import type { Topics } from '../topics/controller/index.js'
-import { ScheduledBackups } from './backup/scheduled-backups.js'
+import { Backups } from './backup/backups.js'
 import { ClusterWait } from './bootstrap/cluster-wait.js'
 import { spaceHint } from './cluster-log.js'
 import type { MemberConfiguration } from './configuration/index.js'
@@ -88,9 +88,13 @@ export class Member {
       const check = startCorruptionCheck(data)
       const { beforeServing } = configuration.corruptionChecks
       if (beforeServing) await check.checkThisMember(environment.signal)
-      const { host, topics } = await serveClients(data)
+      const backups =
+        configuration.backups &&
+        backupTarget &&
+        new Backups(data, configuration.backups, backupTarget)
+      const { host, topics } = await serveClients(data, backups)
       if (data.hasData) check.checkAfterStart()
-      if (backupTarget !== undefined) startBackups(data, topics, backupTarget)
+      backups?.start(topics)
       fatalErrors.markStarted()
       return new Member(data, host)
     } catch (error) {
@@ -129,7 +133,10 @@ export class Member {
  * Serves clients once a leader is known and the log is applied, or after
  * `--wait-cluster-ready-timeout`, as in etcd.
  */
-async function serveClients(data: OpenedData): Promise<{ host: ClientListener; topics: Topics }> {
+async function serveClients(
+  data: OpenedData,
+  backups: Backups | undefined,
+): Promise<{ host: ClientListener; topics: Topics }> {
   const { clock, network, logger, signal, prepare } = data.environment
   const { configuration, cleanup, store, identity, tls, work, statuses } = data
   const clusterWait = new ClusterWait({
@@ -142,6 +149,8 @@ async function serveClients(data: OpenedData): Promise<{ host: ClientListener; t
   await prepare?.(programStoreOf(data))
   const topics = openTopics(data)
   cleanup.defer(() => topics.close())
+  // Runs after the clients are drained, so that their last writes are backed up.
+  cleanup.defer(async () => backups?.close())
   const host = await network.listenForClients({
     configuration,
     store,
@@ -202,26 +211,6 @@ async function openBackupTarget(startup: Startup): Promise<Target | undefined> {
   })
   cleanup.defer(async () => target.close())
   return target
-}
-
-function startBackups(data: OpenedData, topics: Topics, target: Target): void {
-  const { configuration, cleanup, store, work, statuses } = data
-  const { clock, disk, logger } = data.environment
-  if (configuration.backups === undefined) return
-  const backups = new ScheduledBackups({
-    configuration: configuration.backups,
-    store,
-    topics,
-    work,
-    logger,
-    target,
-    owner: data.peers.directories,
-    files: disk.fileSystem,
-    clock,
-    dateMs: clock.dateMs,
-    clusterStatus: (signal) => clusterStatus({ store, statuses, clock }, { signal }),
-  })
-  cleanup.defer(() => backups.close())
 }
 
 /** Recorded peer URLs take precedence over the flags, which apply only at bootstrap. */

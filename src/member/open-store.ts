@@ -12,6 +12,7 @@ import {
   type ReplicatedStore,
 } from '../store/index.js'
 import { availableMemory } from './available-memory.js'
+import { appliedLogBytes } from './backup/continuous-backup.js'
 import { ClusterLog } from './cluster-log.js'
 import { corruptError } from './corruption-check.js'
 import type { DataDirectory } from './data-directory/data-directory.js'
@@ -75,6 +76,8 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     staticMembers: identity.initialMembers,
     memberLimits: configuration.memberLimits,
     hasOpenPeerPort: hasOpenPeerPort(configuration),
+    appliedLogBytes:
+      configuration.backups?.continuous && (tuning?.archive?.appliedLogBytes ?? appliedLogBytes),
     forceNewCluster: configuration.forceNewCluster,
     node: nodeOptions(options),
     nextTurn: clock.nextTurn,

@@ -136,7 +136,7 @@ export class PeerHost {
   }
 
   /** The ID of this member's data directory, and those of its cluster. */
-  get directories(): Pick<Admission, 'directoryId' | 'isOfCluster'> {
+  get directories(): Pick<Admission, 'directoryId' | 'isOfCluster' | 'storedDirectories'> {
     return this.#admission
   }
 

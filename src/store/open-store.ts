@@ -12,6 +12,7 @@ import type { StoreContext } from './context.js'
 import type { ReplaceableEngine } from './engine/index.js'
 import { ReadBudget } from './kv/read-budget.js'
 import { LeaseService } from './lease/lease-service.js'
+import { AppliedLog } from './maintenance/applied-log.js'
 import { type CompactionRetention, Compactions } from './maintenance/compaction.js'
 import { type IndexSaving, startIndexSaver } from './maintenance/index-saver.js'
 import { reportedAlarms } from './maintenance/memory-alarms.js'
@@ -30,7 +31,7 @@ import { type Release, thisRelease } from './mvcc/index.js'
 import { OperationCounts } from './operation-counts.js'
 import { Proposer } from './proposer.js'
 import { Headers, ReplicatedState } from './replicated-state.js'
-import { ReplicatedStore } from './replicated-store.js'
+import { ReplicatedStore, type ReplicatedStoreParts } from './replicated-store.js'
 import { Stamps } from './stamps.js'
 import { WatchHub } from './watch/index.js'
 
@@ -110,6 +111,8 @@ export interface OpenStoreOptions {
   readonly hasOpenPeerPort?: boolean | undefined
   /** For persistent engines only. By default, the index is rebuilt from all rows at startup. */
   readonly indexSaving?: IndexSaving | undefined
+  /** The memory for an {@link AppliedLog}. By default, there is none. */
+  readonly appliedLogBytes?: number | undefined
   /** The release to report. Tests override it to run mixed-version clusters. */
   readonly release?: Release | undefined
   /**
@@ -165,9 +168,18 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       indexFolder: options.indexSaving,
       onRequiredVersion: options.onRequiredVersion,
     })
-    const node = await RaftNode.open({
+    const { appliedLogBytes: maxBytes } = options
+    const readWal = (index: number) => node.readPayloadsAfter(index)
+    const appliedLog = maxBytes === undefined ? undefined : new AppliedLog({ maxBytes, readWal })
+    if (appliedLog !== undefined) state.recordIn(appliedLog)
+    let wasForced = false
+    const removalOf = (id: bigint) => {
+      wasForced = true
+      return encodeRemoval(id)
+    }
+    const node: RaftNode = await RaftNode.open({
       ...options.node,
-      forceNewCluster: options.forceNewCluster === true ? encodeRemoval : undefined,
+      forceNewCluster: options.forceNewCluster === true ? removalOf : undefined,
       groupId: options.clusterId,
       stateMachine: state,
       stateStorage: engine,
@@ -175,7 +187,7 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       random,
       onBackgroundError: options.onBackgroundError,
     })
-    return connect(options, state, node)
+    return connect(options, state, node, { appliedLog, wasForced })
   } catch (error) {
     await engine.close()
     throw error
@@ -194,14 +206,14 @@ function connect(
   options: OpenStoreOptions,
   state: ReplicatedState,
   node: RaftNode,
+  startup: Pick<ReplicatedStoreParts, 'appliedLog' | 'wasForced'>,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
   const { engine, headers, proposer, members, versions, budget, clock, random } = context
   const { nextTurn, backgroundTurn, onOwnWrite, onBackgroundError } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
-  const operations = new OperationCounts(clock)
-  state.countIn(operations)
+  const operations = countOperations(state, clock)
   const hub = new WatchHub({
     history: state.keyValues,
     clock,
@@ -296,6 +308,7 @@ function connect(
     leases,
     compactions,
     indexSaver,
+    ...startup,
     cluster,
     operations,
     publisher,
@@ -303,6 +316,12 @@ function connect(
     maxTxnOperations: limits.maxTxnOperations,
     reads: new ReadBudget(budget.responses, nextTurn),
   })
+}
+
+function countOperations(state: ReplicatedState, clock: Clock): OperationCounts {
+  const operations = new OperationCounts(clock)
+  state.countIn(operations)
+  return operations
 }
 
 function contextOf(

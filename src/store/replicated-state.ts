@@ -14,6 +14,7 @@ import type {
 } from '../consensus/driver/index.js'
 import { type AlarmMember, Command, ResponseHeader } from '../wire/index.js'
 import type { EngineReplacement, ReplaceableEngine } from './engine/engine.js'
+import type { AppliedLog } from './maintenance/applied-log.js'
 import {
   type ApplyOutcome,
   AuthorizedReads,
@@ -72,6 +73,7 @@ export class ReplicatedState implements StateMachine {
   readonly #options: KeyValueStateOptions
   readonly #state: KeyValueState
   #counts: OperationCounts | undefined
+  #log: AppliedLog | undefined
   readonly #responses = new Hook<CommandResponse>()
   readonly #events = new Hook<ApplyOutcome>()
   readonly #restored = new Hook()
@@ -145,6 +147,18 @@ export class ReplicatedState implements StateMachine {
   countIn(counts: OperationCounts): void {
     invariant(this.#counts === undefined, 'applied commands are already being counted')
     this.#counts = counts
+  }
+
+  /** Appends all subsequently applied entries to `log`. Call at most once. */
+  recordIn(log: AppliedLog): void {
+    invariant(this.#log === undefined, 'applied entries are already being recorded')
+    this.#log = log
+    const restart = () => {
+      const { appliedIndex: index, appliedTerm: term, revision, lastTimeMs } = this.#state
+      log.restart({ index, term, revision, timeMs: lastTimeMs })
+    }
+    restart()
+    this.#restored.add(restart)
   }
 
   /**
@@ -281,8 +295,14 @@ export class ReplicatedState implements StateMachine {
     entry: AppliedEntry,
   ): void {
     this.#counts?.applied(command, outcome, timingOf(entry))
+    const log = this.#log
+    log?.append(entry.term, entry.payload, outcome?.revision, this.#state.lastTimeMs)
     if (command === undefined) return
-    if (specOf(command).changesMembers === true) this.#membersChanged = true
+    const spec = specOf(command)
+    if (log !== undefined && spec.changesLeasesOrAuth === true) {
+      if (!(outcome?.response instanceof MetastoreError)) log.lastChangeIndex = entry.index
+    }
+    if (spec.changesMembers === true) this.#membersChanged = true
     if (command.header?.keepsTopics === true) this.#topicChanges.emit()
   }
 

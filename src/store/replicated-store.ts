@@ -59,6 +59,7 @@ import {
 import type { LeaseService } from './lease/lease-service.js'
 import { readLeased } from './lease/leased-keys.js'
 import { handleAlarm } from './maintenance/alarms.js'
+import type { AppliedLog } from './maintenance/applied-log.js'
 import type { Compactions } from './maintenance/compaction.js'
 import { handleDowngrade } from './maintenance/downgrades.js'
 import { Hashes, type HashOptions } from './maintenance/hashes.js'
@@ -95,6 +96,8 @@ export interface ReplicatedStoreParts
   readonly leases: LeaseService
   readonly compactions: Compactions
   readonly indexSaver: BackgroundTask | undefined
+  readonly appliedLog: AppliedLog | undefined
+  readonly wasForced: boolean
   readonly publisher: SelfPublisher
   readonly memoryGuard: MemoryGuard
   readonly auth: AuthService
@@ -390,6 +393,26 @@ export class ReplicatedStore implements Store {
    */
   comparableHash(revision: number, options?: HashOptions): Promise<HashKVResponse> {
     return this.#hashes.comparableHash(revision, options)
+  }
+
+  /** Undefined unless the store was opened with `appliedLogBytes`. */
+  get appliedLog(): AppliedLog | undefined {
+    return this.#parts.appliedLog
+  }
+
+  /** Whether `forceNewCluster` removed other members at this start. */
+  get wasForced(): boolean {
+    return this.#parts.wasForced
+  }
+
+  /** Hashes for a backup to record. */
+  get backupHashes(): Pick<Hashes, 'hashInBackground' | 'onCompactionHash'> {
+    return this.#hashes
+  }
+
+  /** Resolves once this member has applied every write acknowledged before the call. */
+  readIndex(options?: CallOptions): Promise<void> {
+    return this.#parts.node.readIndex(options)
   }
 
   /**

@@ -1,4 +1,5 @@
 export { type Configuration, entriesLost, type MemberChange, membersOf } from '../raft/index.js'
+export type { CommittedReader } from '../wal/log-storage.js'
 export { segmentNamePattern } from '../wal/segment.js'
 export { createLogOfRestored, restoredPosition } from './bootstrap.js'
 export { chooseSuccessor } from './leader/leadership.js'

@@ -11,7 +11,7 @@ import {
   type Raft,
   type Role,
 } from '../raft/index.js'
-import type { LogStorage } from '../wal/log-storage.js'
+import type { CommittedReader, LogStorage } from '../wal/log-storage.js'
 import type { WriteStall } from '../wal/write-stall.js'
 import { type BootstrappedNode, bootstrap } from './bootstrap.js'
 import type { RequestHandler } from './leader/leader-requests.js'
@@ -135,6 +135,26 @@ export class RaftNode {
       .entriesAfter(appliedIndex)
       .filter(({ index }) => index <= commit)
       .map((entry) => ({ index: entry.index, payload: payloadOf(proposalDataOf(entry)) }))
+  }
+
+  /**
+   * Returns a reader of the entries after the applied `index` from the WAL, with their payloads as
+   * data. Returns undefined if they have been removed.
+   */
+  readPayloadsAfter(index: number): CommittedReader | undefined {
+    const reader = this.#log.readAfter(index)
+    if (reader === undefined) return undefined
+    return {
+      read: async (applied) => {
+        const read = await reader.read(applied)
+        if (read === undefined) return undefined
+        const entries = read.entries.map((each) => ({
+          ...each,
+          data: payloadOf(proposalDataOf(each)),
+        }))
+        return { ...read, entries }
+      },
+    }
   }
 
   /** The last index that is both committed and durable on this member. */

@@ -86,6 +86,16 @@ export class Admission implements Gate {
     return this.#own.directoryId
   }
 
+  /**
+   * Returns the directories of this bootstrap, including those of former members. Stores them first,
+   * so that a member without peers also keeps its ID across restarts.
+   * @throws MetastoreError `no-leader` if they cannot be stored
+   */
+  async storedDirectories(): Promise<Identities['admitted']> {
+    await this.#update((own) => own)
+    return this.#own.admitted
+  }
+
   /** Whether the directory is known to have never held anything. */
   get isEmpty(): boolean {
     const { hasData, isStored } = this.#options

@@ -167,6 +167,14 @@ export interface BackupConfiguration {
   /** Number of backups to keep. */
   readonly keep: number
   readonly includesRecords: boolean
+  /** Undefined without `--backup-continuous`. */
+  readonly continuous?: ContinuousBackupConfiguration | undefined
+}
+
+export interface ContinuousBackupConfiguration {
+  /** The interval between segments. */
+  readonly intervalMs: number
+  readonly retentionMs: number
 }
 
 /**
@@ -216,6 +224,11 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     electionTimeoutMs < 5 * heartbeatIntervalMs
       ? `must be at least 5 times the heartbeat interval of ${heartbeatIntervalMs} ms, ` +
         `not ${electionTimeoutMs} ms`
+      : undefined,
+  )
+  checks.compare('backup-continuous', ['backup-directory'], () =>
+    values['backup-continuous'] && values['backup-directory'] === undefined
+      ? 'requires --backup-directory'
       : undefined,
   )
   const autoCompaction = checks.readRetention()
@@ -298,6 +311,12 @@ function backupConfiguration(values: SettingValues): BackupConfiguration | undef
     everyMs,
     keep,
     includesRecords: values['backup-include-records'],
+    ...(values['backup-continuous'] && {
+      continuous: {
+        intervalMs: values['backup-segment-interval'] ?? (isS3Url(directory) ? 5000 : 1000),
+        retentionMs: values['backup-retention'],
+      },
+    }),
   }
 }
 

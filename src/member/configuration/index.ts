@@ -3,6 +3,7 @@ export type { AuditLogConfiguration } from './configuration.js'
 export {
   type BackupConfiguration,
   type Configuration,
+  type ContinuousBackupConfiguration,
   type CorruptionCheckConfiguration,
   type MemberConfiguration,
   type OwnCertificateConfiguration,

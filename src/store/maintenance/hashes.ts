@@ -16,6 +16,16 @@ export interface HashOptions extends CallOptions {
   readonly bypassCache?: boolean
 }
 
+/** A hash of the state after the entry at `index`. */
+export interface IndexedHash {
+  readonly kind: 'keys' | 'compaction'
+  readonly index: number
+  readonly revision: number
+  /** For a compaction, that of the previous one. */
+  readonly compactRevision: number
+  readonly hash: number
+}
+
 /** Maximum concurrent hash requests; others wait. Each holds an engine view and some memory. */
 const maxInFlight = 8
 /** Number of compaction hashes to retain, as in etcd. */
@@ -33,6 +43,7 @@ export class Hashes {
    * removed.
    */
   readonly #compactions = new Map<number, Promise<StateHash | undefined>>()
+  readonly #listeners: ((hash: IndexedHash) => void)[] = []
   #closed = false
 
   constructor(parts: HashesParts) {
@@ -40,7 +51,7 @@ export class Hashes {
     // As in etcd, compactions replayed at startup are not hashed.
     const indexAtStart = parts.node.lastIndex
     parts.state.onCompaction((compaction, index) => {
-      if (index > indexAtStart) this.#hashCompaction(compaction)
+      if (index > indexAtStart) this.#hashCompaction(compaction, index)
     })
   }
 
@@ -95,6 +106,22 @@ export class Hashes {
     })
   }
 
+  /** Computes HashKV of the current revision, giving way to writes. */
+  async hashInBackground(options?: CallOptions): Promise<IndexedHash> {
+    const { state, backgroundTurn } = this.#parts
+    let index = 0
+    const found = await this.#run(options, (pause) => {
+      index = state.appliedIndex
+      return state.keyValues.hashKeyValues(0, () => backgroundTurn().then(pause))
+    })
+    return indexed('keys', index, found)
+  }
+
+  /** Adds a listener that receives the hash of each later compaction, unless that is skipped. */
+  onCompactionHash(listener: (hash: IndexedHash) => void): void {
+    this.#listeners.push(listener)
+  }
+
   /** Aborts running hashes with `server-stopped` and waits for them. */
   async close(): Promise<void> {
     this.#closed = true
@@ -123,7 +150,7 @@ export class Hashes {
    * Opens its view immediately, before the compacted rows are removed. Hashes are computed
    * serially.
    */
-  #hashCompaction(compaction: Compaction): void {
+  #hashCompaction(compaction: Compaction, index: number): void {
     const { engine, state, backgroundTurn } = this.#parts
     const { revision } = compaction
     // In a request, revision 0 means the current revision.
@@ -142,7 +169,15 @@ export class Hashes {
       return undefined
     })
     this.#compactions.set(revision, hash)
+    for (const listener of this.#listeners) {
+      void hash.then((found) => found && listener(indexed('compaction', index, found)))
+    }
     const [oldest] = this.#compactions.keys()
     if (this.#compactions.size > maxCompactions) this.#compactions.delete(oldest as number)
   }
+}
+
+function indexed(kind: IndexedHash['kind'], index: number, found: StateHash): IndexedHash {
+  const { hash, hashRevision: revision, compactedRevision: compactRevision } = found
+  return { kind, index, revision, compactRevision, hash }
 }

@@ -221,6 +221,10 @@ export class KeyValueState implements History, SweepTarget {
     return this.#committed.appliedIndex
   }
 
+  get appliedTerm(): number {
+    return this.#committed.appliedTerm
+  }
+
   /** Controls writes under `__metastore/`. Do not cache it: installing a snapshot replaces it. */
   get reservation(): PrefixReservation {
     return this.#reservation

@@ -242,6 +242,21 @@ export const settings = {
     false,
     'Also save topic records, in a file beside each backup',
   ),
+  'backup-continuous': backups.boolean(
+    false,
+    'Also back up every change between snapshots, so that any moment can be restored',
+  ),
+  'backup-segment-interval': backups.setting<number | undefined>({
+    placeholder: '<duration>',
+    description: 'With --backup-continuous, the interval at which new changes are written',
+    defaultText: '',
+    defaultNote: '1s to a directory, 5s to S3',
+    schema: emptyOr(duration()),
+  }),
+  'backup-retention': backups.duration(
+    '168h',
+    'With --backup-continuous, how far back any moment can be restored; older backups are deleted',
+  ),
   'max-txn-ops': limits.setting<number>({
     placeholder: '<count>',
     description:

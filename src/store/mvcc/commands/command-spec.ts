@@ -46,6 +46,8 @@ interface CommandTraits<Request> {
   readonly changedLeases?: (request: Request) => readonly bigint[]
   /** A lease's time runs once it is applied, so its response must not wait for a long entry. */
   readonly startsLease?: boolean
+  /** It can change leases, users or roles without a revision, so a backup must not wait for one. */
+  readonly changesLeasesOrAuth?: boolean
   /** It changes member records, so their listeners are notified. */
   readonly changesMembers?: boolean
   /** It is valid only inside a Raft configuration change. */

@@ -85,6 +85,7 @@ export const commandTable: CommandTable = {
     cost: () => leaseBytes,
     revision: undefined,
     changedLeases: ({ id }) => [id],
+    changesLeasesOrAuth: true,
     startsLease: true,
     apply: applyLeaseGrant,
   },
@@ -96,6 +97,7 @@ export const commandTable: CommandTable = {
     // It may delete reserved keys: that is how a broker goes offline.
     revision: { kind: kindOfRevocation, changesReservedKeys: () => false },
     changedLeases: ({ id }) => [id],
+    changesLeasesOrAuth: true,
     applyInSteps: applyLeaseRevoke,
   },
   leaseCheckpoint: {
@@ -158,6 +160,7 @@ export const commandTable: CommandTable = {
     changesData: false,
     cost: free,
     revision: undefined,
+    changesLeasesOrAuth: true,
     commitsAtOnce: true,
     apply: applyChangeAuth,
   },

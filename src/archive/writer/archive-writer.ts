@@ -1,0 +1,411 @@
+import { CancelSource } from '../../base/cancel-signal.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { Logger } from '../../base/logging/logger.js'
+import type { Random } from '../../base/random.js'
+import { type Clock, pause } from '../../base/time/clock.js'
+import type { AppliedLog, ReplicatedStore } from '../../store/index.js'
+import { ArchiveStatus } from '../../wire/index.js'
+import {
+  type ArchiveFile,
+  type BaseManifest,
+  type Compress,
+  findTip,
+  newWriterId,
+  type Origin,
+  type Position,
+  type RunManifest,
+  segmentTargetBytes,
+} from '../format/index.js'
+import type { Target } from '../target/index.js'
+import { HashRecorder } from './hash-recorder.js'
+import { Lag } from './lag.js'
+import { RunWriter } from './run-writer.js'
+import {
+  type Bootstrap,
+  chooseStartingPoint,
+  findOwnTimelines,
+  readOrSkip,
+  type StartingPoint,
+} from './starting-point.js'
+import { TargetCalls } from './target-calls.js'
+
+/**
+ * - `writer`: keeps the archive up to date, and starts a period when necessary.
+ * - `rescuer`: no writer is in sight and none can be chosen, so it adds the entries that it has.
+ * - `standby`: leaves the target alone.
+ */
+export type Role = 'writer' | 'rescuer' | 'standby'
+
+export interface ArchiveWriterOptions {
+  readonly target: Target
+  readonly log: AppliedLog
+  readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes'>
+  readonly clusterId: bigint
+  readonly directories: () => Promise<Bootstrap['directories']>
+  readonly memberName: string
+  /** Whether this process began with `--force-new-cluster`, and so leaves its timeline. */
+  readonly isForked: boolean
+  readonly intervalMs: number
+  /** Takes a base for {@link ArchiveWriter.origin}, and reports it to `baseTaken`. */
+  readonly takeBase: () => Promise<unknown>
+  readonly compress: Compress
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+/** How soon a full segment is noticed. */
+const pollMs = 250
+const timeoutMs = 5000
+const timeoutMsPerMiB = 2000
+const firstRetryMs = 250
+const maxRetryMs = 5000
+/** A snapshot is expensive, so its retries back off further. */
+const maxBaseRetryMs = 60_000
+const runCheckMs = 5000
+const baseCheckMs = 60_000
+const failureLogMs = 60_000
+
+/** The state of one uninterrupted stretch of writing. */
+interface Tenure {
+  readonly run: RunWriter
+  /** Whether the period has a base, without which its segments cannot be restored. */
+  hasBase: boolean
+  runCheckAtMs: number
+  baseCheckAtMs: number
+}
+
+/** Copies applied entries to the archive, in the role that it is given. */
+export class ArchiveWriter {
+  readonly #options: ArchiveWriterOptions
+  readonly #id: string
+  readonly #closing = new CancelSource()
+  readonly #calls: TargetCalls
+  readonly #hashes: HashRecorder
+  readonly #lag = new Lag()
+  #ended: Promise<void> | undefined
+  #sleep = new CancelSource()
+  #role: Role = 'standby'
+  #tenure: Tenure | undefined
+  #lastManifest: RunManifest | undefined
+  #forkedTimeline: string | undefined
+  #mustFork: boolean
+  #archived = { index: 0, revision: 0 }
+  /** Entries up to here are written at once, even if they change nothing. */
+  #urgentIndex = 0
+  /** A rescuer has done what it can for the changes up to here. */
+  #rescuedIndex = 0
+  /** The entries after this one could not be read. */
+  #unreadableIndex = -1
+  #nextSegmentMs = 0
+  #isDraining = false
+  #takingBase: Promise<void> | undefined
+  #nextBaseMs = 0
+  #baseFailuresInRow = 0
+  #failuresInRow = 0
+  #failures = 0
+  #gaps = 0
+  #nextFailureLogMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: ArchiveWriterOptions) {
+    this.#options = options
+    this.#id = newWriterId(options.random)
+    this.#mustFork = options.isForked
+    this.#calls = new TargetCalls(options.clock, this.#closing)
+    this.#hashes = new HashRecorder(options.store.backupHashes, options.clock)
+  }
+
+  get role(): Role {
+    return this.#role
+  }
+
+  set role(role: Role) {
+    if (role === this.#role) return
+    this.#role = role
+    this.#ended ??= this.#run()
+    this.#sleep.abort(undefined)
+  }
+
+  /** What a base must be labeled with. Undefined unless this member is writing. */
+  get origin(): Origin | undefined {
+    if (this.#role !== 'writer' || this.#tenure === undefined) return undefined
+    return { timeline: this.#tenure.run.manifest.timeline, writer: this.#id }
+  }
+
+  /** Whether this member has applied a change that is not known to be archived. */
+  get isBehind(): boolean {
+    return this.#options.log.lastChangeIndex > this.#archived.index
+  }
+
+  /** The lag is as accurate as the interval between calls. */
+  status(): ArchiveStatus {
+    const { log, clock } = this.#options
+    const { index, revision } = this.#archived
+    this.#lag.sample(log.lastChangeIndex, clock.nowMs())
+    return ArchiveStatus.create({
+      writing: this.#role === 'writer',
+      failing: this.#failuresInRow + this.#baseFailuresInRow > 0,
+      archivedIndex: index,
+      archivedRevision: revision,
+      lagMs: this.#lag.behindMs(index, clock.nowMs()),
+      gaps: this.#gaps,
+      failures: this.#failures,
+    })
+  }
+
+  /** Called on a standby with the status of the writer. */
+  follow({ archivedIndex: index, archivedRevision: revision }: ArchiveStatus): void {
+    if (index > this.#archived.index) this.#archived = { index, revision }
+    this.#options.log.release(index)
+  }
+
+  /** Makes a standby eligible again. */
+  forgetFailures(): void {
+    this.#failuresInRow = 0
+    this.#baseFailuresInRow = 0
+  }
+
+  /**
+   * Resolves once the segments reach a base's position, so that it never appears to follow a gap.
+   * @throws MetastoreError `backup-failed` if this member stops writing first
+   */
+  async reach({ index }: Position): Promise<void> {
+    const tenure = this.#tenure
+    this.#urgentIndex = Math.max(this.#urgentIndex, index)
+    this.#sleep.abort(undefined)
+    while (tenure !== undefined && tenure === this.#tenure) {
+      if (tenure.run.position.index >= index) return
+      await pause(this.#options.clock, pollMs / 10, this.#closing)
+      if (this.#closing.aborted) break
+    }
+    throw new MetastoreError('backup-failed', 'this member no longer writes the continuous backup')
+  }
+
+  baseTaken({ timeline, position }: BaseManifest): void {
+    const tenure = this.#tenure
+    if (tenure?.run.manifest.timeline !== timeline) return
+    if (position.index < tenure.run.start.index) return
+    tenure.hasBase = true
+    this.#baseFailuresInRow = 0
+    this.#advance(tenure)
+  }
+
+  /** Writes what is left and stops. Resolves at the first failure, or on {@link close}. */
+  async drain(): Promise<void> {
+    this.#isDraining = true
+    this.#urgentIndex = this.#options.log.last.index
+    this.#sleep.abort(undefined)
+    await this.#ended
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    this.#closing.abort(new MetastoreError('server-stopped'))
+    this.#sleep.abort(undefined)
+    await this.#ended
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#closing.aborted) {
+      this.#sleep = new CancelSource()
+      const isLast = this.#isDraining
+      const waitMs = await this.#step().catch((error: unknown) => this.#failed(error))
+      if (waitMs === 0) continue
+      // A period that has just begun is worth nothing without its base.
+      if (isLast && (this.#takingBase === undefined || this.#tenure === undefined)) break
+      await pause(this.#options.clock, waitMs, this.#sleep)
+    }
+  }
+
+  /** Returns the time until the next step. */
+  async #step(): Promise<number> {
+    if (this.#role === 'standby') {
+      this.#tenure = undefined
+      return baseCheckMs
+    }
+    this.#tenure ??= await this.#begin()
+    const tenure = this.#tenure
+    if (tenure === undefined) return pollMs
+    if (!tenure.hasBase && this.#role === 'writer') this.#requestBase()
+    if (!(await this.#isIntact(tenure))) {
+      this.#tenure = undefined
+      return 0
+    }
+    const waitMs = this.#untilSegment(tenure.run.position.index)
+    if (waitMs === 0) await this.#writeSegment(tenure)
+    this.#succeeded()
+    return waitMs
+  }
+
+  #untilSegment(archivedIndex: number): number {
+    const { log, clock } = this.#options
+    if (this.#urgentIndex > archivedIndex && log.last.index > archivedIndex) return 0
+    if (log.bytesAfter(archivedIndex) >= segmentTargetBytes) return 0
+    if (log.lastChangeIndex <= archivedIndex) return pollMs
+    return Math.max(0, Math.min(pollMs, this.#nextSegmentMs - clock.nowMs()))
+  }
+
+  async #writeSegment(tenure: Tenure): Promise<void> {
+    const { log, clock, intervalMs } = this.#options
+    const startMs = clock.nowMs()
+    if (!this.#isDraining) this.#hashes.sample(this.#closing)
+    // Whatever does not fit into this segment follows without a pause.
+    const rest = log.last.index
+    const read = await readOrSkip(log, tenure.run.position.index, segmentTargetBytes)
+    if (read === undefined) {
+      // Another member may have archived these entries. If not, the next tenure reports the gap.
+      this.#unreadableIndex = tenure.run.position.index
+      this.#tenure = undefined
+      return
+    }
+    await tenure.run.append(read)
+    this.#urgentIndex = Math.max(this.#urgentIndex, rest)
+    this.#nextSegmentMs = startMs + intervalMs
+    this.#advance(tenure)
+  }
+
+  #advance({ run, hasBase }: Tenure): void {
+    if (hasBase) this.#archived = run.position
+    this.#options.log.release(run.position.index)
+  }
+
+  /** Returns undefined if a rescuer has nothing to add. */
+  async #begin(): Promise<Tenure | undefined> {
+    const { log, clock, memberName: member, compress } = this.#options
+    const isWriter = this.#role === 'writer'
+    const { lastChangeIndex } = log
+    if (!isWriter && (!this.isBehind || this.#rescuedIndex === lastChangeIndex)) return undefined
+    const start = await this.#findStart(isWriter)
+    const tip = start.kind === 'continue' ? start.tip : undefined
+    if (tip?.hasBase) this.#archived = tip.position
+    if (!isWriter && !(tip?.hasBase && this.isBehind)) {
+      this.#rescuedIndex = lastChangeIndex
+      return undefined
+    }
+    const after = tip?.position ?? log.last
+    const { timeline } = start
+    const clusterId = toHexId(this.#options.clusterId)
+    const parent = tip?.writer === this.#id ? undefined : tip?.writer
+    const last = this.#lastManifest
+    // A run that got no segment is resumed, because its name is taken.
+    const manifest =
+      last?.timeline === timeline && last.after.index === after.index
+        ? last
+        : { timeline, writer: this.#id, clusterId, member, after, ...(parent && { parent }) }
+    this.#lastManifest = manifest
+    const put = (file: ArchiveFile) => this.#put(file)
+    const run = await RunWriter.open(manifest, { put, compress, hashes: this.#hashes })
+    this.#mustFork = false
+    this.#began(start, after)
+    return {
+      run,
+      hasBase: tip?.hasBase === true,
+      runCheckAtMs: clock.nowMs() + runCheckMs,
+      baseCheckAtMs: clock.nowMs() + baseCheckMs,
+    }
+  }
+
+  async #findStart(mustCatchUp: boolean): Promise<StartingPoint> {
+    const { target, store, log, clusterId, directories } = this.#options
+    const bootstrap = { clusterId, directories: await directories() }
+    const timelines = await this.#call(2 * timeoutMs, (signal) =>
+      findOwnTimelines(target, bootstrap, signal),
+    )
+    if (mustCatchUp) await store.readIndex({ signal: this.#closing })
+    if (this.#mustFork) {
+      this.#forkedTimeline ??= timelines.next
+      return { kind: 'new', timeline: this.#forkedTimeline }
+    }
+    const start = await chooseStartingPoint(timelines, log)
+    const isStuck = start.kind === 'continue' && start.tip.position.index === this.#unreadableIndex
+    return isStuck ? { ...start, kind: 'gap' } : start
+  }
+
+  #began(start: StartingPoint, { revision }: Position): void {
+    const { logger, target } = this.#options
+    const fields = { location: target.locate(), timeline: start.timeline, revision }
+    if (start.kind === 'new') logger.info('started a timeline of the continuous backup', fields)
+    else if (start.kind === 'continue') logger.info('continuing the continuous backup', fields)
+    else {
+      this.#gaps++
+      logger.warn(
+        'the continuous backup has a gap, because the log has moved on; starting a new period',
+        { ...fields, lastArchivedRevision: start.tip.position.revision },
+      )
+    }
+  }
+
+  /** Uploads succeed even after the archive was deleted or unmounted, so they prove nothing. */
+  async #isIntact(tenure: Tenure): Promise<boolean> {
+    const { target, clock, logger } = this.#options
+    const { manifestKey, manifest } = tenure.run
+    const nowMs = clock.nowMs()
+    if (nowMs < tenure.runCheckAtMs) return true
+    let size = await this.#call(timeoutMs, (signal) => target.size(manifestKey, { signal }))
+    if (size !== undefined && tenure.hasBase && nowMs >= tenure.baseCheckAtMs) {
+      const tip = await this.#call(2 * timeoutMs, (signal) =>
+        findTip(target, manifest.timeline, signal),
+      )
+      tenure.baseCheckAtMs = nowMs + baseCheckMs
+      if (tip?.hasBase !== true) size = undefined
+    }
+    tenure.runCheckAtMs = nowMs + runCheckMs
+    if (size !== undefined) return true
+    this.#gaps++
+    this.#archived = { index: 0, revision: 0 }
+    logger.error('files of the continuous backup have disappeared; was it deleted or unmounted?', {
+      location: target.locate(),
+    })
+    return false
+  }
+
+  /** Segments continue meanwhile, or the log might move on before a large snapshot is stored. */
+  #requestBase(): void {
+    const { takeBase, clock } = this.#options
+    if (this.#takingBase !== undefined || clock.nowMs() < this.#nextBaseMs) return
+    const tenure = this.#tenure
+    this.#takingBase = takeBase()
+      .catch((error: unknown) => {
+        if (tenure !== this.#tenure) return
+        const waitMs = 4 * firstRetryMs * 2 ** this.#baseFailuresInRow++
+        this.#nextBaseMs = clock.nowMs() + Math.min(maxBaseRetryMs, waitMs)
+        this.#report(error)
+      })
+      .then(() => {
+        this.#takingBase = undefined
+        if (this.#isDraining) this.#sleep.abort(undefined)
+      })
+  }
+
+  #put({ key, bytes }: ArchiveFile): Promise<void> {
+    const allowedMs = timeoutMs + (timeoutMsPerMiB * bytes.length) / 2 ** 20
+    return this.#call(allowedMs, (signal) => this.#options.target.put(key, bytes, { signal }))
+  }
+
+  /** Timeouts grow with each failure, so that a slow target still makes progress. */
+  #call<Result>(
+    allowedMs: number,
+    call: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#calls.run(allowedMs * 2 ** Math.min(3, this.#failuresInRow), call)
+  }
+
+  #succeeded(): void {
+    if (this.#failuresInRow > 0) this.#options.logger.info('the continuous backup has recovered')
+    this.#failuresInRow = 0
+  }
+
+  #failed(error: unknown): number {
+    this.#report(error)
+    return Math.min(maxRetryMs, firstRetryMs * 2 ** this.#failuresInRow++)
+  }
+
+  #report(error: unknown): void {
+    const { clock, logger } = this.#options
+    this.#failures++
+    if (this.#closing.aborted || clock.nowMs() < this.#nextFailureLogMs) return
+    this.#nextFailureLogMs = clock.nowMs() + failureLogMs
+    logger.error('continuous backup failed', { error, archivedRevision: this.#archived.revision })
+  }
+}

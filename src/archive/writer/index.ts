@@ -1,0 +1,1 @@
+export { ArchiveWriter, type ArchiveWriterOptions, type Role } from './archive-writer.js'

@@ -1,0 +1,101 @@
+import type { AppliedLog } from '../../store/index.js'
+import { findTip, type Tip, timelineOf } from '../format/index.js'
+import { archiveFolder, parseBaseName, parseRunName } from '../format/names.js'
+import type { Target } from '../target/index.js'
+
+/** Identifies a cluster's history. */
+export interface Bootstrap {
+  readonly clusterId: bigint
+  /** The data directory IDs of present and former members, by member ID. Only ever grows. */
+  readonly directories: ReadonlyMap<bigint, bigint>
+}
+
+export interface TimelineTip {
+  readonly timeline: string
+  readonly tip: Tip
+}
+
+export interface OwnTimelines {
+  /** Newest first. */
+  readonly existing: readonly TimelineTip[]
+  /** The ID for a new timeline. */
+  readonly next: string
+}
+
+/**
+ * - `continue`: this member's log has the archive's last entry.
+ * - `gap`: the log has moved on since.
+ * - `new`: the archive has nothing of this member's history.
+ */
+export type StartingPoint =
+  | ({ readonly kind: 'continue' | 'gap' } & TimelineTip)
+  | { readonly kind: 'new'; readonly timeline: string }
+
+/** Timelines may have been deleted, so the search goes this far past the last one found. */
+const generationsAhead = 16
+
+/**
+ * Finds the timelines of a bootstrap. Each is named after one of its data directories, which all
+ * members recognize and no other bootstrap has, and a generation, which grows when history forks.
+ */
+export async function findOwnTimelines(
+  target: Target,
+  { clusterId, directories }: Bootstrap,
+  signal: AbortSignal,
+): Promise<OwnTimelines> {
+  const files = await target.list(archiveFolder, { signal })
+  const listed = new Set(files.map((name) => (parseRunName(name) ?? parseBaseName(name))?.timeline))
+  const names = [...directories].map(([member, directory]) => `${member}:${directory}`).sort()
+  const existing: TimelineTip[] = []
+  let next = 0
+  for (let generation = 0; generation < next + generationsAhead; generation++) {
+    for (const name of names) {
+      const timeline = timelineOf(clusterId, `${name}:${generation}`)
+      const tip = listed.has(timeline) ? await findTip(target, timeline, signal) : undefined
+      if (tip === undefined) continue
+      existing.unshift({ timeline, tip })
+      next = generation + 1
+    }
+  }
+  return { existing, next: timelineOf(clusterId, `${names[0]}:${next}`) }
+}
+
+/** Only `continue` can be trusted unless `log` has caught up since the timelines were read. */
+export async function chooseStartingPoint(
+  { existing, next }: OwnTimelines,
+  log: AppliedLog,
+): Promise<StartingPoint> {
+  let interrupted: TimelineTip | undefined
+  for (const each of existing) {
+    const isSame = await hasSameHistory(each.tip, log)
+    if (isSame === true) return { kind: 'continue', ...each }
+    if (isSame === undefined) interrupted ??= each
+  }
+  return interrupted ? { kind: 'gap', ...interrupted } : { kind: 'new', timeline: next }
+}
+
+/** Returns undefined if the log no longer reaches back to the tip. */
+async function hasSameHistory(
+  { position, entry }: Tip,
+  log: AppliedLog,
+): Promise<boolean | undefined> {
+  const { index, term, revision } = position
+  const { last } = log
+  if (index > last.index || term > last.term || revision > last.revision) return false
+  const known = log.positionAt(index)
+  if (known !== undefined && (known.term !== term || known.revision !== revision)) return false
+  const own = index === 0 ? undefined : await readOrSkip(log, index - 1, 0)
+  const [first] = own?.entries ?? []
+  if (first === undefined) return known === undefined ? undefined : true
+  if (first.term !== term) return false
+  return entry === undefined || Buffer.compare(entry.data, first.data) === 0
+}
+
+/** The WAL can delete a file at any time, so a failed read means that the log has moved on. */
+export function readOrSkip(
+  log: AppliedLog,
+  afterIndex: number,
+  maxBytes: number,
+): ReturnType<AppliedLog['read']> {
+  return log.read(afterIndex, maxBytes).catch(() => undefined)
+}

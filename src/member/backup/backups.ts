@@ -1,0 +1,88 @@
+import { clusterStatus } from '../../api/grpc/index.js'
+import { compressInThreadPool } from '../../archive/format/index.js'
+import { isS3Url, type Target } from '../../archive/target/index.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { Topics } from '../../topics/controller/index.js'
+import type { BackupConfiguration } from '../configuration/index.js'
+import type { OpenedData } from '../open-data.js'
+import { ContinuousBackup } from './continuous-backup.js'
+import { ScheduledBackups } from './scheduled-backups.js'
+
+/** A member's scheduled and continuous backups. Its peers count on it from its creation. */
+export class Backups {
+  readonly #data: OpenedData
+  readonly #configuration: BackupConfiguration
+  readonly #target: Target
+  readonly #continuous: ContinuousBackup | undefined
+  #scheduled: ScheduledBackups | undefined
+
+  constructor(data: OpenedData, configuration: BackupConfiguration, target: Target) {
+    this.#data = data
+    this.#configuration = configuration
+    this.#target = target
+    const continuous = this.#openContinuous()
+    this.#continuous = continuous
+    data.work.archive = continuous && (() => continuous.status())
+  }
+
+  start(topics: Topics): void {
+    const { store, work, peers } = this.#data
+    const { clock, disk, logger } = this.#data.environment
+    // A bucket records which directory owns a backup, so that ID must survive a restart.
+    if (isS3Url(this.#configuration.directory))
+      peers.directories.storedDirectories().catch(() => {})
+    this.#scheduled = new ScheduledBackups({
+      configuration: this.#configuration,
+      store,
+      topics,
+      work,
+      logger,
+      target: this.#target,
+      owner: peers.directories,
+      archive: this.#continuous,
+      files: disk.fileSystem,
+      clock,
+      dateMs: clock.dateMs,
+      clusterStatus: this.#clusterStatus,
+    })
+    this.#continuous?.start()
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    // From here on, peers take over instead of waiting for this member.
+    this.#data.work.archive = undefined
+    await this.#continuous?.close()
+    await this.#scheduled?.close()
+  }
+
+  readonly #clusterStatus = (signal: CancelSignal) => {
+    const { store, statuses, environment } = this.#data
+    return clusterStatus({ store, statuses, clock: environment.clock }, { signal })
+  }
+
+  #openContinuous(): ContinuousBackup | undefined {
+    const { configuration, store, identity, peers } = this.#data
+    const { clock, random, logger, tuning } = this.#data.environment
+    const { continuous, everyMs } = this.#configuration
+    if (continuous === undefined || store.appliedLog === undefined) return undefined
+    return new ContinuousBackup({
+      configuration: continuous,
+      everyMs,
+      target: this.#target,
+      log: store.appliedLog,
+      store,
+      clusterId: identity.clusterId,
+      directories: () => peers.directories.storedDirectories(),
+      memberName: configuration.name,
+      isForked: store.wasForced,
+      takeBase: async () => this.#scheduled?.takeBase(),
+      memberStatuses: async (signal) => (await this.#clusterStatus(signal)).members,
+      compress: tuning?.archive?.compress ?? compressInThreadPool,
+      clock,
+      dateMs: clock.dateMs,
+      random,
+      logger,
+    })
+  }
+}

@@ -1,0 +1,172 @@
+import { applyRetention, type BaseManifest } from '../../archive/format/index.js'
+import { ArchiveWriter, type ArchiveWriterOptions } from '../../archive/writer/index.js'
+import { BackgroundTask } from '../../base/background-task.js'
+import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import { pause, withDeadline } from '../../base/time/clock.js'
+import type { ReplicatedStore } from '../../store/index.js'
+import { type ArchiveStatus, BackupStatus, type MemberStatus } from '../../wire/index.js'
+import type { ContinuousBackupConfiguration } from '../configuration/index.js'
+import { type BaseArchive, writesBackup } from './scheduled-backups.js'
+
+export interface ContinuousBackupOptions extends Omit<ArchiveWriterOptions, 'intervalMs'> {
+  readonly configuration: ContinuousBackupConfiguration
+  /** The interval between bases. */
+  readonly everyMs: number
+  readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes' | 'getRaftStatus'>
+  readonly memberStatuses: (signal: CancelSignal) => Promise<readonly MemberStatus[]>
+  readonly dateMs: () => number
+}
+
+/** The memory for entries that may not be archived yet. */
+export const appliedLogBytes = 64 * 1024 * 1024
+
+const electionIntervalMs = 1000
+/** A writer keeps its role through a leader election, but not through a partition. */
+const maxLeaderlessMs = 3000
+/** A member that failed is eligible again once another has written this long without failing. */
+const probationMs = 30_000
+const catchUpTimeoutMs = 300
+const drainTimeoutMs = 3000
+
+/**
+ * Returns the member that writes the archive without failing, if any. Of several, all members
+ * choose the same.
+ */
+function currentWriter(members: readonly MemberStatus[]): MemberStatus | undefined {
+  const writers = members.filter(({ archive }) => archive?.writing === true && !archive.failing)
+  return writers.find(({ memberId }) => isPreferred(memberId, writers)) ?? writers[0]
+}
+
+/** Members without continuous backup, such as those of an earlier release, are left out. */
+function isPreferred(memberId: bigint, members: readonly MemberStatus[]): boolean {
+  const candidates = members.flatMap((member) => {
+    const { archive } = member
+    return archive ? { ...member, backups: BackupStatus.create({ failing: archive.failing }) } : []
+  })
+  return writesBackup(memberId, candidates)
+}
+
+/**
+ * Decides every second whether this member writes the archive. A writer keeps the role until it
+ * fails or is out of reach. The decision needs no agreement, because two writers are harmless.
+ */
+export class ContinuousBackup implements BaseArchive {
+  readonly clusterId: string
+  readonly #options: ContinuousBackupOptions
+  readonly #writer: ArchiveWriter
+  readonly #closing = new AbortController()
+  #elections: BackgroundTask | undefined
+  #isRetaining = false
+  #hadLeaderMs = 0
+  #lackedWriterMs = 0
+
+  constructor(options: ContinuousBackupOptions) {
+    const logger = options.logger.with({ caller: 'member/backup/continuous-backup.ts' })
+    this.#options = { ...options, logger }
+    this.clusterId = toHexId(options.clusterId)
+    this.#writer = new ArchiveWriter({ ...this.#options, ...options.configuration })
+  }
+
+  /** Call once, when bases can be taken. */
+  start(): void {
+    this.#elections = new BackgroundTask(async (closing) => {
+      while (!closing.aborted) {
+        await this.#elect(closing, true)
+        await pause(this.#options.clock, electionIntervalMs, closing)
+      }
+    })
+  }
+
+  status(): ArchiveStatus {
+    return this.#writer.status()
+  }
+
+  readonly origin: BaseArchive['origin'] = () => this.#writer.origin
+
+  readonly beforeManifest: BaseArchive['beforeManifest'] = (position) =>
+    this.#writer.reach(position)
+
+  onBase(base: BaseManifest): void {
+    this.#writer.baseTaken(base)
+    if (!this.#isRetaining) void this.#applyRetention(base)
+  }
+
+  /** Archives the remaining changes unless another member will, for a bounded time. Idempotent. */
+  async close(): Promise<void> {
+    const { clock, store, logger } = this.#options
+    const elections = this.#elections
+    this.#elections = undefined
+    this.#closing.abort(new MetastoreError('server-stopped'))
+    await elections?.close()
+    // A halted member stops like one that crashed.
+    if (elections !== undefined && store.getRaftStatus().state !== 'unknown') {
+      await withDeadline({ clock, timeoutMs: drainTimeoutMs }, (signal) =>
+        abortable(this.#drain(signal), signal),
+      ).catch(() => {})
+      if (this.#writer.role !== 'standby' && this.#writer.isBehind) {
+        const { archivedRevision } = this.status()
+        logger.warn('stopping with changes that may not be backed up', { archivedRevision })
+      }
+    }
+    await this.#writer.close()
+  }
+
+  async #drain(signal: CancelSignal): Promise<void> {
+    const { clock, store } = this.#options
+    const writer = this.#writer
+    if (writer.role === 'writer' && store.getRaftStatus().leaderId !== 0n) {
+      await withDeadline({ clock, timeoutMs: catchUpTimeoutMs, signal }, (source) =>
+        store.readIndex({ signal: source }),
+      ).catch(() => {})
+    } else if (writer.role === 'standby' && writer.isBehind) await this.#elect(signal, false)
+    await writer.drain()
+  }
+
+  /** Never rejects. */
+  async #elect(signal: CancelSignal, isCandidate: boolean): Promise<void> {
+    const { store, clock, memberStatuses } = this.#options
+    const writer = this.#writer
+    const members = await memberStatuses(signal).catch(() => undefined)
+    if (members === undefined || signal.aborted) return
+    const { nodeId, leaderId } = store.getRaftStatus()
+    const nowMs = clock.nowMs()
+    if (leaderId !== 0n) this.#hadLeaderMs = nowMs
+    const current = currentWriter(members)
+    if (current?.archive !== undefined && current.memberId !== nodeId) {
+      writer.role = 'standby'
+      writer.follow(current.archive)
+      if (nowMs - this.#lackedWriterMs >= probationMs) writer.forgetFailures()
+      return
+    }
+    this.#lackedWriterMs = nowMs
+    if (leaderId === 0n || !isCandidate) {
+      const staysWriter = writer.role === 'writer' && nowMs - this.#hadLeaderMs < maxLeaderlessMs
+      if (!staysWriter) writer.role = 'rescuer'
+    } else if (current !== undefined || isPreferred(nodeId, members)) writer.role = 'writer'
+    // A failing writer keeps trying until its successor has taken over.
+    else if (writer.role === 'rescuer') writer.role = 'standby'
+  }
+
+  async #applyRetention({ timeline, writer }: BaseManifest): Promise<void> {
+    const { target, configuration, everyMs, dateMs, logger } = this.#options
+    const { retentionMs } = configuration
+    const { signal } = this.#closing
+    const origin = { timeline, writer }
+    this.#isRetaining = true
+    try {
+      const nowMs = dateMs()
+      const removed = await applyRetention({ target, origin, retentionMs, everyMs, nowMs, signal })
+      const { snapshots, segments, damaged } = removed
+      if (damaged.length > 0) logger.warn('found damaged snapshots in the backup', { damaged })
+      if (snapshots.length + segments > 0) {
+        logger.info('removed expired backups', { snapshots: snapshots.length, segments })
+      }
+    } catch (error) {
+      if (!signal.aborted) logger.warn('failed to remove expired backups', { error })
+    } finally {
+      this.#isRetaining = false
+    }
+  }
+}

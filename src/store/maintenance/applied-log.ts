@@ -1,0 +1,219 @@
+import type { CommittedReader } from '../../consensus/driver/index.js'
+
+/** The state after the entry at `index`. The same on every member. */
+export interface AppliedPosition {
+  readonly index: number
+  readonly term: number
+  readonly revision: number
+  /** The time of `revision`, or 0 if it has none. */
+  readonly timeMs: number
+}
+
+export interface LoggedEntry {
+  readonly index: number
+  readonly term: number
+  /** The encoded command. Empty if the entry has none. */
+  readonly data: Uint8Array
+}
+
+/** Consecutive entries, and the state after the last of them. */
+export interface AppliedEntries {
+  readonly entries: LoggedEntry[]
+  readonly last: AppliedPosition
+}
+
+export interface AppliedLogOptions {
+  /** The memory for entries. Also the limit of one read from the WAL. */
+  readonly maxBytes: number
+  /** Returns a reader of commands from the WAL, or undefined if they have been removed. */
+  readonly readWal: (afterIndex: number) => CommittedReader | undefined
+}
+
+/** A position, and the bytes appended up to it. */
+interface Mark {
+  readonly position: AppliedPosition
+  readonly offset: number
+}
+
+/** Records of consecutive entries: term, revision, time and length, followed by the command. */
+interface Chunk {
+  readonly before: Mark
+  readonly bytes: Buffer
+  used: number
+}
+
+const headerBytes = 28
+const maxChunkBytes = 256 * 1024
+/** These span at least 1 GiB of entries, which is more than the WAL retains. */
+const maxMarks = 4096
+
+/**
+ * The entries that this member has applied, with the revision that each one reached. Raft's log
+ * cannot serve instead: it knows no revisions, and a single member drops entries once applied.
+ *
+ * The newest entries are copied to memory. Older ones are read from the WAL while it has them, up
+ * to a position that is still known. A slow reader therefore never holds anything back.
+ */
+export class AppliedLog {
+  /** The last entry that changed keys, leases, users or roles, or may have. */
+  lastChangeIndex = 0
+  readonly #options: AppliedLogOptions
+  #chunks: Chunk[] = []
+  /** Known positions before the chunks, oldest first. */
+  #marks: Mark[] = []
+  #heldBytes = 0
+  #offset = 0
+  #index = 0
+  #term = 0
+  #revision = 0
+  #timeMs = 0
+  /** Saves the next read from scanning a WAL segment from its start. */
+  #cursor: { readonly index: number; readonly reader: CommittedReader } | undefined
+
+  constructor(options: AppliedLogOptions) {
+    this.#options = options
+  }
+
+  get last(): AppliedPosition {
+    return { index: this.#index, term: this.#term, revision: this.#revision, timeMs: this.#timeMs }
+  }
+
+  /** Called at startup, and when a snapshot replaces the state. */
+  restart({ index, term, revision, timeMs }: AppliedPosition): void {
+    this.#chunks = []
+    this.#marks = []
+    this.#heldBytes = 0
+    this.#cursor = undefined
+    this.#index = index
+    this.#term = term
+    this.#revision = revision
+    this.#timeMs = timeMs
+    this.lastChangeIndex = index
+  }
+
+  /** Adds the next entry. `revision` is undefined if it has no command. */
+  append(term: number, data: Uint8Array, revision: number | undefined, timeMs: number): void {
+    const size = headerBytes + data.length
+    let chunk = this.#chunks[this.#chunks.length - 1]
+    if (chunk === undefined || chunk.used + size > chunk.bytes.length) chunk = this.#addChunk(size)
+    this.#index++
+    this.#term = term
+    this.#timeMs = timeMs
+    if (revision !== undefined && revision > this.#revision) {
+      this.#revision = revision
+      this.lastChangeIndex = this.#index
+    }
+    const { bytes, used } = chunk
+    bytes.writeDoubleLE(term, used)
+    bytes.writeDoubleLE(this.#revision, used + 8)
+    bytes.writeDoubleLE(timeMs, used + 16)
+    bytes.writeUInt32LE(data.length, used + 24)
+    bytes.set(data, used + headerBytes)
+    chunk.used += size
+    this.#offset += size
+  }
+
+  /** Frees the memory of entries before `index`. */
+  release(index: number): void {
+    while ((this.#chunks[1]?.before.position.index ?? index) < index) this.#dropChunk()
+  }
+
+  /** The size of the entries after `index`, to within a chunk. Infinity if not all are in memory. */
+  bytesAfter(index: number): number {
+    if (index >= this.#index) return 0
+    const chunk = this.#chunks.findLast(({ before }) => before.position.index <= index)
+    if (chunk === undefined) return Number.POSITIVE_INFINITY
+    return this.#offset - chunk.before.offset - chunk.used
+  }
+
+  /** Returns undefined unless the position is in memory. */
+  positionAt(index: number): AppliedPosition | undefined {
+    if (index >= this.#index) return index === this.#index ? this.last : undefined
+    const chunk = this.#chunks.findLast(({ before }) => before.position.index <= index)
+    if (chunk === undefined) return undefined
+    const { position } = chunk.before
+    return index === position.index
+      ? position
+      : this.#readMemory(index - 1, 0, this.#chunks.indexOf(chunk)).last
+  }
+
+  /**
+   * Returns about `maxBytes` of the entries after `index`, which must be before the last one.
+   * Returns undefined if they are gone. Calls must not overlap.
+   * @throws MetastoreError `log-corrupt`; a system error
+   */
+  async read(index: number, maxBytes: number): Promise<AppliedEntries | undefined> {
+    const at = this.#chunks.findLastIndex(({ before }) => before.position.index <= index)
+    if (at === -1) return this.#readWal(index, maxBytes)
+    this.#cursor = undefined
+    return this.#readMemory(index, maxBytes, at)
+  }
+
+  #readMemory(afterIndex: number, maxBytes: number, firstChunk: number): AppliedEntries {
+    const entries: LoggedEntry[] = []
+    let size = 0
+    let revision = 0
+    let timeMs = 0
+    scan: for (const { before, bytes, used } of this.#chunks.slice(firstChunk)) {
+      for (let at = 0, index = before.position.index + 1; at < used; index++) {
+        const end = at + headerBytes + bytes.readUInt32LE(at + 24)
+        if (index > afterIndex) {
+          size += end - at
+          if (size > maxBytes && entries.length > 0) break scan
+          const data = bytes.subarray(at + headerBytes, end)
+          entries.push({ index, term: bytes.readDoubleLE(at), data })
+          revision = bytes.readDoubleLE(at + 8)
+          timeMs = bytes.readDoubleLE(at + 16)
+        }
+        at = end
+      }
+    }
+    const { index, term } = entries.at(-1) as LoggedEntry
+    return { entries, last: { index, term, revision, timeMs } }
+  }
+
+  async #readWal(afterIndex: number, maxBytes: number): Promise<AppliedEntries | undefined> {
+    const marks = [...this.#marks, this.#chunks[0]?.before ?? this.#end].filter(
+      ({ position }) => position.index > afterIndex,
+    )
+    const [first] = marks
+    const last = first && marks.findLast(({ offset }) => offset - first.offset < maxBytes)?.position
+    const cursor = this.#cursor
+    this.#cursor = undefined
+    const reader = cursor?.index === afterIndex ? cursor.reader : this.#options.readWal(afterIndex)
+    if (last === undefined || reader === undefined) return undefined
+    const entries: LoggedEntry[] = []
+    let size = 0
+    while (afterIndex + entries.length < last.index) {
+      const read = await reader.read(last.index)
+      if (read === undefined || size > Math.max(this.#options.maxBytes, maxBytes)) return undefined
+      for (const entry of read.entries) {
+        entries.push(entry)
+        size += headerBytes + entry.data.length
+      }
+    }
+    this.#cursor = { index: last.index, reader }
+    return { entries, last }
+  }
+
+  get #end(): Mark {
+    return { position: this.last, offset: this.#offset }
+  }
+
+  /** Chunks are never reused, because readers hold views of them. */
+  #addChunk(leastBytes: number): Chunk {
+    const { maxBytes } = this.#options
+    const size = Math.max(leastBytes, Math.min(maxChunkBytes, maxBytes >> 2))
+    while (this.#chunks.length > 0 && this.#heldBytes + size > maxBytes) this.#dropChunk()
+    const chunk = { before: this.#end, bytes: Buffer.allocUnsafeSlow(size), used: 0 }
+    this.#chunks.push(chunk)
+    this.#heldBytes += size
+    return chunk
+  }
+
+  #dropChunk(): void {
+    const { before, bytes } = this.#chunks.shift() as Chunk
+    this.#heldBytes -= bytes.length
+    if (this.#marks.push(before) > maxMarks) this.#marks.shift()
+  }
+}
