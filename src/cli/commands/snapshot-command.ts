@@ -1,3 +1,4 @@
+import type { FileSystem } from '../../base/disk/file-system.js'
 import { escapeControls, excerpt } from '../../base/encoding/quoting.js'
 import { nameFile, withSnapshot } from '../../member/backup/restore.js'
 import { findRecords } from '../../member/backup/restore-topics.js'
@@ -6,12 +7,15 @@ import { counted, printLine } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
+import { withSnapshotFiles } from './snapshot-objects.js'
 
 /** Runs `metastore snapshot status`. */
 export async function printStatus(command: Subcommand, process: CommandProcess): Promise<void> {
   const [path = ''] = command.operands
   const progress = new ProgressLine(process.stderr)
-  const status = await readStatus(path, progress).finally(() => progress.clear())
+  const status = await withSnapshotFiles(path, progress, (files) =>
+    readStatus(path, files, progress),
+  ).finally(() => progress.clear())
   const lines = command.flags.has('json') ? [JSON.stringify(status)] : linesOf(status)
   for (const line of lines) printLine(process.stdout, line)
 }
@@ -19,29 +23,34 @@ export async function printStatus(command: Subcommand, process: CommandProcess):
 type Status = Awaited<ReturnType<typeof readStatus>>
 
 /** Verifies a snapshot, and returns what `--json` prints. */
-function readStatus(path: string, progress: ProgressLine) {
-  return withSnapshot(path, async (snapshot) => {
-    const onChecked = (changes: number) => progress.show(`checking: ${counted(changes, 'change')}`)
-    const { changes, leases, sizeBytes } = await snapshot.check(onChecked).catch(nameFile(path))
-    const { revision, compactedRevision, auth, hasChecksum, storageVersion, savedBy } = snapshot
-    const topics = await SavedTopics.read(snapshot)
-    const records = (await findRecords(path, snapshot, topics))?.summary
-    return {
-      path,
-      revision,
-      compactedRevision: compactedRevision < 0 ? undefined : compactedRevision,
-      changes,
-      leases,
-      users: auth.users.length,
-      sizeBytes,
-      savedBy,
-      storageVersion,
-      checksum: hasChecksum ? 'valid' : 'none',
-      topics: topics.count,
-      records: records?.records,
-      recordsPath: records && recordsPathOf(path),
-    }
-  })
+function readStatus(path: string, files: Pick<FileSystem, 'open'>, progress: ProgressLine) {
+  return withSnapshot(
+    path,
+    async (snapshot) => {
+      const onChecked = (changes: number) =>
+        progress.show(`checking: ${counted(changes, 'change')}`)
+      const { changes, leases, sizeBytes } = await snapshot.check(onChecked).catch(nameFile(path))
+      const { revision, compactedRevision, auth, hasChecksum, storageVersion, savedBy } = snapshot
+      const topics = await SavedTopics.read(snapshot)
+      const records = (await findRecords(path, snapshot, topics, files))?.summary
+      return {
+        path,
+        revision,
+        compactedRevision: compactedRevision < 0 ? undefined : compactedRevision,
+        changes,
+        leases,
+        users: auth.users.length,
+        sizeBytes,
+        savedBy,
+        storageVersion,
+        checksum: hasChecksum ? 'valid' : 'none',
+        topics: topics.count,
+        records: records?.records,
+        recordsPath: records && recordsPathOf(path),
+      }
+    },
+    files,
+  )
 }
 
 function linesOf(status: Status): string[] {

@@ -47,7 +47,7 @@ export async function withSnapshotFiles<T>(
         for await (const chunk of target.stream(nameOf(name))) {
           await file.write(chunk, at).catch(explainStaging)
           at += chunk.length
-          progress.show(bytesText('downloading', at, size))
+          progress.showBar('downloading', at, size)
         }
       }
     })
@@ -164,7 +164,7 @@ function uploadFile(
     const size = await file.size()
     async function* chunks() {
       for (let at = 0; at < size; at += chunkBytes) {
-        progress.show(bytesText('uploading', at, size))
+        progress.showBar('uploading', at, size)
         yield await file.read(chunkBytes, at)
       }
     }
@@ -179,11 +179,6 @@ async function withObject<T>(
   const { folder, name } = splitLocation(url)
   const target = await openTarget(folder)
   return work(target, name).finally(() => target.close())
-}
-
-function bytesText(activity: string, doneBytes: number, totalBytes: number): string {
-  const percent = Math.floor((100 * doneBytes) / totalBytes)
-  return `${activity}: ${percent}% of ${(totalBytes / 1024 ** 2).toFixed(1)} MiB`
 }
 
 function explainStaging(error: unknown): never {

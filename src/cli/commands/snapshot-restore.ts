@@ -1,6 +1,7 @@
+import { isS3Url } from '../../archive/target/index.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
-import { type Restored, restoreDataDirectory } from '../../member/backup/restore.js'
+import { checkedTarget, type Restored, restoreDataDirectory } from '../../member/backup/restore.js'
 import {
   checkInitialCluster,
   type MemberConfiguration,
@@ -13,6 +14,7 @@ import { counted, printLine, printProblem } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
+import { withSnapshotFiles } from './snapshot-objects.js'
 
 const defaultRaise = 1_000_000_000
 
@@ -74,7 +76,11 @@ function raiseOf({ flags }: Subcommand): number {
 async function restoreFile(path: string, request: RestoreRequest): Promise<RestoreReport> {
   const onRestored = (changes: number) =>
     request.progress.show(`restoring: ${counted(changes, 'change')}`)
-  const restored = await restoreDataDirectory({ ...request, path, onRestored })
+  // Fails before a long download.
+  if (isS3Url(path)) await checkedTarget(request)
+  const restored = await withSnapshotFiles(path, request.progress, (files) =>
+    restoreDataDirectory({ ...request, path, onRestored }, files),
+  )
   return { ...restored, recordsPath: recordsPathOf(path) }
 }
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { systemFileSystem as files } from '../../base/disk/file-system.js'
+import { type FileSystem, systemFileSystem } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { SystemRandom } from '../../base/random.js'
@@ -37,6 +37,7 @@ export async function findRecords(
   snapshotPath: string,
   snapshot: EtcdSnapshot,
   topics: SavedTopics,
+  files: Pick<FileSystem, 'open'> = systemFileSystem,
 ): Promise<FoundRecords | undefined> {
   const path = recordsPathOf(snapshotPath)
   const source = { files, path, snapshot, topics }

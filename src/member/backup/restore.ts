@@ -1,4 +1,4 @@
-import { systemFileSystem as files } from '../../base/disk/file-system.js'
+import { type FileSystem, systemFileSystem } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { randomPositiveId, SystemRandom } from '../../base/random.js'
@@ -44,6 +44,7 @@ import {
 export async function withSnapshot<T>(
   path: string,
   work: (snapshot: EtcdSnapshot) => Promise<T>,
+  files: Pick<FileSystem, 'open'> = systemFileSystem,
 ): Promise<T> {
   const file = await files.open(path, 'read').catch((error: unknown) => {
     throw configurationError(messageOf(error), error)
@@ -91,20 +92,24 @@ export interface Restored {
  */
 export function restoreDataDirectory(
   options: RestoreOptions & { readonly path: string },
+  files: Pick<FileSystem, 'open'> = systemFileSystem,
 ): Promise<Restored> {
   const { path } = options
-  return withSnapshot(path, async (snapshot) => {
+  const work = async (snapshot: EtcdSnapshot) => {
     const { target, identity } = await checkedTarget(options)
     const topics = await SavedTopics.read(snapshot).catch(nameFile(path))
     const verify = () => snapshot.checkChecksum().catch(nameFile(path))
     // A damaged snapshot must not be reported as a mismatched records file.
-    const records = await findRecords(path, snapshot, topics).catch(async (error: unknown) => {
-      await verify()
-      throw error
-    })
+    const records = await findRecords(path, snapshot, topics, files).catch(
+      async (error: unknown) => {
+        await verify()
+        throw error
+      },
+    )
     const source = { contents: snapshot, topics, records, verify, rethrow: nameFile(path) }
     return target.build((create) => restore(source, identity, create, options))
-  })
+  }
+  return withSnapshot(path, work, files)
 }
 
 /** Checks that the member's directories are new, and derives its identity. */

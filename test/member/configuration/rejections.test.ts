@@ -25,6 +25,10 @@ describe('reports the problem and its origin in one line', () => {
       '--log-level verbose',
       '--log-level: must be one of debug, info, warn, error, panic, fatal, not "verbose"',
     ],
+    [
+      '--backup-directory s3://',
+      "--backup-directory: invalid S3 URL: expected s3://BUCKET/PREFIX; a server's address belongs in AWS_ENDPOINT_URL",
+    ],
     ['--log-format xml', '--log-format: must be one of json, console, not "xml"'],
     ['--max-txn-ops -5', '--max-txn-ops: must be an integer from 1 to 1000000, not "-5"'],
     [
