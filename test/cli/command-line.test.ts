@@ -39,7 +39,7 @@ test.each<[string, string, string[], Record<string, string>]>([
 
 test.each([
   ['--data-dir d snapshot restore f', '"snapshot": a command must be the first argument'],
-  ['snapshot burn', 'snapshot burn: unknown command (expected one of save, status, restore)'],
+  ['snapshot burn', 'snapshot burn: unknown command (expected one of save, status, restore, list)'],
   ['snapshot status', 'snapshot status: missing file name'],
   ['snapshot restore f --endpoints e', 'snapshot restore: unexpected argument --endpoints'],
   ['snapshot save f --data-dir d', 'snapshot save: unexpected argument --data-dir'],

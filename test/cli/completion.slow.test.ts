@@ -22,7 +22,7 @@ function complete(typed) {
 
 test.each([
   ['h', 'history healthcheck help'],
-  ['snapshot ', 'save status restore'],
+  ['snapshot ', 'save status restore list'],
   ['topic --partitions 3 cr', 'create'],
   ['--endpoints http://a:2379 --user get st', 'status'],
   ['--name a st', ''],

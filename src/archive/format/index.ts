@@ -1,5 +1,6 @@
 export { listBaseSnapshots, readApplyState, verifyBase } from './bases.js'
 export { type Catalogue, type Gap, type Period, readCatalogue, type Timeline } from './catalogue.js'
+export { findDamagedSegments } from './damaged-segments.js'
 export type { ArchiveFile } from './envelope.js'
 export {
   type BaseManifest,

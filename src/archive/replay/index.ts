@@ -1,4 +1,5 @@
 export { type AgreedPoint, agreeOnPoint, type Choice } from './agreement.js'
 export { download } from './download.js'
 export { type Replayed, type ReplayOptions, replayArchive, replayPlan } from './replay.js'
+export { type Verification, verifyArchive } from './verify.js'
 export { type Workspace, withTemporaryWorkspace, withWorkspace } from './workspace.js'

@@ -1,4 +1,4 @@
-import { type Point, snapshotDateMs } from '../../archive/format/index.js'
+import { snapshotDateMs } from '../../archive/format/index.js'
 import { openTarget, type Target } from '../../archive/target/index.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { messageOf } from '../../base/errors/errors.js'
@@ -8,6 +8,7 @@ import { recordsPathOf } from '../../topics/backup/index.js'
 import type { Subcommand } from '../parsing/command-definition.js'
 import { pointOf } from '../parsing/request-flags.js'
 import type { CommandProcess } from '../serve/serve.js'
+import { archivePointOf } from './archive/open-archive.js'
 import { stopSignal } from './client-flags.js'
 import type { RestoreReport, RestoreRequest } from './snapshot-restore.js'
 
@@ -22,11 +23,7 @@ export async function restoreArchive(
   process: CommandProcess,
 ): Promise<RestoreReport> {
   const { flags } = command
-  const parsed = pointOf(command, 'to')
-  let point: Point = { kind: 'latest' }
-  if (parsed !== undefined) {
-    point = 'revision' in parsed ? { kind: 'revision', ...parsed } : { kind: 'time', ...parsed }
-  }
+  const point = archivePointOf(pointOf(command, 'to'))
   const text = flags.get('to') ?? ''
   const target = await openTarget(flags.get('from') ?? '')
   try {

@@ -9,7 +9,7 @@ import { systemClock } from '../../base/time/clock.js'
 import { lacksCredentials, startAdvice } from '../../client/index.js'
 import { NameResolver } from '../../net/dns/index.js'
 import { printProblem } from '../output/printing.js'
-import type { Subcommand } from '../parsing/command-definition.js'
+import { clientFlags, type Subcommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags } from './client-flags.js'
 
@@ -23,6 +23,11 @@ export async function completeConnection(
   resolver: ServiceResolver = new NameResolver(systemClock),
 ): Promise<Subcommand> {
   const takes = (name: string) => options.some((option) => option.name() === name)
+  if (command.path[0] === 'export' && command.flags.has('from')) {
+    const given = clientFlags.find((option) => command.flags.has(option.name()))
+    if (given === undefined) return command
+    throw configurationError(`--${given.name()} cannot be used with --from, which needs no cluster`)
+  }
   const values = new Map(command.flags)
   const flags = new ClientFlags(values, process.env)
   for (const name of new Set(options.map((option) => option.name()))) {

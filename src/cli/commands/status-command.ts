@@ -2,7 +2,7 @@ import { describeArchive } from '../../base/archive-summary.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { systemClock } from '../../base/time/clock.js'
 import { type ClusterStatus, readStatus } from '../../client/index.js'
-import { drained, printLine, printProblem } from '../output/printing.js'
+import { drained, formatTable, printLine, printProblem } from '../output/printing.js'
 import type { Subcommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { withStore } from './client-flags.js'
@@ -36,28 +36,19 @@ export async function runStatus(command: Subcommand, process: CommandProcess): P
 }
 
 function tableOf({ members }: ClusterStatus): string[] {
-  const rows = members.map((member) =>
-    [
-      member.name,
-      member.id,
-      member.clientUrls[0],
-      member.role,
-      member.term,
-      members.find(({ id }) => id === member.leader)?.name || member.leader,
-      member.commitIndex,
-      member.appliedIndex,
-      member.sizeBytes === undefined ? undefined : sizeOf(member.sizeBytes),
-      member.alarms.join(),
-    ].map((cell) => escapeControls(String(cell ?? '')) || '-'),
-  )
-  const table = [header, ...rows]
-  const widthOf = (column: number) => Math.max(...table.map((row) => row[column]?.length ?? 0))
-  return table.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widthOf(column)))
-      .join('  ')
-      .trimEnd(),
-  )
+  const rows = members.map((member) => [
+    member.name,
+    member.id,
+    member.clientUrls[0],
+    member.role,
+    member.term,
+    members.find(({ id }) => id === member.leader)?.name || member.leader,
+    member.commitIndex,
+    member.appliedIndex,
+    member.sizeBytes === undefined ? undefined : sizeOf(member.sizeBytes),
+    member.alarms.join(),
+  ])
+  return formatTable([header, ...rows])
 }
 
 function archiveLines({ archive }: ClusterStatus): string[] {

@@ -10,6 +10,7 @@ import { type RemoteStore, readPages } from '../../client/index.js'
 import type { StoredEntry, TransactionLimits } from '../../transfer/index.js'
 import { type KeyValue, RangeRequest, RequestOp } from '../../wire/index.js'
 
+export type RangeStore = Pick<RemoteStore, 'range'>
 export type TransferStore = Pick<RemoteStore, 'range' | 'txn'>
 
 export interface StoredPage {
@@ -19,7 +20,7 @@ export interface StoredPage {
 
 /** Yields at least one page, all at one revision: by default the latest. */
 export async function* readPrefix(
-  store: TransferStore,
+  store: RangeStore,
   prefix: ByteString,
   at = 0,
 ): AsyncGenerator<StoredPage, void> {

@@ -39,3 +39,17 @@ export function drained(output: Writable, signal?: AbortSignal): Promise<void> {
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
+
+/** Returns lines with aligned columns. Cells are escaped, and empty ones shown as `-`. */
+export function formatTable(rows: readonly (readonly (string | number | undefined)[])[]): string[] {
+  const table = rows.map((row) => row.map((cell) => escapeControls(String(cell ?? '')) || '-'))
+  const widths = (table[0] ?? []).map((_, column) =>
+    table.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), 0),
+  )
+  return table.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join('  ')
+      .trimEnd(),
+  )
+}

@@ -75,6 +75,22 @@ const snapshot: CommandDefinition = {
         ...serverFlags.map(({ flags }) => new Option(flags).hideHelp()),
       ],
     },
+    {
+      name: 'list',
+      load: async () => (await import('../commands/archive/snapshot-list.js')).listArchive,
+      summary: 'Show the periods that a continuous backup can restore',
+      details:
+        'Prints the timelines, periods and gaps, with revisions and times that restore --to and ' +
+        'export --at accept.',
+      operands: [['<url>', 'Backup directory or s3://bucket/prefix', 'not-empty']],
+      flags: [
+        flag(
+          '--verify',
+          'Replay every period and compare the recorded hashes; exit with code 1 on any damage or gap',
+        ),
+        resultJsonFlag,
+      ],
+    },
   ],
 }
 

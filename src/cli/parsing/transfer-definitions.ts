@@ -19,6 +19,8 @@ export const transferCommands: readonly CommandDefinition[] = [
     operands: [['<prefix>', 'Key prefix; "" selects all keys. With --format raw, one key']],
     flags: [
       atFlag,
+      flag('--from <url>', 'Read a continuous backup, in a directory or S3, instead of a cluster'),
+      flag('--timeline <id>', 'With --from, the timeline to read, as snapshot list prints it'),
       withChoices(
         flag(
           '--format <name>',

@@ -15,31 +15,26 @@ import {
 import { counted, drained, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import type { Subcommand } from '../../parsing/command-definition.js'
-import { pointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../client-flags.js'
-import { readPrefix, type TransferStore } from '../stored-entries.js'
+import { readPrefix } from '../stored-entries.js'
 import { configFileText, exportFormatOf, forTerminal } from './export-format.js'
+import { type ExportSource, withExportSource } from './export-source.js'
 
 /** Runs `metastore export`. */
 export async function runExport(command: Subcommand, process: CommandProcess): Promise<void> {
   const format = exportFormatOf(command)
-  const point = pointOf(command, 'at')
   try {
-    await withStore(command, process, async (store) =>
-      write(store, await revisionOf(store, point), format, command, process),
-    )
+    await withExportSource(command, process, (source) => write(source, format, command, process))
   } catch (error) {
     // With --at, running it again would not help.
-    if (point !== undefined || !hasCode(error, 'compacted')) throw error
+    if (command.flags.has('at') || !hasCode(error, 'compacted')) throw error
     const message = 'the export is incomplete because its revision was compacted; run it again'
     throw new MetastoreError('compacted', message)
   }
 }
 
 async function write(
-  store: TransferStore,
-  at: number,
+  { store, at, signal }: ExportSource,
   format: ExportFormat | ConfigFormat,
   command: Subcommand,
   { stdout, stderr }: CommandProcess,
@@ -70,7 +65,8 @@ async function write(
         bytes += Buffer.byteLength(text)
       }
       progress?.show(`exporting: ${counted(keys, 'key')}`)
-      await drained(stdout)
+      await drained(stdout, signal)
+      signal?.throwIfAborted()
     }
   } finally {
     progress?.clear()
@@ -79,7 +75,8 @@ async function write(
     ? await configFileText(held, format, prefix, command, stderr)
     : (writer?.end() ?? '')
   stdout.write(stdout.isTTY ? forTerminal(end) : end)
-  await drained(stdout)
+  await drained(stdout, signal)
+  signal?.throwIfAborted()
   if (skipped > 0)
     printProblem(stderr, `skipped ${counted(skipped, 'key')} under ${reservedPrefix}`)
   else if (keys === 0) printProblem(stderr, `no keys start with ${quote(prefixText)}`)

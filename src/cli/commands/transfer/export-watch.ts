@@ -8,11 +8,11 @@ import { isOutage, LivePrefixes, type RemoteStore } from '../../../client/index.
 import type { StoredEntry } from '../../../transfer/index.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/command-definition.js'
-import { pointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withoutCredentials, withStore } from '../client-flags.js'
 import { entryOf, readPrefix } from '../stored-entries.js'
 import { ExportContent, type Keys } from './export-content.js'
+import { type ExportSource, withExportSource } from './export-source.js'
 import { FileUpdater, type UpdateEvent } from './file-updater.js'
 import { OutputFile } from './output-file.js'
 import { fileVariable, runHook } from './shell-hook.js'
@@ -31,8 +31,12 @@ export async function routeExport(command: Subcommand, process: CommandProcess):
     if (path === undefined) throw configurationError(`--${name} requires --output`)
     if (!flags.get(name)?.trim()) throw configurationError(`--${name}: must not be empty`)
   }
-  if (flags.has('watch') && flags.has('at')) {
-    throw configurationError('--watch cannot be used with --at')
+  for (const name of ['at', 'from'].filter((each) => flags.has(each))) {
+    if (flags.has('watch')) throw configurationError(`--watch cannot be used with --${name}`)
+  }
+  if (flags.get('from') === '') throw configurationError('--from: must not be empty')
+  if (flags.has('timeline') && !flags.has('from')) {
+    throw configurationError('--timeline requires --from')
   }
   if (path !== undefined) return exportToFile(new OutputFile(path), command, process)
   if (flags.get('format') === 'raw') await printValue(command, process)
@@ -43,18 +47,19 @@ export async function routeExport(command: Subcommand, process: CommandProcess):
 async function printValue(command: Subcommand, process: CommandProcess): Promise<void> {
   if (command.flags.has('json')) throw configurationError('--format raw cannot be used with --json')
   const source = new ExportContent(command, process.stderr)
-  const keys = await withStore(command, process, (store) => read(store, source, command))
-  const { content } = await source.render(keys)
-  if (process.stdout.isTTY) {
-    for (const line of content.toString().replace(/\n$/, '').split('\n')) {
-      printLine(process.stdout, line)
-    }
-  } else process.stdout.write(content)
-  await drained(process.stdout)
+  await withExportSource(command, process, async (from) => {
+    const { content } = await source.render(await read(from, source))
+    if (process.stdout.isTTY) {
+      for (const line of content.toString().replace(/\n$/, '').split('\n')) {
+        printLine(process.stdout, line)
+      }
+    } else process.stdout.write(content)
+    await drained(process.stdout, from.signal)
+    from.signal?.throwIfAborted()
+  })
 }
 
-async function read(store: RemoteStore, source: ExportContent, command: Subcommand): Promise<Keys> {
-  const at = await revisionOf(store, pointOf(command, 'at'))
+async function read({ store, at }: ExportSource, source: ExportContent): Promise<Keys> {
   if (source.isSingleKey) {
     const { kvs, header } = await store.range({ key: fromByteString(source.prefix), revision: at })
     return { entries: kvs.map(entryOf), revision: at || (header?.revision ?? 0) }
@@ -78,9 +83,9 @@ async function exportToFile(
   const formatFlags = new Map([...flags].filter(([name]) => name !== 'json'))
   const source = new ExportContent({ ...command, flags: formatFlags }, process.stderr)
   await file.locate()
-  return withStore(command, process, async (store) => {
-    // Until here, a signal can end the process at once: there is no temporary file.
-    let keys = flags.has('watch') ? undefined : await read(store, source, command)
+  // Until this runs, a signal can end the process at once: there is no temporary file.
+  const update = async (from: { keys: Keys } | { store: RemoteStore }) => {
+    let keys = 'keys' in from ? from.keys : undefined
     const stop = stopSignal(process, ['SIGHUP', 'SIGQUIT'])
     const updater = new FileUpdater({
       file,
@@ -91,8 +96,8 @@ async function exportToFile(
       onEvent: (event) => report(event, file.path, flags.has('json'), process),
     })
     try {
-      if (keys !== undefined) return (await updater.update()) ? 0 : 1
-      await follow(store, source, stop, process, (latest) => {
+      if ('keys' in from) return (await updater.update()) ? 0 : 1
+      await follow(from.store, source, stop, process, (latest) => {
         const isFirst = keys === undefined
         keys = latest
         if (isFirst) void updater.update()
@@ -105,6 +110,12 @@ async function exportToFile(
     if (!updater.needsReload) return 0
     printProblem(process.stderr, `${file.path} was replaced but not reloaded; reload it manually`)
     return 1
+  }
+  if (flags.has('watch')) return withStore(command, process, (store) => update({ store }))
+  return withExportSource(command, process, async (from) => {
+    const keys = await read(from, source)
+    from.signal?.throwIfAborted()
+    return update({ keys })
   })
 }
 

@@ -1,0 +1,148 @@
+import { join } from 'node:path'
+import { readingFile } from '../../base/disk/file-system.js'
+import { hasCode, messageOf } from '../../base/errors/errors.js'
+import { EtcdSnapshot } from '../../store/backup/index.js'
+import {
+  type BaseManifest,
+  type Catalogue,
+  describePosition,
+  findDamagedSegments,
+  type Period,
+  planPeriod,
+  type Timeline,
+  verifyBase,
+} from '../format/index.js'
+import type { Target } from '../target/index.js'
+import { download } from './download.js'
+import { replayPlan } from './replay.js'
+import type { Workspace } from './workspace.js'
+
+export interface VerifyOptions {
+  readonly target: Target
+  readonly catalogue: Catalogue
+  /** Provides a new workspace for each call. */
+  readonly withWorkspace: <T>(work: (workspace: Workspace) => Promise<T>) => Promise<T>
+  /** Called for everything that prevents a restore, other than the catalogue's own problems. */
+  readonly onProblem: (problem: string) => void
+  /** Counts snapshots, each with the entries that follow it. `done` can be fractional. */
+  readonly onProgress?: ((done: number, total: number) => void) | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** What was checked, whether or not it passed. */
+export interface Verification {
+  readonly periods: number
+  readonly snapshots: number
+  /** The recorded hashes that matched, in the replays that reached their end. */
+  readonly hashes: number
+}
+
+/**
+ * Restores every snapshot and replays every period, carrying on after a problem.
+ * @throws only if it is canceled or the target is unreachable
+ */
+export function verifyArchive(options: VerifyOptions): Promise<Verification> {
+  return new Verifier(options).run()
+}
+
+class Verifier {
+  readonly #options: VerifyOptions
+  readonly #periods: readonly Period[]
+  readonly #snapshots: number
+  #done = 0
+  #hashes = 0
+
+  constructor(options: VerifyOptions) {
+    const { timelines, snapshots } = options.catalogue
+    this.#options = options
+    this.#periods = timelines.flatMap(({ periods }) => periods)
+    this.#snapshots = this.#periods.reduce((sum, { bases }) => sum + bases.length, snapshots.length)
+  }
+
+  async run(): Promise<Verification> {
+    const { catalogue, onProblem } = this.#options
+    this.#advance(0)
+    for (const timeline of catalogue.timelines) {
+      const report = (problem: string) => onProblem(`timeline ${timeline.id}: ${problem}`)
+      if (timeline.periods.length === 0) report('it has no snapshot, so nothing can be restored')
+      for (const { after, before } of timeline.gaps) {
+        report(`gap between ${describePosition(after)} and ${describePosition(before)}`)
+      }
+      for (const period of timeline.periods) await this.#verifyPeriod(timeline, period, report)
+    }
+    for (const { name } of catalogue.snapshots) {
+      await this.#attempt(this.#verifySnapshot(name), (problem) => onProblem(`${name}: ${problem}`))
+      this.#advance(1)
+    }
+    return { periods: this.#periods.length, snapshots: this.#snapshots, hashes: this.#hashes }
+  }
+
+  /**
+   * Replays from each intact base to the next, whose hashes the result must have. That applies each
+   * entry once, shows that every base can be restored, and resumes after damage.
+   */
+  async #verifyPeriod(timeline: Timeline, period: Period, report: Report): Promise<void> {
+    const { target, withWorkspace, signal } = this.#options
+    const bases: BaseManifest[] = []
+    for (const base of period.bases) {
+      if (await this.#attempt(verifyBase(target, base, signal), report)) bases.push(base)
+      else this.#advance(1)
+    }
+    const failures: string[] = []
+    for (const [place, base] of bases.entries()) {
+      const through = bases[place + 1]?.position ?? period.last
+      const plan = { ...planPeriod(timeline, period), bases: [base], through }
+      const onProgress = (done: number, total: number) =>
+        this.#options.onProgress?.(this.#done + done / total, this.#snapshots)
+      const replay = withWorkspace(async (workspace) => {
+        const { checkedHashes } = await replayPlan({ target, workspace, plan, onProgress, signal })
+        this.#hashes += checkedHashes
+      })
+      await this.#attempt(replay, (problem) => {
+        failures.push(problem)
+        report(problem)
+      })
+      this.#advance(1)
+    }
+    if (failures.length === 0 && bases.length === period.bases.length) return
+    // A replay stops at the first damaged segment.
+    const scan = findDamagedSegments(target, timeline, period, signal).then((problems) => {
+      for (const problem of problems) {
+        if (!failures.some((failure) => failure.includes(problem))) report(problem)
+      }
+    })
+    await this.#attempt(scan, report)
+  }
+
+  #verifySnapshot(name: string): Promise<unknown> {
+    const { target, withWorkspace, signal } = this.#options
+    return withWorkspace(async ({ files, directory }) => {
+      const path = join(directory, 'snapshot.db')
+      // Retention may have deleted it since the listing.
+      if (!(await download({ target, name, files, path, signal }))) return
+      await readingFile(files, path, async (file) =>
+        (await EtcdSnapshot.open(file)).check(() => signal?.throwIfAborted()),
+      )
+    })
+  }
+
+  /** Returns whether `work` succeeded. */
+  async #attempt(work: Promise<unknown>, report: Report): Promise<boolean> {
+    try {
+      await work
+      return true
+    } catch (error) {
+      this.#options.signal?.throwIfAborted()
+      if (hasCode(error, 'backup-unreachable')) throw error
+      report(messageOf(error))
+      return false
+    }
+  }
+
+  #advance(snapshots: number): void {
+    this.#done += snapshots
+    this.#options.onProgress?.(this.#done, this.#snapshots)
+  }
+}
+
+type Report = (problem: string) => void

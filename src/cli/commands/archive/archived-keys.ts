@@ -1,0 +1,39 @@
+import { replayArchive, withTemporaryWorkspace } from '../../../archive/replay/index.js'
+import type { PointInTime } from '../../../base/time/point-in-time.js'
+import { RangeRequest, RangeResponse, ResponseHeader } from '../../../wire/index.js'
+import type { Subcommand } from '../../parsing/command-definition.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import type { RangeStore } from '../stored-entries.js'
+import { archivePointOf, withArchive, withTemporaryDirectory } from './open-archive.js'
+
+/** Replays the archive that `--from` names up to a point, and lets `work` read its keys. */
+export function withArchivedKeys<T>(
+  { flags }: Subcommand,
+  point: PointInTime | undefined,
+  process: CommandProcess,
+  work: (source: { store: RangeStore; at: number; signal: AbortSignal }) => Promise<T>,
+): Promise<T> {
+  return withArchive(flags.get('from') ?? '', process, ({ progress, ...archive }) =>
+    withTemporaryDirectory(process, (directory) =>
+      withTemporaryWorkspace(directory, async (workspace) => {
+        const { signal } = archive
+        const { state, revision } = await replayArchive({
+          ...archive,
+          workspace,
+          point: archivePointOf(point),
+          timeline: flags.get('timeline'),
+          onProgress: (done, total) => progress.showBar('replaying', done, total),
+          onDownload: (done, total) => progress.showBar('reading snapshot', done, total),
+        })
+        progress.clear()
+        const header = ResponseHeader.create({ revision })
+        const range = async (request: Partial<RangeRequest>) => {
+          signal.throwIfAborted()
+          const { keyValues, more, count } = await state.range(RangeRequest.create(request))
+          return RangeResponse.create({ header, kvs: [...keyValues], more, count })
+        }
+        return work({ store: { range }, at: revision, signal })
+      }),
+    ),
+  )
+}
