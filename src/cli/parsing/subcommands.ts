@@ -14,7 +14,7 @@ import { serverFlags } from './server-flags.js'
 import { topicCommands, topicName } from './topic-verbs.js'
 import { transferCommands } from './transfer-definitions.js'
 
-const file = ['<file>', 'File name'] as const
+const file = ['<file>', 'File name or s3://bucket/key'] as const
 const fileKinds =
   'The file is a metastore or etcd snapshot, or the member/snap/db file of a stopped etcd.'
 const bumpRevision = '--bump-revision <number>'
@@ -53,7 +53,7 @@ const snapshot: CommandDefinition = {
         'Accepts the server flags for member identity and data location: --name, --data-dir, ' +
         '--wal-dir, --engine, --initial-cluster, --initial-advertise-peer-urls and ' +
         '--initial-cluster-token.',
-      operands: [['[file]', 'File name, unless --from is given']],
+      operands: [['[file]', 'File name or s3://bucket/key, unless --from is given']],
       flags: [
         flag(
           '--from <url>',
