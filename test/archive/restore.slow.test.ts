@@ -1,0 +1,163 @@
+import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { readCatalogue } from '../../src/archive/format/index.js'
+import { openTarget } from '../../src/archive/target/index.js'
+import { freePorts } from '../../src/embed/testing/free-ports.js'
+import { TopicsService } from '../../src/wire/generated/services.js'
+import { PutRequest } from '../../src/wire/index.js'
+import { operation } from '../store/mvcc/state-harness.js'
+import { createMetastore } from '../support/embedded-server.js'
+import { serveMember } from '../support/served-member.js'
+import { snapshotCommand } from '../support/snapshot-command.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
+import { TopicsClient } from '../topics/controller/topics-cluster.js'
+import { ArchivedState, at } from './archived-state.js'
+
+const put = (timeMs: number) => at(timeMs, operation.put('k', `${timeMs}`, 0n))
+
+async function setUp() {
+  const folder = await temporaryFolder('archive-restore')
+  const archive = `${folder.path}/archive`
+  const cluster = await ArchivedState.open(await openTarget(archive))
+  await cluster.base()
+  await cluster.segment(put(1000), put(2000))
+  const restore = (directory: string, ...flags: string[]) =>
+    snapshotCommand(
+      'restore',
+      '--from',
+      archive,
+      '--data-dir',
+      `${folder.path}/${directory}`,
+      ...flags,
+    )
+  const peers = { a: 'http://127.0.0.1:1', b: 'http://127.0.0.1:2' }
+  const members = `--initial-cluster=a=${peers.a},b=${peers.b}`
+  const restoreMember = (directory: string, ...flags: string[]) => {
+    const name = directory.slice(0, 1)
+    return restore(
+      directory,
+      members,
+      `--name=${name}`,
+      `--initial-advertise-peer-urls=${peers[name]}`,
+      ...flags,
+    )
+  }
+  const clusterIdOf = async (directory: string) =>
+    JSON.parse(await readFile(`${folder.path}/${directory}/member.json`, 'utf8')).clusterId
+  return { ...folder, archive, cluster, restore, restoreMember, clusterIdOf }
+}
+
+test('members restore the same point of a growing archive, or else get different cluster IDs', async () => {
+  await using set = await setUp()
+  expect(await set.restoreMember('a1')).toEqual([
+    0,
+    expect.stringContaining('to revision 3 of 1970'),
+  ])
+  await set.cluster.segment(put(3000))
+  const [, followed] = await set.restoreMember('b1')
+  expect(followed).toMatch(
+    /to revision 3 .*followed the point that member a .*grown to revision 4/s,
+  )
+  expect(await set.clusterIdOf('b1')).toBe(await set.clusterIdOf('a1'))
+  const [, again] = await set.restoreMember('b2', '--json')
+  expect(again).toContain('"restoredRevision":4,"restoredTime":"1970-01-01T00:00:03.000Z"')
+  expect(await set.clusterIdOf('b2')).not.toBe(await set.clusterIdOf('a1'))
+})
+
+test('without a place to record the point, a cluster needs a fixed one', async () => {
+  await using set = await setUp()
+  await writeFile(`${set.archive}/restores`, '')
+  expect(await set.restoreMember('a')).toEqual([
+    1,
+    expect.stringMatching(/give every member .* --to 3\n/),
+  ])
+  expect(await set.restoreMember('a', '--to', '3')).toEqual([
+    0,
+    expect.stringContaining('revision 1000000003'),
+  ])
+})
+
+test('a point that cannot be restored is an error that leaves nothing behind', async () => {
+  await using set = await setUp()
+  const damaged = await set.cluster.segment(put(3000))
+  await set.cluster.segment(put(4000))
+  await set.cluster.target.put(damaged, (await set.cluster.target.get(damaged)).subarray(0, -1))
+  for (const [flags, last] of [
+    [[], 3],
+    [['--to', '6'], 5],
+    [['--to', '1m'], 5],
+  ] as const) {
+    const advice = `the last point that can be restored is revision ${last} `
+    expect(await set.restore('data', ...flags)).toEqual([1, expect.stringContaining(advice)])
+  }
+  expect(await set.restore('data', 'file.db')).toEqual([2, expect.stringContaining('not both')])
+  expect(await snapshotCommand('restore', 'file.db', '--to', '3')).toEqual([
+    2,
+    expect.stringContaining('needs --from'),
+  ])
+  expect(await readdir(set.path)).toEqual(['archive'])
+  const [, printed] = await set.restore(
+    'data',
+    '--to',
+    '1970-01-01T00:00:01.5Z',
+    '--bump-revision',
+    '0',
+  )
+  expect(printed).toMatch(/restoring \[#+\] 100%.*\nrevision 2\n$/s)
+  expect(await readdir(`${set.path}/data`)).not.toContain('restoring')
+})
+
+test("topics are as of the point, with the records of the archive's snapshot", async () => {
+  await using folder = await temporaryFolder('archive-restore')
+  const [archive, dataDirectory] = [`${folder.path}/archive`, `${folder.path}/restored`]
+  const [port] = await freePorts(1)
+  const flags = [
+    '--data-dir',
+    `${folder.path}/old`,
+    '--listen-client-urls',
+    `http://127.0.0.1:${port}`,
+    '--listen-peer-urls',
+    'http://127.0.0.1:0',
+  ]
+  {
+    await using served = await serveMember(...flags)
+    using client = new TopicsClient(new URL(served.url).host)
+    for (const topic of ['kept', 'replaced']) {
+      await client.create(topic, 1, 1)
+      await client.append(topic, 0, 'saved')
+    }
+  }
+  {
+    const backup = [
+      '--backup-directory',
+      archive,
+      '--backup-continuous',
+      '--backup-include-records',
+    ]
+    await using served = await serveMember(...flags, ...backup, '--backup-segment-interval=100ms')
+    using client = new TopicsClient(new URL(served.url).host)
+    const target = await openTarget(archive)
+    const end = async () =>
+      (await readCatalogue(target)).timelines[0]?.periods[0]?.last.revision ?? 0
+    await waitFor('a base', async () => (await end()) > 0)
+    await client.raw.call(TopicsService.deleteTopic, { name: 'replaced' })
+    await client.create('replaced', 2, 1)
+    const { header } = await served.member.store.put(
+      PutRequest.create({ key: Buffer.from('last') }),
+    )
+    await waitFor('the changes are archived', async () => (await end()) >= (header?.revision ?? 0))
+  }
+  const [, printed] = await snapshotCommand(
+    'restore',
+    '--from',
+    archive,
+    '--data-dir',
+    dataDirectory,
+  )
+  expect(printed).toMatch(/restored 1 record in 2 topics from .*archive.*as of the snapshot of/s)
+  await using server = await createMetastore({ dataDirectory })
+  using client = new TopicsClient(server.endpoints[0] ?? '')
+  expect(await client.read('kept', 0)).toEqual(['saved'])
+  for (const partition of [0, 1]) expect(await client.append('replaced', partition, 'new')).toBe(0)
+})
