@@ -14,7 +14,6 @@ export {
 export {
   newWriterId,
   type Origin,
-  parseSegmentKey,
   type RunId,
   snapshotDateMs,
   snapshotName,
