@@ -17,6 +17,6 @@ export class Lag {
 
   behindMs(archivedIndex: number, nowMs: number): number {
     const oldest = this.#samples.find(({ index }) => index > archivedIndex)
-    return oldest === undefined ? 0 : Math.round(nowMs - oldest.atMs)
+    return oldest === undefined ? 0 : Math.max(1, Math.round(nowMs - oldest.atMs))
   }
 }

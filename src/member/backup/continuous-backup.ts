@@ -10,7 +10,9 @@ import { type ArchiveStatus, BackupStatus, type MemberStatus } from '../../wire/
 import type { ContinuousBackupConfiguration } from '../configuration/index.js'
 import { type BaseArchive, writesBackup } from './scheduled-backups.js'
 
-export interface ContinuousBackupOptions extends Omit<ArchiveWriterOptions, 'intervalMs'> {
+export interface ContinuousBackupOptions
+  extends Omit<ArchiveWriterOptions, 'intervalMs' | 'takeBase'> {
+  readonly takeBase: (signal: AbortSignal) => Promise<unknown>
   readonly configuration: ContinuousBackupConfiguration
   /** The interval between bases. */
   readonly everyMs: number
@@ -58,6 +60,7 @@ export class ContinuousBackup implements BaseArchive {
   readonly #writer: ArchiveWriter
   readonly #closing = new AbortController()
   #elections: BackgroundTask | undefined
+  #baseRequest = new AbortController()
   #isRetaining = false
   #hadLeaderMs = 0
   #lackedWriterMs = 0
@@ -66,7 +69,11 @@ export class ContinuousBackup implements BaseArchive {
     const logger = options.logger.with({ caller: 'member/backup/continuous-backup.ts' })
     this.#options = { ...options, logger }
     this.clusterId = toHexId(options.clusterId)
-    this.#writer = new ArchiveWriter({ ...this.#options, ...options.configuration })
+    this.#writer = new ArchiveWriter({
+      ...this.#options,
+      ...options.configuration,
+      takeBase: () => this.#takeBase(),
+    })
   }
 
   /** Call once, when bases can be taken. */
@@ -90,6 +97,7 @@ export class ContinuousBackup implements BaseArchive {
 
   onBase(base: BaseManifest): void {
     this.#writer.baseTaken(base)
+    this.#baseRequest.abort()
     if (!this.#isRetaining) void this.#applyRetention(base)
   }
 
@@ -111,6 +119,15 @@ export class ContinuousBackup implements BaseArchive {
       }
     }
     await this.#writer.close()
+  }
+
+  /** Any base ends the request, which may be queued behind a scheduled one. */
+  async #takeBase(): Promise<void> {
+    this.#baseRequest = new AbortController()
+    const { signal } = this.#baseRequest
+    await this.#options.takeBase(signal).catch((error: unknown) => {
+      if (!signal.aborted) throw error
+    })
   }
 
   async #drain(signal: CancelSignal): Promise<void> {
