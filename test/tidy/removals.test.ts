@@ -59,6 +59,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     'retention, after backups of another history were set aside',
   ],
   'cli/commands/snapshot-objects.ts': ['2 remove', 'its own temporary folders'],
+  'cli/commands/archive/open-archive.ts': ['1 rm, 1 rmSync', 'its own temporary folder'],
   'member/system/logs/audit-file.ts': ['1 rename', 'log rotation'],
   'member/system/directory-lock.ts': ['1 rm, 1 rmdir, 2 unlink', 'the lock folder holds no data'],
   'member/system/etcd-import-record.ts': ['1 replaceFile', 'the import record'],

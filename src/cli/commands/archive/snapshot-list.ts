@@ -1,5 +1,9 @@
 import type { Catalogue, Position, Timeline } from '../../../archive/format/index.js'
-import type { Verification } from '../../../archive/replay/index.js'
+import {
+  type Verification,
+  verifyArchive,
+  withTemporaryWorkspace,
+} from '../../../archive/replay/index.js'
 import { escapeControls } from '../../../base/encoding/quoting.js'
 import { formatLocalTime } from '../../../base/time/point-in-time.js'
 import { counted, drained, formatTable, printLine, printProblem } from '../../output/printing.js'
@@ -38,12 +42,11 @@ export function listArchive(
   })
 }
 
-async function verify(
+function verify(
   { progress, ...archive }: OpenArchive,
   process: CommandProcess,
   onProblem: (problem: string) => void,
 ): Promise<Verification> {
-  const { verifyArchive, withTemporaryWorkspace } = await import('../../../archive/replay/index.js')
   return withTemporaryDirectory(process, (directory) =>
     verifyArchive({
       ...archive,
