@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readFileSync, readlinkSync, realpathSync, symlinkSyn
 import { basename, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
+import { s3Variables } from '../support/s3-variables.js'
 import { StartedProcess } from '../support/started-process.js'
 import { emptyProject, type Project } from './project.js'
 import { projectRoot, runtimeBin } from './user.js'
@@ -75,6 +76,13 @@ test('a link named etcd becomes the server, with an empty environment', async ()
   expect(server.output).not.toMatch(/Warning:/)
   const written = await project.run('find', unpacked, '-newer', 'bin')
   expect(written).toBe('')
+})
+
+test('the archive has the AWS SDK', async () => {
+  const env = { ...s3Variables(`http://127.0.0.1:${await freePort()}`), AWS_MAX_ATTEMPTS: '1' }
+  expect(run(etcd, ['snapshot', 'status', 's3://bucket/a.db'], env).stderr).toContain(
+    'ECONNREFUSED',
+  )
 })
 
 test('the launcher needs no PATH, and passes on NODE_OPTIONS and the exit code', () => {

@@ -1,9 +1,11 @@
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
+import { freePort } from '../../src/embed/testing/free-ports.js'
+import { s3Variables } from '../support/s3-variables.js'
 import { coreOnly } from '../support/scope.js'
 import { emptyProject, expectServesOnEveryNode } from './project.js'
-import { userEnvironment } from './user.js'
+import { projectRoot, userEnvironment } from './user.js'
 
 const tools = inject('tools')
 const pnpm = join(tools, '.bin', 'pnpm')
@@ -19,12 +21,24 @@ const globalFolders = (path: string) => ({
 })
 
 async function expectLocalInstall([command, ...args]: string[]): Promise<void> {
-  await using project = await emptyProject()
+  const s3 = { ...s3Variables(`http://127.0.0.1:${await freePort()}`), AWS_MAX_ATTEMPTS: '1' }
+  await using project = await emptyProject((path) => ({
+    ...s3,
+    npm_config_prefix: join(path, 'global'),
+  }))
+  const globalModules = join(project.path, 'global', 'lib', 'node_modules')
+  mkdirSync(globalModules, { recursive: true })
   await project.run(command, ...args)
   await expectServesOnEveryNode(project, join(project.path, 'node_modules', '.bin', 'metastore'))
   expect(await project.run('npx', '--offline', 'metastore', '--version')).toContain('etcd Version')
   project.add('programs')
   expect(await project.run('node', 'embed.mjs')).toBe('ok\n')
+  // The AWS SDK is not installed by default, and npx finds a global one.
+  const useS3 = () =>
+    project.run('npx', '--offline', 'metastore', 'snapshot', 'status', 's3://bucket/a.db')
+  await expect(useS3()).rejects.toThrow('npm install @aws-sdk/client-s3')
+  symlinkSync(join(projectRoot, 'node_modules', '@aws-sdk'), join(globalModules, '@aws-sdk'))
+  await expect(useS3()).rejects.toThrow('ECONNREFUSED')
 }
 
 async function expectGlobalInstall([command, ...args]: string[]): Promise<void> {

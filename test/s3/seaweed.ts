@@ -63,8 +63,11 @@ export async function startSeaweed(): Promise<Seaweed> {
     maxAttempts: 10,
   })
   await client.send(new CreateBucketCommand({ Bucket: bucket }))
-  // The first write allocates volumes.
-  await client.send(new PutObjectCommand({ Bucket: bucket, Key: 'ready', Body: 'ready' }))
+  // The first write allocates a volume. The second waits out the master's 15 s of warm-up, which
+  // would otherwise stall a test.
+  for (const Key of ['first', 'second']) {
+    await client.send(new PutObjectCommand({ Bucket: bucket, Key, Body: Key }))
+  }
   client.destroy()
   delete process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED
   return {

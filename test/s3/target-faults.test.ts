@@ -1,6 +1,7 @@
+import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { inspect } from 'node:util'
+import { inspect, promisify } from 'node:util'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { S3Target } from '../../src/archive/target/s3-target.js'
 import { chunksOf } from '../archive/target/target-contract.js'
@@ -75,6 +76,19 @@ describe('errors', () => {
     vi.stubEnv('AWS_ENDPOINT_URL_S3', endpoint.replace('//', '//id:hunter2@'))
     await expect(open()).rejects.toThrow(/^invalid S3 endpoint(?!.*hunter2)/)
   })
+})
+
+test('the SDK prints nothing of its own', async () => {
+  await mockServer(fail(403, 'AccessDenied'))
+  const main = join(import.meta.dirname, '../../dist/main.js')
+  const running = promisify(execFile)(process.execPath, [
+    main,
+    'snapshot',
+    'status',
+    's3://bucket/a.db',
+  ])
+  const { stdout, stderr } = await failureOf(running)
+  expect(stdout + stderr).toMatch(/^[^\n]*access denied \(HTTP 403 AccessDenied\)\n$/)
 })
 
 describe('requests', () => {
