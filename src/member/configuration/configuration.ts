@@ -1,8 +1,7 @@
 import { resolve } from 'node:path'
 import * as v from 'valibot'
-import { isS3Url, parseS3Url } from '../../archive/target/index.js'
 import { quote } from '../../base/encoding/quoting.js'
-import { configurationError, messageOf } from '../../base/errors/errors.js'
+import { configurationError } from '../../base/errors/errors.js'
 import type {
   ClientCheck,
   CredentialFile,
@@ -10,6 +9,7 @@ import type {
   TlsProtocol,
 } from '../../net/tls/index.js'
 import type { CompactionRetention, MemberLimits } from '../../store/index.js'
+import { type BackupConfiguration, backupConfiguration } from './backup-settings.js'
 import {
   type DiscoveryConfiguration,
   discoveryConfiguration,
@@ -160,23 +160,6 @@ export interface AuditLogConfiguration {
   readonly rotation: LogRotation | undefined
 }
 
-export interface BackupConfiguration {
-  /** An absolute path, or `s3://bucket/prefix`. */
-  readonly directory: string
-  readonly everyMs: number
-  /** Number of backups to keep. */
-  readonly keep: number
-  readonly includesRecords: boolean
-  /** Undefined without `--backup-continuous`. */
-  readonly continuous?: ContinuousBackupConfiguration | undefined
-}
-
-export interface ContinuousBackupConfiguration {
-  /** The interval between segments. */
-  readonly intervalMs: number
-  readonly retentionMs: number
-}
-
 /**
  * The configuration that a member needs. Without a data directory, its data is lost when it stops.
  */
@@ -299,34 +282,6 @@ function corruptionChecks(values: SettingValues): CorruptionCheckConfiguration {
     beforeServing: gates.has('InitialCorruptCheck'),
     compactionMs: gates.has('CompactHashCheck') ? values['compact-hash-check-time'] : 0,
     everythingMs: values['corrupt-check-time'],
-  }
-}
-
-function backupConfiguration(values: SettingValues): BackupConfiguration | undefined {
-  const directory = values['backup-directory']
-  if (directory === undefined) return undefined
-  const { 'backup-every': everyMs, 'backup-keep': keep } = values
-  return {
-    directory: backupLocation(directory),
-    everyMs,
-    keep,
-    includesRecords: values['backup-include-records'],
-    ...(values['backup-continuous'] && {
-      continuous: {
-        intervalMs: values['backup-segment-interval'] ?? (isS3Url(directory) ? 5000 : 1000),
-        retentionMs: values['backup-retention'],
-      },
-    }),
-  }
-}
-
-function backupLocation(text: string): string {
-  if (!isS3Url(text)) return resolve(text)
-  try {
-    parseS3Url(text)
-    return text
-  } catch (error) {
-    throw configurationError(`--backup-directory: ${messageOf(error)}`, error)
   }
 }
 

@@ -1,9 +1,8 @@
+export type { BackupConfiguration, ContinuousBackupConfiguration } from './backup-settings.js'
 export { readConfigText } from './config-file.js'
 export type { AuditLogConfiguration } from './configuration.js'
 export {
-  type BackupConfiguration,
   type Configuration,
-  type ContinuousBackupConfiguration,
   type CorruptionCheckConfiguration,
   type MemberConfiguration,
   type OwnCertificateConfiguration,
