@@ -47,6 +47,8 @@ export interface BenchSubject {
   /** Restores a snapshot into a data directory with the server's own tool. */
   restore(snapshot: string, dataDirectory: string): Promise<unknown>
   readonly hasTopics: boolean
+  /** The entry point of a metastore build. */
+  readonly program?: string
 }
 
 /** A metastore subject with additional command-line flags. `program` defaults to this build. */
@@ -79,6 +81,7 @@ export function member(name: string, flags: readonly string[], program = entryPo
       }),
     restore: (snapshot, dataDirectory) => restoreWith(program, snapshot, dataDirectory),
     hasTopics: true,
+    program,
   }
 }
 

@@ -8,6 +8,7 @@ import { LoadGenerator } from './load/generator.js'
 import { putMessage } from './load/messages.js'
 import type { BenchRow, Outcome, RunTime, Step } from './measurement.js'
 import { accessSteps } from './rows/access-rows.js'
+import { backupSteps, hasContinuousBackup } from './rows/backup-rows.js'
 import { callSteps, type EmptyServer } from './rows/call-rows.js'
 import { clientSteps } from './rows/client-rows.js'
 import { clusterSteps } from './rows/cluster-rows.js'
@@ -60,6 +61,7 @@ const neighbourSection = 'noisy neighbour'
 const clusterSection = 'three members'
 const goClientSection = 'Go clients'
 const topicSection = 'topics'
+const backupSection = 'continuous backup'
 
 /**
  * Runs all rounds. Where each row has its own servers, the subjects alternate row by row, so that
@@ -76,6 +78,7 @@ export async function runBench(options: BenchOptions): Promise<BenchReport> {
     await bench.cluster()
     await bench.goClients()
     await bench.topics()
+    await bench.backups()
     options.log(`round ${round} of ${options.rounds} done`)
   }
   return bench.report()
@@ -153,6 +156,18 @@ class Bench {
     }
   }
 
+  async backups(): Promise<void> {
+    const { subjects, time } = this.#options
+    for (const step of this.#select(backupSection, backupSteps(time))) {
+      for (const subject of subjects) {
+        const { program } = subject
+        if (program === undefined || !(await hasContinuousBackup(program))) continue
+        const servers = { subject, program, generator: this.#generator }
+        await this.#attempt(subject, step.rows, () => step.measure(servers, time))
+      }
+    }
+  }
+
   report(): BenchReport {
     const { keys, subjects } = this.#options
     const sections = [
@@ -166,6 +181,7 @@ class Bench {
       { section: clusterSection, rows: rowsOf(clusterSteps(this.#options)) },
       { section: goClientSection, rows: rowsOf(goClientSteps) },
       { section: topicSection, rows: rowsOf(topicSteps) },
+      { section: backupSection, rows: rowsOf(backupSteps(this.#options.time)) },
     ]
     const columns = subjects.map(({ name }) => ({
       name,

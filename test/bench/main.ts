@@ -18,8 +18,9 @@ const usage = `Usage: npm run bench -- [options]
   --warm-up N         seconds of load before each measurement (default 1)
   --keys N            number of 256-byte values in the data set; 0 skips it (default 1000000)
   --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "empty server",
-                      "TLS and users", "noisy neighbour", "data set", "three members", "Go clients" and
-                      "topics" select a section; "Go clients" needs etcd's benchmark program on the PATH
+                      "TLS and users", "noisy neighbour", "data set", "three members", "Go clients",
+                      "topics" and "continuous backup" select a section; "Go clients" needs etcd's
+                      benchmark program on the PATH
   --missed N          puts that a member misses in the catch-up benchmark (default 100000)
   --kills N           leader kills per round (default 3)
   --column L: FLAGS   add a column L for metastore started with FLAGS; repeatable

@@ -1,3 +1,4 @@
+import type { ChildProcess } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 
@@ -39,4 +40,16 @@ export async function memoryGrowthMib(pid: number, work: () => Promise<unknown>)
     most = Math.max(most, (await residentMemory(pid)).anonymousMib)
   }
   return most - before
+}
+
+/** Samples a process's anonymous memory until it exits, and returns the peak in MiB. */
+export async function peakMemoryMib(child: ChildProcess): Promise<number> {
+  let most = 0
+  while (child.pid !== undefined && child.exitCode === null && child.signalCode === null) {
+    // The process can exit between the check and the read.
+    const memory = await residentMemory(child.pid).catch(() => undefined)
+    most = Math.max(most, memory?.anonymousMib ?? 0)
+    await pause(sampleIntervalMs)
+  }
+  return most
 }

@@ -1,0 +1,149 @@
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { KvService } from '../../../src/wire/generated/services.js'
+import { CompactionRequest } from '../../../src/wire/index.js'
+import { archivedThrough, currentRevision } from '../../support/archive-progress.js'
+import { RawClient } from '../../support/raw-client.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+import type { BenchSubject } from '../bench-subjects.js'
+import type { LoadGenerator } from '../load/generator.js'
+import { closedLoopOf, fillOf } from '../load/jobs.js'
+import { type Measurement, median, type RunTime, type Step } from '../measurement.js'
+import { peakMemoryMib } from './process-usage.js'
+
+const run = promisify(execFile)
+const liveKeys = 10_000
+const revisionsPerCompaction = 20_000
+const smallArchiveRevisionsPerSecond = 25_000
+const largeArchiveFactor = 4
+const pollIntervalMs = 50
+
+interface Servers {
+  readonly subject: BenchSubject
+  readonly program: string
+  readonly generator: LoadGenerator
+}
+
+/** Returns false for a release from before continuous backup. */
+export async function hasContinuousBackup(program: string): Promise<boolean> {
+  const { stdout } = await run(process.execPath, [program, '--help'])
+  return stdout.includes('--backup-continuous')
+}
+
+/** The archives grow with the measurement time. */
+export function backupSteps({ measureSeconds }: RunTime): readonly Step<Servers>[] {
+  const small = Math.round(smallArchiveRevisionsPerSecond * measureSeconds)
+  const sizes = [small, largeArchiveFactor * small]
+  return [
+    {
+      rows: [
+        { name: 'put without a backup', unit: 'requests/s' },
+        { name: 'put with --backup-continuous', unit: 'requests/s' },
+        { name: 'put throughput that remains', unit: '%' },
+      ],
+      measure: comparePuts,
+    },
+    {
+      rows: sizes.flatMap((size) => {
+        const name = `restore of ${size.toLocaleString('en-US')} archived revisions`
+        return [
+          { name, unit: 'revisions/s' },
+          { name: `${name}, peak memory`, unit: 'MiB' },
+        ]
+      }),
+      measure: (servers) => measureRestores(servers, sizes),
+    },
+  ]
+}
+
+function backupFlags(folder: string): string[] {
+  return ['--backup-directory', join(folder, 'archive'), '--backup-continuous']
+}
+
+/** Measures in the order without, with, with, without, which cancels a steady drift of the machine. */
+async function comparePuts(servers: Servers, time: RunTime): Promise<Measurement[]> {
+  const without: number[] = []
+  const archived: number[] = []
+  for (const rates of [without, archived, archived, without]) {
+    rates.push(await putRate(servers, time, rates === archived))
+  }
+  const remaining = (100 * median(archived)) / median(without)
+  return [median(without), median(archived), remaining].map((figure) => ({ figure }))
+}
+
+async function putRate(
+  { subject, generator }: Servers,
+  time: RunTime,
+  isArchived: boolean,
+): Promise<number> {
+  await using folder = await temporaryFolder('bench')
+  const flags = isArchived ? backupFlags(folder.path) : []
+  const server = await subject.start(folder.path, { flags })
+  try {
+    if (isArchived) await archivedThrough(server.endpoint)
+    const shape = { connections: 10, streams: 100 }
+    const job = closedLoopOf({ kind: 'ascending puts', first: 0 }, shape, time)
+    const { figure } = await generator.measure(server.port, job)
+    // A writer that fails would cost nothing.
+    if (isArchived) await archivedThrough(server.endpoint)
+    return figure
+  } finally {
+    await server.stop()
+  }
+}
+
+/** Restores one archive as it reaches each size. Its only snapshot is that of the empty store. */
+async function measureRestores(
+  { subject, program, generator }: Servers,
+  sizes: readonly number[],
+): Promise<Measurement[]> {
+  await using folder = await temporaryFolder('bench')
+  const server = await subject.start(folder.path, { flags: backupFlags(folder.path) })
+  try {
+    const measurements: Measurement[] = []
+    let revision = await archivedThrough(server.endpoint)
+    for (const size of sizes) {
+      const puts = fillOf({ kind: 'scattered puts', keys: liveKeys }, size - revision)
+      await compactDuring(server.endpoint, generator.measure(server.port, puts))
+      revision = await archivedThrough(server.endpoint)
+      measurements.push(...(await measureRestore(program, folder.path, revision)))
+    }
+    return measurements
+  } finally {
+    await server.stop()
+  }
+}
+
+/** Keeps the store's size constant while the archive grows. */
+async function compactDuring(endpoint: string, load: Promise<unknown>): Promise<void> {
+  const client = new RawClient(endpoint)
+  const done = load.then(() => true)
+  try {
+    let compacted = await currentRevision(client)
+    while (!(await Promise.race([done, pause(pollIntervalMs, false)]))) {
+      const revision = await currentRevision(client)
+      if (revision - compacted < revisionsPerCompaction) continue
+      await client.call(KvService.compact, CompactionRequest.create({ revision }))
+      compacted = revision
+    }
+  } finally {
+    client.close()
+  }
+}
+
+async function measureRestore(
+  program: string,
+  folder: string,
+  revision: number,
+): Promise<Measurement[]> {
+  const from = ['--from', join(folder, 'archive'), '--data-dir', join(folder, `at-${revision}`)]
+  const startedMs = performance.now()
+  const restoring = run(process.execPath, [program, 'snapshot', 'restore', ...from, '--json'])
+  const memory = peakMemoryMib(restoring.child)
+  const { restoredRevision } = JSON.parse((await restoring).stdout)
+  const seconds = (performance.now() - startedMs) / 1000
+  if (restoredRevision !== revision) throw new Error(`restored ${restoredRevision} of ${revision}`)
+  return [{ figure: revision / seconds }, { figure: await memory }]
+}
