@@ -188,7 +188,7 @@ describe('the source tree', () => {
 
   test('a member reaches the system only through its environment', () => {
     // Configuration is parsed before a member starts, and restoring is an offline command.
-    const exempt = /^src\/member\/(system\/|configuration\/|backup\/restore(-topics)?\.ts)/
+    const exempt = /^src\/member\/(system\/|configuration\/|backup\/restore(-\w+)?\.ts)/
     const systemNames = [
       'systemClock',
       'systemFileSystem',

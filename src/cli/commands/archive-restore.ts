@@ -10,7 +10,7 @@ import { pointOf } from '../parsing/request-flags.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { archivePointOf } from './archive/open-archive.js'
 import { stopSignal } from './client-flags.js'
-import type { RestoreReport, RestoreRequest } from './snapshot-restore.js'
+import type { RestoreReport, RestoreRequest } from './restore-report.js'
 
 const yearMs = 366 * 24 * 3_600_000
 

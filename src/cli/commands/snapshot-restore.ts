@@ -1,37 +1,22 @@
 import { isS3Url } from '../../archive/target/index.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
-import { checkedTarget, type Restored, restoreDataDirectory } from '../../member/backup/restore.js'
+import { checkedTarget, restoreDataDirectory } from '../../member/backup/restore.js'
 import {
   checkInitialCluster,
-  type MemberConfiguration,
   readConfigText,
   readConfiguration,
 } from '../../member/configuration/index.js'
 import { system } from '../../member/system/index.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
-import { counted, printLine, printProblem } from '../output/printing.js'
+import { counted } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
+import { printReport, type RestoreReport, type RestoreRequest } from './restore-report.js'
 import { withSnapshotFiles } from './snapshot-objects.js'
 
 const defaultRaise = 1_000_000_000
-
-export interface RestoreRequest {
-  readonly configuration: MemberConfiguration
-  readonly raisedBy: number
-  readonly progress: ProgressLine
-}
-
-/** The result of a restore, with what its source adds to the output. */
-export interface RestoreReport extends Restored {
-  readonly fields?: object
-  readonly lines?: readonly string[]
-  readonly warnings?: readonly string[]
-  /** Where the records were expected. */
-  readonly recordsPath: string
-}
 
 /** Runs `metastore snapshot restore`. */
 export async function restoreSnapshot(command: Subcommand, process: CommandProcess): Promise<void> {
@@ -82,38 +67,4 @@ async function restoreFile(path: string, request: RestoreRequest): Promise<Resto
     restoreDataDirectory({ ...request, path, onRestored }, files),
   )
   return { ...restored, recordsPath: recordsPathOf(path) }
-}
-
-function printReport(
-  report: RestoreReport,
-  { dataDirectory, name }: MemberConfiguration,
-  isJson: boolean,
-  { stdout, stderr }: CommandProcess,
-): void {
-  const { revision, changes, leases, topics, records } = report
-  if (isJson) {
-    const recordsFields = { records: records?.records, recordsPath: records?.path }
-    const result = { name, dataDirectory, revision, changes, leases, topics, ...recordsFields }
-    printLine(stdout, JSON.stringify({ ...result, ...report.fields }))
-  } else {
-    for (const line of report.lines ?? []) printLine(stdout, line)
-    printLine(
-      stdout,
-      `restored ${counted(changes, 'change')} and ${counted(leases, 'lease')} for member ${name} into ${dataDirectory}`,
-    )
-    if (records !== undefined) {
-      printLine(
-        stdout,
-        `restored ${counted(records.records, 'record')} in ${counted(topics, 'topic')} from ${records.path}`,
-      )
-    }
-    printLine(stdout, `revision ${revision}`)
-  }
-  if (records === undefined && topics > 0) {
-    printProblem(
-      stderr,
-      `the records of ${counted(topics, 'topic')} are left out because ${report.recordsPath} does not exist; partitions start empty`,
-    )
-  }
-  for (const warning of report.warnings ?? []) printProblem(stderr, warning)
 }

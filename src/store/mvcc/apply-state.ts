@@ -1,4 +1,4 @@
-import { deflateSync, inflateSync } from 'node:zlib'
+import { deflateChunk, inflateChunks } from '../../base/encoding/deflated-chunks.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
 import type { Engine, EngineView } from '../engine/engine.js'
@@ -19,7 +19,6 @@ const singleRows = [
   rows.requiredVersionRow,
 ]
 
-const lengthBytes = 4
 /** A chunk is complete once it has this size before compression. */
 const fullChunkBytes = 128 * 1024
 const maxChunkBytes = 16 * 1024 * 1024
@@ -30,14 +29,9 @@ const maxChunkBytes = 16 * 1024 * 1024
  * whole rows (see `encodeRows`), each preceded by its length (4 bytes, little-endian).
  */
 export async function encodeApplyState(view: EngineView, pause: Pause): Promise<Buffer> {
-  const parts = [Buffer.from([currentFormat('rows')])]
+  const parts: Buffer[] = [Buffer.from([currentFormat('rows')])]
   const encoder = new RowEncoder()
-  const endChunk = () => {
-    const chunk = deflateSync(encoder.take(), { level: 1 })
-    const length = Buffer.allocUnsafe(lengthBytes)
-    length.writeUInt32LE(chunk.length)
-    parts.push(length, Buffer.from(chunk))
-  }
+  const endChunk = () => parts.push(deflateChunk(encoder.take()))
   for (const key of singleRows) {
     const value = view.get(key)
     if (value !== undefined) encoder.add({ key, value })
@@ -85,12 +79,7 @@ export async function restoreApplyState(
 
 function* chunksOf(bytes: Buffer): Generator<Map<string, Buffer>> {
   try {
-    let at = 1
-    do {
-      const start = at + lengthBytes
-      at = start + bytes.readUInt32LE(at)
-      yield decodeRows(inflateSync(bytes.subarray(start, at), { maxOutputLength: maxChunkBytes }))
-    } while (at < bytes.length)
+    for (const chunk of inflateChunks(bytes.subarray(1), maxChunkBytes)) yield decodeRows(chunk)
   } catch (cause) {
     throw new MetastoreError('data-corrupt', `damaged apply state: ${messageOf(cause)}`, { cause })
   }
