@@ -130,7 +130,8 @@ export class AppliedLog {
   positionAt(index: number): AppliedPosition | undefined {
     if (index >= this.#index) return index === this.#index ? this.last : undefined
     const chunk = this.#chunks.findLast(({ before }) => before.position.index <= index)
-    if (chunk === undefined) return undefined
+    if (chunk === undefined)
+      return this.#marks.find(({ position }) => position.index === index)?.position
     const { position } = chunk.before
     return index === position.index
       ? position
@@ -177,7 +178,8 @@ export class AppliedLog {
       ({ position }) => position.index > afterIndex,
     )
     const [first] = marks
-    const last = first && marks.findLast(({ offset }) => offset - first.offset < maxBytes)?.position
+    const last =
+      first && marks.findLast(({ offset }) => offset - first.offset <= maxBytes)?.position
     const cursor = this.#cursor
     this.#cursor = undefined
     const reader = cursor?.index === afterIndex ? cursor.reader : this.#options.readWal(afterIndex)
