@@ -2,6 +2,7 @@ import type { ConnectionOptions } from 'node:tls'
 import type { AuditLog, MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { Compress } from '../archive/format/index.js'
+import type { openTarget } from '../archive/target/index.js'
 import type { FileSystem } from '../base/disk/file-system.js'
 import type { Logger } from '../base/logging/logger.js'
 import type { Random } from '../base/random.js'
@@ -48,6 +49,8 @@ export interface MemberEnvironment {
   readonly importEtcdData?: ((options: EtcdImportOptions) => Promise<void>) | undefined
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
   readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined
+  /** Opens `--backup-directory`. Default: a directory on {@link disk}, or S3. */
+  readonly openBackupTarget?: typeof openTarget | undefined
   /** Runs before clients are served. If it throws, startup fails. */
   readonly prepare?: ((store: ReplicatedStore) => Promise<void>) | undefined
   /** Aborts startup and closes everything opened so far. */
@@ -208,7 +211,13 @@ export interface MemberTuning {
     | Pick<NodeStorage, 'segmentBytes' | 'snapshotThresholdBytes' | 'catchUpBytes'>
     | undefined
   readonly indexSaving?: { readonly intervalMs: number; readonly leastChanges: number } | undefined
-  readonly archive?: { readonly compress?: Compress; readonly appliedLogBytes?: number } | undefined
+  readonly archive?:
+    | {
+        readonly compress?: Compress
+        readonly appliedLogBytes?: number
+        readonly runSegments?: number
+      }
+    | undefined
   /** Number of keys that a request processes before yielding. */
   readonly keysPerTurn?: number | undefined
   readonly requestTimeoutMs?: number | undefined

@@ -205,10 +205,8 @@ async function openBackupTarget(startup: Startup): Promise<Target | undefined> {
   const { configuration, environment, cleanup } = startup
   if (configuration.backups === undefined) return undefined
   const { disk, random } = environment
-  const target = await openTarget(configuration.backups.directory, {
-    files: disk.fileSystem,
-    random,
-  })
+  const open = environment.openBackupTarget ?? openTarget
+  const target = await open(configuration.backups.directory, { files: disk.fileSystem, random })
   cleanup.defer(async () => target.close())
   return target
 }

@@ -37,6 +37,13 @@ import { TargetCalls } from './target-calls.js'
  */
 export type Role = 'writer' | 'rescuer' | 'standby'
 
+/** Not a failure of the backup: the next writer takes the base instead. */
+export class NotWriterError extends MetastoreError {
+  constructor() {
+    super('backup-failed', 'this member no longer writes the continuous backup')
+  }
+}
+
 export interface ArchiveWriterOptions {
   readonly target: Target
   readonly log: AppliedLog
@@ -50,6 +57,8 @@ export interface ArchiveWriterOptions {
   /** Takes a base for {@link ArchiveWriter.origin}, and reports it to `baseTaken`. */
   readonly takeBase: () => Promise<unknown>
   readonly compress: Compress
+  /** The number of segments after which a run is full. */
+  readonly runSegments: number
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
@@ -168,7 +177,7 @@ export class ArchiveWriter {
 
   /**
    * Resolves once the segments reach a base's position, so that it never appears to follow a gap.
-   * @throws MetastoreError `backup-failed` if this member stops writing first
+   * @throws NotWriterError if this member stops writing first
    */
   async reach({ index }: Position): Promise<void> {
     const tenure = this.#tenure
@@ -179,7 +188,7 @@ export class ArchiveWriter {
       await pause(this.#options.clock, pollMs / 10, this.#closing)
       if (this.#closing.aborted) break
     }
-    throw new MetastoreError('backup-failed', 'this member no longer writes the continuous backup')
+    throw new NotWriterError()
   }
 
   baseTaken({ timeline, position }: BaseManifest): void {
@@ -272,7 +281,7 @@ export class ArchiveWriter {
 
   /** Returns undefined if a rescuer has nothing to add. */
   async #begin(): Promise<Tenure | undefined> {
-    const { log, clock, memberName: member, compress } = this.#options
+    const { log, clock, memberName: member, compress, runSegments } = this.#options
     const isWriter = this.#role === 'writer'
     const { lastChangeIndex } = log
     if (!isWriter && (!this.isBehind || this.#rescuedIndex === lastChangeIndex)) return undefined
@@ -295,7 +304,7 @@ export class ArchiveWriter {
         : { timeline, writer: this.#id, clusterId, member, after, ...(parent && { parent }) }
     this.#lastManifest = manifest
     const put = (file: ArchiveFile) => this.#put(file)
-    const run = await RunWriter.open(manifest, { put, compress, hashes: this.#hashes })
+    const run = await RunWriter.open(manifest, { put, compress, runSegments, hashes: this.#hashes })
     this.#mustFork = false
     this.#began(start, after)
     return {
@@ -331,7 +340,11 @@ export class ArchiveWriter {
       this.#gaps++
       logger.warn(
         'the continuous backup has a gap, because the log has moved on; starting a new period',
-        { ...fields, lastArchivedRevision: start.tip.position.revision },
+        {
+          ...fields,
+          lastArchivedRevision: start.tip.position.revision,
+          lastArchivedIndex: start.tip.position.index,
+        },
       )
     }
   }
@@ -367,7 +380,7 @@ export class ArchiveWriter {
     const tenure = this.#tenure
     this.#takingBase = takeBase()
       .catch((error: unknown) => {
-        if (tenure !== this.#tenure) return
+        if (tenure !== this.#tenure || error instanceof NotWriterError) return
         const waitMs = 4 * firstRetryMs * 2 ** this.#baseFailuresInRow++
         this.#nextBaseMs = clock.nowMs() + Math.min(maxBaseRetryMs, waitMs)
         this.#report(error)

@@ -1,1 +1,6 @@
-export { ArchiveWriter, type ArchiveWriterOptions, type Role } from './archive-writer.js'
+export {
+  ArchiveWriter,
+  type ArchiveWriterOptions,
+  NotWriterError,
+  type Role,
+} from './archive-writer.js'

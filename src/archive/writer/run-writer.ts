@@ -4,7 +4,6 @@ import {
   type Compress,
   encodeRun,
   encodeSegment,
-  maxRunSegments,
   type Position,
   type RunManifest,
   runIdOf,
@@ -14,6 +13,7 @@ import type { HashRecorder } from './hash-recorder.js'
 export interface RunWriterOptions {
   readonly put: (file: ArchiveFile) => Promise<void>
   readonly compress: Compress
+  readonly runSegments: number
   readonly hashes: HashRecorder
 }
 
@@ -46,7 +46,7 @@ export class RunWriter {
   async append({ entries, last }: AppliedEntries): Promise<void> {
     const { put, compress, hashes: recorder } = this.#options
     const after = this.position
-    if (this.#segments >= maxRunSegments) {
+    if (this.#segments >= this.#options.runSegments) {
       const { parent: _parent, ...manifest } = this.manifest
       await this.#startRun({ ...manifest, after })
     }

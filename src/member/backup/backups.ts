@@ -1,5 +1,5 @@
 import { clusterStatus } from '../../api/grpc/index.js'
-import { compressInThreadPool } from '../../archive/format/index.js'
+import { compressInThreadPool, maxRunSegments } from '../../archive/format/index.js'
 import { isS3Url, type Target } from '../../archive/target/index.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { Topics } from '../../topics/controller/index.js'
@@ -79,6 +79,7 @@ export class Backups {
       takeBase: async () => this.#scheduled?.takeBase(),
       memberStatuses: async (signal) => (await this.#clusterStatus(signal)).members,
       compress: tuning?.archive?.compress ?? compressInThreadPool,
+      runSegments: tuning?.archive?.runSegments ?? maxRunSegments,
       clock,
       dateMs: clock.dateMs,
       random,

@@ -7,6 +7,7 @@ import {
   type Position,
 } from '../../archive/format/index.js'
 import { DirectoryTarget, isS3Url, type Target } from '../../archive/target/index.js'
+import { NotWriterError } from '../../archive/writer/index.js'
 import { abortable } from '../../base/cancel-signal.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import { hasCode, invariant, MetastoreError } from '../../base/errors/errors.js'
@@ -122,8 +123,7 @@ export class ScheduledBackups {
     const taking = this.#enqueue(async () => {
       stopped.throwIfAborted()
       const origin = this.#options.archive?.origin()
-      if (origin === undefined)
-        throw new MetastoreError('backup-failed', 'this member no longer writes the archive')
+      if (origin === undefined) throw new NotWriterError()
       const { name, base } = await this.#backUp(origin, stopped)
       invariant(base !== undefined, 'a backup with an origin is a base')
       await this.#applyRetention(name).catch((error: unknown) => {
@@ -157,7 +157,9 @@ export class ScheduledBackups {
   async #check(): Promise<void> {
     const { configuration, clock, logger, work } = this.#options
     try {
-      await this.#saveIfDue()
+      await this.#saveIfDue().catch((error: unknown) => {
+        if (!(error instanceof NotWriterError)) throw error
+      })
       work.isBackupFailing = this.#lacksRecords
     } catch (error) {
       if (this.#closing.signal.aborted) return
