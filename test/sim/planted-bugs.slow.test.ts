@@ -32,6 +32,8 @@ const soonFound = [
   'unknown entry skipped',
   'time taken on apply',
   'wrong clock trusted',
+  'segment missing',
+  'two writers share a run',
 ]
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1)
 

@@ -3,6 +3,7 @@ import type { ReplicatedStore } from '../../src/store/index.js'
 import type { Topics } from '../../src/topics/controller/index.js'
 import { seededRandom } from '../support/seeded-random.js'
 import { SimulatedClock } from './simulated-clock.js'
+import { SimulatedBucket } from './world/bucket.js'
 import type { World } from './world/environment.js'
 import { clusterFlags, SimulatedMachine } from './world/machine.js'
 import { SimulatedNetwork } from './world/network.js'
@@ -30,6 +31,7 @@ export interface SimulatedClusterOptions {
 export class SimulatedCluster {
   readonly clock = new SimulatedClock()
   readonly network: SimulatedNetwork
+  readonly bucket: SimulatedBucket
   readonly #world: World
   readonly #options: SimulatedClusterOptions
   readonly #initialNames: readonly string[]
@@ -40,7 +42,8 @@ export class SimulatedCluster {
   constructor(options: SimulatedClusterOptions = {}) {
     const random = seededRandom(options.seed ?? 1)
     this.network = new SimulatedNetwork(this.clock, random)
-    this.#world = { clock: this.clock, random, network: this.network }
+    this.bucket = new SimulatedBucket(this.clock, random)
+    this.#world = { clock: this.clock, random, network: this.network, bucket: this.bucket }
     this.#options = options
     this.#initialNames = options.names ?? ['a', 'b', 'c']
     for (const name of this.#initialNames) this.machine(name)

@@ -3,7 +3,7 @@ import type { AppliedEntry } from '../../../src/consensus/driver/index.js'
 import { Command } from '../../../src/wire/index.js'
 import { emptyState, execute, type ModelState } from './model.js'
 import type { ModelEvent, ModelRange } from './model-values.js'
-import { type Rules, UserPermissions } from './permissions.js'
+import { UserPermissions } from './permissions.js'
 import { tagOf } from './tags.js'
 import { assert } from './violation.js'
 
@@ -23,12 +23,6 @@ export interface AppliedCommand {
   readonly wrote: boolean
 }
 
-/** The state after an entry. */
-interface Moment {
-  readonly revision: number
-  readonly rules: Rules
-}
-
 /**
  * The cluster's canonical history: each entry as first applied by any member, and the expected
  * state at each revision.
@@ -41,11 +35,12 @@ export class AppliedLog {
   /** Applied commands, keyed by operation tag. */
   readonly byTag = new Map<string, AppliedCommand>()
   state: ModelState = emptyState
-  private readonly pages: Page[] = []
+  /** The entries, from index 1. */
+  readonly pages: Page[] = []
   /** Indexed by log index. The first element is the state before any entry. */
-  private readonly moments: Moment[] = [emptyState]
+  readonly moments: ModelState[] = [emptyState]
   /** Maps each revision to the index of the entry that created it. */
-  private readonly indexes: number[] = []
+  readonly indexes: number[] = []
 
   constructor(
     private readonly nowMs: () => number,
@@ -79,7 +74,7 @@ export class AppliedLog {
    */
   mightRead(user: string, asked: ModelRange, index: number, revision?: number): boolean {
     for (let at = index; at < this.moments.length; at++) {
-      const moment = this.moments[at] as Moment
+      const moment = this.moments[at] as ModelState
       const counts = revision === undefined || moment.revision === revision
       if (counts && mayRead(moment, user, asked)) return true
     }
@@ -127,6 +122,6 @@ export class AppliedLog {
   }
 }
 
-function mayRead({ rules }: Moment, user: string, asked: ModelRange): boolean {
+function mayRead({ rules }: ModelState, user: string, asked: ModelRange): boolean {
   return new UserPermissions(rules, user, () => []).mayRead(asked)
 }

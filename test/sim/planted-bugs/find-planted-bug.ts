@@ -1,4 +1,5 @@
 import { runSeed } from '../run/run-seed.js'
+import { archiveBugs } from './archive-bugs.js'
 import { authBugs } from './auth-bugs.js'
 import { historyBugs } from './history-bugs.js'
 import { leaseBugs } from './lease-bugs.js'
@@ -20,6 +21,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...shutdownBugs,
   ...scanBugs,
   ...historyBugs,
+  ...archiveBugs,
 ]
 
 /** The default scenario avoids denied and rejected requests, which would not expose most bugs. */
@@ -33,6 +35,7 @@ const plainScenario = {
   failsReads: false,
   refusesFalsely: false,
   writesBackups: false,
+  archive: undefined,
   disturbsBootstrap: false,
   shutdownGraceMs: undefined,
   usesHistory: false,

@@ -7,6 +7,7 @@ import {
 } from '../../../src/consensus/driver/index.js'
 import { ProcessRequest } from '../../../src/wire/index.js'
 import { seededRandom } from '../../support/seeded-random.js'
+import { ArchiveRun } from '../archive/archive-run.js'
 import { AppliedLog } from '../check/applied-log.js'
 import { History } from '../check/history.js'
 import { LeaseChecker } from '../check/lease-checker.js'
@@ -14,6 +15,7 @@ import { RaftChecker } from '../check/raft-checker.js'
 import { RevisionInfoChecker } from '../check/revision-info-checker.js'
 import { checkStrictSerializability } from '../check/strict-serializability.js'
 import { SimulatedClock } from '../simulated-clock.js'
+import { SimulatedBucket } from '../world/bucket.js'
 import { processGroupId } from '../world/endpoint.js'
 import { SimulatedNetwork } from '../world/network.js'
 import { Administrator } from './administrator.js'
@@ -25,7 +27,7 @@ import { Historian } from './historian.js'
 import { initialIdOf, SimulatedMember } from './member.js'
 import { Nemesis } from './nemesis.js'
 import { Operator } from './operator.js'
-import { RecoveryCheck } from './recovery-check.js'
+import { type AgreedHash, RecoveryCheck } from './recovery-check.js'
 import { Roster } from './roster.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { Trace } from './trace.js'
@@ -57,6 +59,9 @@ export interface RunCounts {
   readonly membersChanged: number
   readonly hashesCompared: number
   readonly backups: number
+  /** Restores from the continuous backup, and the gaps that members reported in it. */
+  readonly restores: number
+  readonly gaps: number
   readonly infosChecked: number
   /** Rollbacks that created a revision. */
   readonly rollbacks: number
@@ -80,6 +85,7 @@ export class ClusterRun {
   private readonly watchers: Watcher[] = []
   private readonly world: ClientWorld
   private readonly nemesis: Nemesis
+  private readonly archive: ArchiveRun | undefined
   private hashesCompared = 0
   private failure: unknown
   private snapshots = 0
@@ -109,12 +115,17 @@ export class ClusterRun {
     })
     this.history = new History(this.appliedLog)
     const { members, history, appliedLog, leases } = this
-    const shared = { scenario, clock, random, network, members, note, broken }
+    const bucket = new SimulatedBucket(clock, random)
+    const shared = { scenario, clock, random, network, bucket, members, note, broken }
+    const pass = (durationMs: number) => this.pass(durationMs)
+    this.archive =
+      scenario.archive && new ArchiveRun({ ...shared, appliedLog, pass }, scenario.archive)
     this.nemesis = new Nemesis(shared)
     const newMember = (name: string, id: bigint) =>
       new SimulatedMember(name, id, {
         ...shared,
         pauses: (member, durationMs) => this.nemesis.pauses(member, durationMs),
+        logged: (member, line) => this.archive?.logged(member, line),
         processEnded: (member) => this.raft.ended(member),
         wasRemoved: (member) => this.raft.wasRemoved(member),
       })
@@ -140,9 +151,10 @@ export class ClusterRun {
     const unwatch = [this.raft.watchAll((error) => this.break(error)), this.watchNodes()]
     try {
       await this.suffer()
-      await this.heal()
+      const agreed = await this.heal()
       this.history.checkRejections()
       checkStrictSerializability(this.history, this.appliedLog)
+      await this.archive?.check(agreed)
     } finally {
       for (const end of unwatch) end()
     }
@@ -163,6 +175,8 @@ export class ClusterRun {
       membersChanged: this.world.membersChanged,
       hashesCompared: this.hashesCompared,
       backups: this.roster.all.reduce((sum, { backupsSaved }) => sum + backupsSaved, 0),
+      restores: this.archive?.checker.restored.length ?? 0,
+      gaps: this.archive?.checker.reportedGaps.length ?? 0,
       infosChecked: this.infos.checked,
       rollbacks: this.appliedLog.commands.filter(({ command, wrote }) => command.rollback && wrote)
         .length,
@@ -188,12 +202,14 @@ export class ClusterRun {
     if (scenario.stallsDisks) this.beginAsking(new DiskStalls(world))
     if (scenario.usesHistory) this.beginAsking(new Historian(world, this.infos))
     nemesis.begin()
+    this.archive?.begin()
     await this.pass(scenario.faultPhaseMs)
   }
 
-  private async heal(): Promise<void> {
+  private async heal(): Promise<AgreedHash> {
     this.world.over = true
     this.nemesis.heal()
+    this.archive?.heal()
     const { clock, members, watchers, appliedLog, history, leases, scenario, roster } = this
     const healing = new RecoveryCheck({
       clock,
@@ -205,12 +221,13 @@ export class ClusterRun {
       scenario,
       roster,
       audit: () => new Historian(this.world, this.infos).audit(),
+      archiveCatchesUp: async () => this.archive?.catchUp(),
       clientsEnded: () => this.clients === 0,
       note: (text) => this.trace.add(text),
       broken: (error) => this.break(error),
       wait: (reached, limitMs) => this.until(reached, limitMs),
     })
-    await healing.check()
+    return healing.check()
   }
 
   private beginAsking(client: { live(): Promise<void> }): void {

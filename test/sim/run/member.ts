@@ -25,6 +25,7 @@ export interface MemberContext extends World {
   /** Fails the run. */
   readonly broken: (error: unknown) => void
   readonly pauses: (member: SimulatedMember, durationMs: number) => void
+  readonly logged: (member: SimulatedMember, line: LogLine) => void
   readonly processEnded: (member: bigint) => void
   /** Whether any member has applied the removal of this one. */
   readonly wasRemoved: (member: bigint) => boolean
@@ -191,6 +192,7 @@ export class SimulatedMember {
       indexSaving: { intervalMs: 500, leastChanges: 10 },
       keysPerTurn: this.#world.scenario.pausesAmidRequests ? 1 : undefined,
       requestTimeoutMs,
+      archive: this.#world.scenario.archive,
     }
   }
 
@@ -253,13 +255,16 @@ export class SimulatedMember {
     return this.isRolledBack && hasCode(error, 'program-too-old')
   }
 
-  #logged({ level, message, fields }: LogLine): void {
-    const { scenario, members, broken } = this.#world
+  #logged(line: LogLine): void {
+    const { level, message, fields } = line
+    const { scenario, members, broken, logged } = this.#world
+    logged(this, line)
     if (message === 'saved backup') this.backupsSaved++
     const { error } = fields
     if (level !== 'error' && !faultWarnings.has(message)) return
     if (error !== undefined) {
       if (isExpected(error) || this.#isExcused(error)) return
+      if (hasCode(error, 'backup-unreachable')) return
       // A snapshot transfer fails here if the receiver's disk fails.
       const isOfDisk = hasCode(error, 'disk-failed', 'no-space')
       if (isOfDisk && members.some(({ diskFaulty }) => diskFaulty)) return

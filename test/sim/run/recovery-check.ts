@@ -32,11 +32,17 @@ interface RecoveryContext {
   readonly leases: LeaseChecker
   /** Checks the revision info of the converged cluster. */
   readonly audit: () => Promise<void>
+  readonly archiveCatchesUp: () => Promise<void>
   readonly clientsEnded: () => boolean
   readonly note: (text: string) => void
   readonly broken: (error: unknown) => void
   /** Advances time until `reached` returns true. Throws after `limitMs`. */
   readonly wait: (reached: () => boolean, limitMs: number) => Promise<void>
+}
+
+export interface AgreedHash {
+  readonly index: number
+  readonly hash: number
 }
 
 const everything = { key: 'k', rangeEnd: 'z' }
@@ -45,7 +51,8 @@ const everything = { key: 'k', rangeEnd: 'z' }
 export class RecoveryCheck {
   constructor(private readonly world: RecoveryContext) {}
 
-  async check(): Promise<void> {
+  /** Returns the hash that the members agreed on, and its log index. */
+  async check(): Promise<AgreedHash> {
     await this.becomesLive()
     const { appliedLog, leases, members, watchers, clock } = this.world
     await this.reach('all requests complete', this.world.clientsEnded, quietWithinMs)
@@ -62,9 +69,11 @@ export class RecoveryCheck {
     )
     const seeAll = () => watchers.every((watcher) => watcher.upToDate)
     await this.reach('watchers see everything', seeAll, quietWithinMs)
-    await this.compare()
+    const agreed = await this.compare()
     await this.complete(this.world.audit())
+    await this.world.archiveCatchesUp()
     for (const member of members) await this.complete(member.close())
+    return agreed
   }
 
   /** Waits for a write and a read to succeed on every member. */
@@ -135,9 +144,10 @@ export class RecoveryCheck {
     }
   }
 
-  private async compare(): Promise<void> {
+  private async compare(): Promise<AgreedHash> {
     const { members, appliedLog } = this.world
-    const { state } = appliedLog
+    const { state, lastIndex: index } = appliedLog
+    let hash = 0
     const expected = describeRange(state.revision, valuesIn(state.values, everything))
     const hashes: string[] = []
     for (const { serving, name } of members) {
@@ -147,11 +157,12 @@ export class RecoveryCheck {
       const found = rangeAnswer(await this.complete(store.range(request)))
       assert(found === expected, `${name} has "${found}", expected "${expected}"`)
       const { hash: ofKeys, compactRevision } = await this.complete(store.hashKv({}))
-      const { hash: ofAll } = await this.complete(store.hash())
-      hashes.push(`${ofKeys} ${compactRevision} ${ofAll}`)
+      hash = (await this.complete(store.hash())).hash
+      hashes.push(`${ofKeys} ${compactRevision} ${hash}`)
     }
     const differ = `the hashes of ${members.map(({ name }) => name).join(', ')} are ${hashes.join(', ')}`
     assert(new Set(hashes).size === 1, differ)
+    return { index, hash }
   }
 
   private async complete<T>(promise: Promise<T>): Promise<T> {

@@ -1,5 +1,6 @@
 import type { Random } from '../../../src/base/random.js'
 import { seededRandom } from '../../support/seeded-random.js'
+import { type BucketConditions, bucketUrl } from '../world/bucket.js'
 import { type NetworkConditions, reliableNetwork } from '../world/network.js'
 
 /** The available faults. Each is enabled or disabled per run. */
@@ -108,6 +109,8 @@ export interface Scenario {
   readonly shutdownGraceMs: number | undefined
   /** Whether the members write scheduled backups. */
   readonly writesBackups: boolean
+  /** If set, the members write a continuous backup to a shared bucket instead. */
+  readonly archive: ArchiveScenario | undefined
   /** How long a starting member waits for a leader before it serves clients. */
   readonly waitForLeaderMs: number
   /** Whether faults begin before the initial members have bootstrapped. */
@@ -121,6 +124,18 @@ export interface Scenario {
    * or more members, because the others could not outvote it.
    */
   readonly wrongClock: WrongClock | undefined
+}
+
+export interface ArchiveScenario {
+  readonly conditions: BucketConditions
+  /** The longest time for which machines cannot reach the bucket. 0 for no outages. */
+  readonly maxOutageMs: number
+  /** The time between snapshots. */
+  readonly everyMs: number
+  readonly retentionMs: number
+  readonly runSegments: number
+  /** The memory for entries that are not archived yet. Older ones are read from the WAL. */
+  readonly appliedLogBytes: number
 }
 
 interface WrongClock {
@@ -138,7 +153,6 @@ export const clusterToken = 'simulation'
 
 /** The flags that all members of a run share. */
 export function flagsOf(scenario: Scenario): string[] {
-  const backups = ['--backup-directory=/backups', '--backup-every=3s', '--backup-keep=2']
   return [
     `--initial-cluster-token=${clusterToken}`,
     `--heartbeat-interval=${tickMs}`,
@@ -155,7 +169,22 @@ export function flagsOf(scenario: Scenario): string[] {
     '--row-cache-bytes=16384',
     `--corrupt-check-time=${scenario.checksCorruption ? '1500ms' : '0s'}`,
     `--compact-hash-check-time=${scenario.checksCorruption ? '700ms' : '1h'}`,
-    ...(scenario.writesBackups ? backups : []),
+    ...backupFlags(scenario),
+  ]
+}
+
+function backupFlags({ archive, writesBackups }: Scenario): string[] {
+  if (archive === undefined) {
+    return writesBackups
+      ? ['--backup-directory=/backups', '--backup-every=3s', '--backup-keep=2']
+      : []
+  }
+  return [
+    `--backup-directory=${bucketUrl}`,
+    '--backup-continuous',
+    '--backup-segment-interval=300ms',
+    `--backup-every=${archive.everyMs}ms`,
+    `--backup-retention=${archive.retentionMs}ms`,
   ]
 }
 
@@ -213,6 +242,7 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     blocksConnections: seededRandom(seed ^ 0xb10c).below(3) === 0,
     shutdownGraceMs: drawShutdownGraceMs(seed),
     writesBackups: random.below(4) === 0,
+    archive: seededRandom(seed ^ 0xa2c4).below(4) === 0 ? drawArchive(seed) : undefined,
     waitForLeaderMs: random.below(4) === 0 ? 5000 : 1,
     disturbsBootstrap: random.below(8) === 0,
     usesHistory: seededRandom(seed ^ 0x4157).below(2) === 0,
@@ -225,6 +255,26 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
 function drawShutdownGraceMs(seed: number): number | undefined {
   const random = seededRandom(seed ^ 0x6ace)
   return either(random, undefined, random.below(either(random, 20, 700)))
+}
+
+export function drawArchive(seed: number): ArchiveScenario {
+  const random = seededRandom(seed ^ 0xb0c7)
+  const rate = () => either(random, 0, random.below(100))
+  return {
+    conditions: {
+      failed: rate(),
+      unconfirmed: rate(),
+      slow: rate(),
+      late: rate(),
+      duplicated: rate(),
+      slowMs: 100 + random.below(6000),
+    },
+    maxOutageMs: either(random, 0, random.below(12_000)),
+    everyMs: either(random, 3000, 3_600_000),
+    retentionMs: either(random, 6000, 3_600_000),
+    runSegments: either(random, 4, 1000),
+    appliedLogBytes: either(random, 8192, 1024 * 1024),
+  }
 }
 
 function drawWrongClock(seed: number, memberCount: number): WrongClock | undefined {

@@ -46,6 +46,7 @@ export class Summary {
         `${sum('elections')} elections, ${sum('lives')} member starts, ${sum('snapshots')} snapshots sent`,
         `${sum('leasesExpired')} leases expired, ${sum('denied')} requests denied, ${sum('membersChanged')} membership changes`,
         `${sum('backups')} backups saved, ${sum('infosChecked')} revision infos checked, ${sum('rollbacks')} rollbacks`,
+        `${sum('restores')} restores from continuous backups, ${sum('gaps')} gaps reported`,
         '',
       ].join('\n'),
     )

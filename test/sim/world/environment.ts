@@ -1,3 +1,4 @@
+import { isS3Url, openTarget } from '../../../src/archive/target/index.js'
 import type { Logger } from '../../../src/base/logging/logger.js'
 import type { Random } from '../../../src/base/random.js'
 import type {
@@ -8,6 +9,7 @@ import type {
 } from '../../../src/member/environment.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import { SimulatedDisk } from '../simulated-disk.js'
+import type { SimulatedBucket } from './bucket.js'
 import { ClientPort } from './client-port.js'
 import { EngineDisk } from './engine.js'
 import { FaultyReadEngine, type ReadFault } from './faulty-reads.js'
@@ -23,6 +25,8 @@ export interface World {
   readonly clock: SimulatedClock
   readonly random: Random
   readonly network: SimulatedNetwork
+  /** Where backups to an S3 URL go. */
+  readonly bucket?: SimulatedBucket
 }
 
 /** A machine's files, and the rows of the engine in its `level` folder. */
@@ -68,13 +72,22 @@ export interface EnvironmentOptions {
 export function simulatedEnvironment(
   world: World,
   options: EnvironmentOptions,
-): Pick<MemberEnvironment, 'clock' | 'disk' | 'network' | 'random' | 'logger'> {
+): Pick<
+  MemberEnvironment,
+  'clock' | 'disk' | 'network' | 'random' | 'logger' | 'openBackupTarget'
+> {
   return {
     clock: memberClock(world, options),
     disk: memberDisk(world, options),
     network: memberNetwork(world, options),
     random: world.random,
     logger: options.logger,
+    openBackupTarget: async (location, directory) => {
+      const { bucket } = world
+      if (!isS3Url(location)) return openTarget(location, directory)
+      if (bucket === undefined) throw new Error('this simulation has no bucket')
+      return bucket.connect(options.name, options.process)
+    },
   }
 }
 

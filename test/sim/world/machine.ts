@@ -1,3 +1,4 @@
+import { compressInline } from '../../../src/archive/format/index.js'
 import { hasCode } from '../../../src/base/errors/errors.js'
 import { isError } from '../../../src/base/realm.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
@@ -35,7 +36,7 @@ export function clusterFlags(name: string, cluster: readonly string[]): string[]
 /** Parsing takes a twentieth of a run that restarts its members often. */
 const parsedFlags = new Map<string, MemberConfiguration>()
 
-function configurationOf(words: readonly string[]): MemberConfiguration {
+export function configurationOf(words: readonly string[]): MemberConfiguration {
   const line = words.join(' ')
   const known = parsedFlags.get(line)
   if (known !== undefined) return known
@@ -151,7 +152,11 @@ export class SimulatedMachine {
     discardsData = false,
   ): Promise<void> {
     const { nextTurn } = options
-    const tuning = { ...options.tuning, partitions: options.tuning?.partitions ?? partitions }
+    const tuning = {
+      ...options.tuning,
+      partitions: options.tuning?.partitions ?? partitions,
+      archive: { ...options.tuning?.archive, compress: compressInline },
+    }
     const environment = simulatedEnvironment(this.#world, {
       name: this.name,
       process,
