@@ -12,6 +12,7 @@ export class HashRecorder {
   readonly #hashes: ReplicatedStore['backupHashes']
   readonly #clock: Clock
   #pending: IndexedHash[] = []
+  #lastChoice: { afterIndex: number; lastIndex: number; hashes: IndexedHash[] } | undefined
   #dueMs = Number.NEGATIVE_INFINITY
 
   constructor(hashes: ReplicatedStore['backupHashes'], clock: Clock) {
@@ -36,9 +37,16 @@ export class HashRecorder {
       .then(schedule, schedule)
   }
 
-  /** The hashes of entries after `afterIndex` and up to `lastIndex`. */
+  /**
+   * The hashes of entries after `afterIndex` and up to `lastIndex`. A repeated call returns the same
+   * ones, because a retried segment has the same name and must have the same contents.
+   */
   between(afterIndex: number, lastIndex: number): IndexedHash[] {
-    return this.#pending.filter(({ index }) => index > afterIndex && index <= lastIndex)
+    const last = this.#lastChoice
+    if (last?.afterIndex === afterIndex && last.lastIndex === lastIndex) return last.hashes
+    const hashes = this.#pending.filter(({ index }) => index > afterIndex && index <= lastIndex)
+    this.#lastChoice = { afterIndex, lastIndex, hashes }
+    return hashes
   }
 
   /** Forgets hashes once they are archived. */
