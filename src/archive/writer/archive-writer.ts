@@ -360,7 +360,8 @@ export class ArchiveWriter {
       const tip = await this.#call(2 * timeoutMs, (signal) =>
         findTip(target, manifest.timeline, signal),
       )
-      tenure.baseCheckAtMs = nowMs + baseCheckMs
+      // The listing grows with the segments since the base, and holds up the next one.
+      tenure.baseCheckAtMs = nowMs + Math.max(baseCheckMs, 100 * (clock.nowMs() - nowMs))
       if (tip?.hasBase !== true) size = undefined
     }
     tenure.runCheckAtMs = nowMs + runCheckMs

@@ -76,7 +76,7 @@ export class Backups {
       directories: () => peers.directories.storedDirectories(),
       memberName: configuration.name,
       isForked: store.wasForced,
-      takeBase: async () => this.#scheduled?.takeBase(),
+      takeBase: async (signal) => this.#scheduled?.takeBase(signal),
       memberStatuses: async (signal) => (await this.#clusterStatus(signal)).members,
       compress: tuning?.archive?.compress ?? compressInThreadPool,
       runSegments: tuning?.archive?.runSegments ?? maxRunSegments,

@@ -1,0 +1,225 @@
+import { expect, test } from 'vitest'
+import { compressInline, readCatalogue } from '../../src/archive/format/index.js'
+import { DirectoryTarget } from '../../src/archive/target/directory-target.js'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
+import { restore } from '../sim/archive/restore.js'
+import { SimulatedCluster } from '../sim/simulated-cluster.js'
+import { bucketUrl, readerOf, reliableBucket } from '../sim/world/bucket.js'
+import { seededRandom } from '../support/seeded-random.js'
+
+interface Options {
+  readonly names?: string[]
+  readonly flags?: string[]
+  readonly appliedLogBytes?: number
+  readonly segmentBytes?: number
+}
+
+async function archivedCluster(options: Options = {}) {
+  const { names = ['a', 'b', 'c'], flags = [], appliedLogBytes = 1 << 20, segmentBytes } = options
+  const cluster = await SimulatedCluster.start({
+    names,
+    flags: [
+      `--backup-directory=${bucketUrl}`,
+      '--backup-continuous',
+      '--backup-segment-interval=1s',
+      ...flags,
+    ],
+    tuning: {
+      archive: { compress: compressInline, appliedLogBytes },
+      ...(segmentBytes && { storage: { segmentBytes, snapshotThresholdBytes: segmentBytes } }),
+    },
+  })
+  const { objects } = cluster.bucket
+  const status = (name: string) => cluster.machine(name).port?.services.work.archive?.()
+  const writers = () => cluster.running.filter((name) => status(name)?.writing)
+  const put = async (name: string, count = 1) => {
+    for (let at = 0; at < count; at++) {
+      await cluster.complete(cluster.store(name).put({ key: Buffer.from('k'), value }))
+    }
+  }
+  /** Waits until a restore gives the state of the named member. */
+  const archived = async (name: string, limitMs = 10_000) => {
+    const { revision } = cluster.store(name).header()
+    const isDone = () => status(name)?.archivedRevision === revision && status(name)?.lagMs === 0
+    await cluster.until(isDone, limitMs)
+    const { hash } = await cluster.complete(cluster.store(name).hash())
+    const { timelines } = await readCatalogue(readerOf(objects))
+    const restored = await restore(objects, { kind: 'latest' }, timelines.at(-1)?.id)
+    expect(restored).toMatchObject({ revision, hash })
+  }
+  /** The number of bases in each period of each timeline. */
+  const bases = async (target = readerOf(objects)) =>
+    (await readCatalogue(target)).timelines.map(({ periods }) =>
+      periods.map((period) => period.bases.length),
+    )
+  await cluster.until(() => names.every((name) => status(name)?.archivedRevision === 1))
+  return { cluster, objects, status, writers, put, archived, bases }
+}
+
+const value = Buffer.alloc(200)
+
+test.each([
+  ['backups', 1000],
+  ['s3://bucket/prefix', 5000],
+])('segments go to %s every %i ms by default', (directory, intervalMs) => {
+  const read = (words: string[]) =>
+    readInvocation({ words, environment: { ETCD_BACKUP_CONTINUOUS: 'true' }, readFile: () => '' })
+  expect(read(['--backup-directory', directory])).toMatchObject({
+    configuration: { backups: { continuous: { intervalMs, retentionMs: 168 * 3_600_000 } } },
+  })
+  expect(() => read([])).toThrow('requires --backup-directory')
+})
+
+test('leases and users are archived, and housekeeping writes nothing', async () => {
+  const { cluster, objects, writers, archived } = await archivedCluster()
+  const store = cluster.store('a')
+  const { id } = await cluster.complete(store.leaseGrant({ ttl: 600 }))
+  await archived('a')
+  await cluster.complete(store.auth.change({ roleAdd: { name: 'role' } }))
+  await archived('a')
+  const before = { files: objects.size, writers: writers() }
+  await cluster.complete(store.leaseKeepAlive({ id }))
+  await cluster.complete(store.deleteRange({ key: Buffer.from('absent') }))
+  const leader = cluster.store(await cluster.converged())
+  await cluster.complete(leader.moveLeader(cluster.idOf(before.writers[0] as string)))
+  await cluster.advance(7000)
+  expect({ files: objects.size, writers: writers() }).toEqual(before)
+})
+
+test.each(['crash', 'partition', 'target'])(
+  'another member takes over within seconds after a %s, and stays',
+  async (fault) => {
+    const { cluster, writers, put, archived, bases } = await archivedCluster()
+    const [first = ''] = writers()
+    const other = await cluster.converged()
+    await put(other, 3)
+    if (fault === 'crash') cluster.kill(first)
+    else if (fault === 'partition') cluster.partition(first)
+    else cluster.bucket.isUnreachable = (name) => name === first
+    await put(other, 3)
+    await archived(other, 6000)
+    await cluster.advance(3000)
+    const second = writers()
+    expect(second).toHaveLength(1)
+    expect(second).not.toContain(first)
+    cluster.heal()
+    cluster.bucket.isUnreachable = () => false
+    if (fault === 'crash') await cluster.start(first)
+    await cluster.advance(3000)
+    await put(other)
+    await archived(other)
+    expect(writers()).toEqual(second)
+    expect(await bases()).toEqual([[1]])
+  },
+)
+
+test('the last member archives what it has without a quorum', async () => {
+  const { cluster, put, archived } = await archivedCluster()
+  const leader = await cluster.converged()
+  await put(leader, 3)
+  for (const name of cluster.running) if (name !== leader) cluster.kill(name)
+  await archived(leader)
+})
+
+test.each([
+  ['level', ['a']],
+  ['memory', ['a']],
+  ['level', ['a', 'b', 'c']],
+])('on the %s engine, %j flush at shutdown and continue after a crash', async (engine, names) => {
+  const flags = [`--engine=${engine}`, '--backup-segment-interval=1h']
+  const { cluster, objects, put, archived, bases } = await archivedCluster({ names, flags })
+  const start = async () => {
+    for (const name of names) cluster.launch(name)
+    await cluster.converged()
+  }
+  await put('a', 3)
+  await cluster.complete(Promise.all(names.map((name) => cluster.machine(name).stop())))
+  expect(await restore(objects, { kind: 'latest' })).toMatchObject({ revision: 4 })
+  await start()
+  cluster.bucket.isUnreachable = () => true
+  await put('a', 3)
+  await cluster.advance(2000)
+  for (const name of names) cluster.kill(name, 'power')
+  cluster.bucket.isUnreachable = () => false
+  await start()
+  await archived('a')
+  expect(await bases()).toEqual([[1]])
+})
+
+test.each([
+  ['catches up from the WAL', {}, [[1]], 0],
+  ['reports a gap if the log has moved on', { segmentBytes: 4096 }, [[1, 1]], 1],
+])('after an outage, the writer %s', async (_, storage, periods, gaps) => {
+  const options = { names: ['a'], flags: ['--engine=memory'], appliedLogBytes: 2048, ...storage }
+  const { cluster, status, put, archived, bases } = await archivedCluster(options)
+  await put('a')
+  await archived('a')
+  cluster.bucket.isUnreachable = () => true
+  await put('a', 150)
+  await cluster.advance(3000)
+  expect(status('a')).toMatchObject({ failing: true, archivedRevision: 2 })
+  expect(status('a')?.lagMs).toBeGreaterThan(1500)
+  cluster.bucket.isUnreachable = () => false
+  await archived('a')
+  expect(status('a')).toMatchObject({ failing: false, gaps })
+  expect(await bases()).toEqual(periods)
+})
+
+test('a hung upload is retried, and does not hold up a shutdown', async () => {
+  const { cluster, put, archived } = await archivedCluster({ names: ['a'] })
+  const hung = { ...reliableBucket, slow: 1000, slowMs: 1e9 }
+  cluster.bucket.conditions = hung
+  await put('a')
+  await cluster.advance(2000)
+  cluster.bucket.conditions = reliableBucket
+  await archived('a')
+  cluster.bucket.conditions = hung
+  await put('a')
+  await cluster.complete(cluster.machine('a').stop(), 4000)
+  expect(cluster.logs('a', 'stopping with changes that may not be backed up')).toHaveLength(1)
+})
+
+test.each(['', '.db'])('deleted files named *%s are noticed', async (suffix) => {
+  const { cluster, objects, status, put, archived } = await archivedCluster({ names: ['a'] })
+  await put('a')
+  await archived('a')
+  for (const name of objects.keys()) if (name.endsWith(suffix)) objects.delete(name)
+  await put('a')
+  await cluster.until(() => status('a')?.gaps === 1, 70_000)
+  await put('a')
+  await archived('a')
+})
+
+test('a forced or re-bootstrapped cluster starts its own timeline', async () => {
+  const { cluster, put, archived, bases } = await archivedCluster()
+  await put('a')
+  await archived('a')
+  for (const name of cluster.running) cluster.kill(name)
+  for (let start = 0; start < 2; start++) {
+    await cluster.start('a', ['--force-new-cluster'])
+    await put('a')
+    await archived('a')
+    await cluster.stop('a')
+  }
+  expect(await bases()).toEqual([[1], [1]])
+  for (const name of ['a', 'b', 'c']) {
+    cluster.wipeDisk(name)
+    cluster.launch(name)
+  }
+  await cluster.converged()
+  await put('a')
+  await archived('a')
+  expect(await bases()).toEqual([[1], [1], [1]])
+})
+
+test('with separate directories, the next writer starts with a base', async () => {
+  const flags = ['--backup-directory=/backups']
+  const { cluster, status, writers, put, bases } = await archivedCluster({ flags })
+  const leader = await cluster.converged()
+  cluster.kill(writers()[0] as string)
+  await put(leader)
+  await cluster.until(() => status(leader)?.archivedRevision === 2, 6000)
+  const files = cluster.machine(writers()[0] as string).disk
+  const target = new DirectoryTarget('/backups', files, seededRandom(1))
+  expect(await cluster.complete(bases(target))).toEqual([[1]])
+})
