@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Point } from '../../src/archive/format/index.js'
-import { agreeOnPoint, replayArchive } from '../../src/archive/replay/index.js'
+import { applyRetention, type Point, readCatalogue } from '../../src/archive/format/index.js'
+import { agreeOnPoint, replayArchive, verifyArchive } from '../../src/archive/replay/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import {
@@ -41,7 +41,7 @@ async function setUp() {
       workspace: { engine: new MemoryEngine(), files, directory: '/work' },
     })
   const replayTo = (timeMs: number) => replay({ kind: 'time', timeMs })
-  return { target, cluster, replay, replayTo }
+  return { files, target, cluster, replay, replayTo }
 }
 
 test('commands have the outcomes that they had in the cluster, also where a snapshot lacks the cause', async () => {
@@ -181,4 +181,24 @@ test('members agree on a point, which binds only those that have not restored it
   nowMs += 3_600_000
   expect([await chooser('c'), await chooser('a')]).toEqual(['c', 'c'])
   expect(await target.list('restores')).toHaveLength(3)
+})
+
+test('verification does not report what retention deletes meanwhile', async () => {
+  const { files, target, cluster } = await setUp()
+  for (const timeMs of [1, 2, 3]) {
+    await cluster.base()
+    await cluster.segment(put(timeMs))
+  }
+  const catalogue = await readCatalogue(target)
+  const origin = catalogue.timelines[0].periods[0].bases[0]
+  const retention = { retentionMs: 1, everyMs: 1, nowMs: Date.UTC(2027, 0) }
+  expect((await applyRetention({ target, origin, ...retention })).snapshots).toHaveLength(1)
+  const problems = []
+  const { hashes } = await verifyArchive({
+    target,
+    catalogue,
+    withWorkspace: (work) => work({ engine: new MemoryEngine(), files, directory: '/work' }),
+    onProblem: (problem) => problems.push(problem),
+  })
+  expect([problems, hashes]).toEqual([[], 3])
 })

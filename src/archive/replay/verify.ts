@@ -9,6 +9,7 @@ import {
   findDamagedSegments,
   type Period,
   planPeriod,
+  readCatalogue,
   type Timeline,
   verifyBase,
 } from '../format/index.js'
@@ -68,13 +69,30 @@ class Verifier {
       for (const { after, before } of timeline.gaps) {
         report(`gap between ${describePosition(after)} and ${describePosition(before)}`)
       }
-      for (const period of timeline.periods) await this.#verifyPeriod(timeline, period, report)
+      for (const period of timeline.periods) await this.#verifyRetained(timeline, period, report)
     }
     for (const { name } of catalogue.snapshots) {
       await this.#attempt(this.#verifySnapshot(name), (problem) => onProblem(`${name}: ${problem}`))
       this.#advance(1)
     }
     return { periods: this.#periods.length, snapshots: this.#snapshots, hashes: this.#hashes }
+  }
+
+  /** Retention can delete the start of a period meanwhile. Then only the rest counts. */
+  async #verifyRetained(timeline: Timeline, period: Period, report: Report): Promise<void> {
+    const { target, signal } = this.#options
+    const [done, hashes] = [this.#done, this.#hashes]
+    const problems: string[] = []
+    await this.#verifyPeriod(timeline, period, (problem) => problems.push(problem))
+    if (problems.length === 0) return
+    const { timelines } = await readCatalogue(target, signal)
+    const oldest = timelines.find(({ id }) => id === timeline.id)?.periods[0]?.bases[0]
+    const bases = period.bases.filter(({ snapshot }) => snapshot >= (oldest?.snapshot ?? ''))
+    if (bases.length === period.bases.length) return problems.forEach(report)
+    this.#done = done + period.bases.length - bases.length
+    this.#hashes = hashes
+    const first = bases[0]?.position
+    if (first) await this.#verifyRetained(timeline, { ...period, first, bases }, report)
   }
 
   /**
