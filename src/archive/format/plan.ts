@@ -120,7 +120,8 @@ function chooseTimeline(catalogue: Catalogue, point: Point, id: string | undefin
     throw new MetastoreError('backup-not-found', 'no continuous backup was found')
   }
   const named = timelines.filter((each) => id === undefined || each.id.startsWith(id))
-  const matching = named.length === 1 ? named : named.filter((each) => mayHold(each, point))
+  const live = named.filter((each) => !isAbandoned(each, named))
+  const matching = live.length === 1 ? live : live.filter((each) => mayHold(each, point))
   const [only] = matching
   if (only !== undefined && matching.length === 1) return only
   const problem =
@@ -135,6 +136,13 @@ function chooseTimeline(catalogue: Catalogue, point: Point, id: string | undefin
   })
   const message = `${problem}; choose one with --timeline:${choices.join('')}`
   throw new MetastoreError('configuration-invalid', message)
+}
+
+/** A new cluster's first writer can die before its snapshot, and the next start another timeline. */
+function isAbandoned({ periods, clusterId, end }: Timeline, all: readonly Timeline[]): boolean {
+  const succeeds = (other: Timeline) =>
+    other.clusterId === clusterId && other.periods.length > 0 && startMsOf(other) >= end.timeMs
+  return periods.length === 0 && all.some(succeeds)
 }
 
 /** A timeline holds every time after its start, because its cluster may just be idle. */

@@ -37,7 +37,9 @@ export class ArchiveChecker {
     const kept = await readCatalogue(readerOf(copy.objects))
     const all = await readCatalogue(readerOf(copy.uploaded))
     const at = `at ${Math.round(copy.atMs)} ms`
-    const ids = [all, kept].map(({ timelines }) => timelines.map(({ id }) => id))
+    const ids = [all, kept].map(({ timelines }) =>
+      timelines.flatMap(({ id, periods }) => (periods.length > 0 ? id : [])),
+    )
     assert(
       ids.every(({ length }) => length <= 1),
       `${at}, one cluster has the timelines ${ids.flat().join(', ')}`,
@@ -52,7 +54,7 @@ export class ArchiveChecker {
       assert(isKept, `${at}, retention has removed revision ${revision}`)
     }
     if (revisions.length === 0) return
-    const [timeline] = kept.timelines
+    const timeline = kept.timelines.find(({ periods }) => periods.length > 0)
     for (let count = 0; count < restoresPerCopy; count++) {
       const revision = revisions[this.#random.below(revisions.length)] as number
       const { index } = await this.#restore(copy, revision)
