@@ -7,6 +7,8 @@ import { calledNames, readSources, type SourceFile } from './source-tree.js'
  * source file, with the reason why it cannot destroy the last copy.
  */
 const permitted: Record<string, readonly [calls: string, reason: string]> = {
+  'archive/replay/download.ts': ['1 remove', 'an earlier copy in the workspace'],
+  'archive/replay/workspace.ts': ['1 remove', 'its own temporary folder'],
   'archive/target/directory-target.ts': ['2 remove, 1 rename', 'primitives of a backup target'],
   'base/disk/disk-reserve.ts': ['1 remove', 'the file only holds space'],
   'base/disk/file-system.ts': [
@@ -45,7 +47,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   ],
   'member/data-directory/min-version.ts': ['1 replaceFile', 'a version marker'],
   'member/data-directory/restore-target.ts': [
-    '4 remove, 1 rename',
+    '5 remove, 1 rename',
     'only what an unfinished restore created',
   ],
   'member/migrations/index.ts': [

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import * as v from 'valibot'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { isError } from '../../base/realm.js'
 import { countSchema, positionSchema } from '../format/index.js'
 import type { Target } from '../target/index.js'
 
@@ -115,7 +116,7 @@ async function readVote({ target, signal }: AgreementOptions, name: string) {
     return v.parse(voteSchema, JSON.parse(bytes.toString()))
   } catch (cause) {
     if (hasCode(cause, 'backup-not-found')) return undefined
-    if (!(cause instanceof SyntaxError || v.isValiError(cause))) throw cause
+    if (!((isError(cause) && cause.name === 'SyntaxError') || v.isValiError(cause))) throw cause
     const message = `${target.locate(name)} is damaged; delete it and restore every member again`
     throw new MetastoreError('data-corrupt', message, { cause })
   }
