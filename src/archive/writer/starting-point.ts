@@ -2,6 +2,7 @@ import type { AppliedLog } from '../../store/index.js'
 import { findTip, type Tip, timelineOf } from '../format/index.js'
 import { archiveFolder, parseBaseName, parseRunName } from '../format/names.js'
 import type { Target } from '../target/index.js'
+import { maskToken } from './masked-tokens.js'
 
 /** Identifies a cluster's history. */
 export interface Bootstrap {
@@ -91,11 +92,15 @@ async function hasSameHistory(
   return entry === undefined || Buffer.compare(entry.data, first.data) === 0
 }
 
-/** The WAL can delete a file at any time, so a failed read means that the log has moved on. */
-export function readOrSkip(
+/**
+ * Returns entries as they are archived. The WAL can delete a file at any time, so a failed read means
+ * that the log has moved on.
+ */
+export async function readOrSkip(
   log: AppliedLog,
   afterIndex: number,
   maxBytes: number,
 ): ReturnType<AppliedLog['read']> {
-  return log.read(afterIndex, maxBytes).catch(() => undefined)
+  const read = await log.read(afterIndex, maxBytes).catch(() => undefined)
+  return read && { ...read, entries: read.entries.map(maskToken) }
 }

@@ -260,6 +260,7 @@ export class AuthService implements Auth, AuthListener {
         userAdd: { ...userAdd, ...(await this.#hashed(userAdd.password, options)) },
       }
     }
+    if (userAdd !== undefined) return { ...request, userAdd: { ...userAdd, password: '' } }
     if (userChangePassword !== undefined && userChangePassword.password !== '') {
       const hashed = await this.#hashed(userChangePassword.password, options)
       return { ...request, userChangePassword: { ...userChangePassword, ...hashed } }
