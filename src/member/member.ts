@@ -1,8 +1,9 @@
 import { auditedStore } from '../api/grpc/index.js'
-import { openTarget, type Target } from '../archive/target/index.js'
+import { openTarget } from '../archive/target/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import type { Topics } from '../topics/controller/index.js'
-import { Backups } from './backup/backups.js'
+import { backupFiles } from './backup/backup-files.js'
+import { type BackupStorage, Backups } from './backup/backups.js'
 import { ClusterWait } from './bootstrap/cluster-wait.js'
 import { spaceHint } from './cluster-log.js'
 import type { MemberConfiguration } from './configuration/index.js'
@@ -201,14 +202,17 @@ function startCorruptionCheck(data: OpenedData): CorruptionCheck {
 }
 
 /** Sends no request, so an unreachable bucket does not prevent the start. */
-async function openBackupTarget(startup: Startup): Promise<Target | undefined> {
+async function openBackupTarget(startup: Startup): Promise<BackupStorage | undefined> {
   const { configuration, environment, cleanup } = startup
-  if (configuration.backups === undefined) return undefined
+  const { backups, dataDirectory, walDirectory } = configuration
+  if (backups === undefined) return undefined
   const { disk, random } = environment
+  const ownDirectories = [dataDirectory, walDirectory].filter((path) => path !== undefined)
+  const files = backupFiles(disk.fileSystem, backups.continuous ? ownDirectories : [])
   const open = environment.openBackupTarget ?? openTarget
-  const target = await open(configuration.backups.directory, { files: disk.fileSystem, random })
+  const target = await open(backups.directory, { files, random })
   cleanup.defer(async () => target.close())
-  return target
+  return { target, files }
 }
 
 /** Recorded peer URLs take precedence over the flags, which apply only at bootstrap. */

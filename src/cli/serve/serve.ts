@@ -4,6 +4,7 @@ import { isError } from '../../base/realm.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { clearTimeout, monotonicMs, setTimeout } from '../../base/time/timers.js'
 import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
+import { drainTimeoutMs } from '../../member/backup/continuous-backup.js'
 import type { Configuration, ServerSetup } from '../../member/configuration/index.js'
 import { Member } from '../../member/member.js'
 import { replacingItself } from '../../member/self-replacement.js'
@@ -20,7 +21,10 @@ export type CommandProcess = Pick<
   'argv' | 'env' | 'stdin' | 'stdout' | 'stderr' | 'on' | 'exit'
 >
 
-/** Shutdown timeout, excluding leadership transfer. Acknowledged writes are already in the log. */
+/**
+ * Shutdown timeout, excluding leadership transfer and the last segments of a continuous backup.
+ * Acknowledged writes are already in the log.
+ */
 const closeTimeoutMs = 1300
 
 /**
@@ -181,13 +185,14 @@ class StopRequest {
 
 async function closeInTime(
   member: Member,
-  { electionTimeoutMs }: Configuration,
+  { electionTimeoutMs, backups }: Configuration,
   logger: Logger,
 ): Promise<void> {
   const handOverMs = member.hasPeers ? electionTimeoutMs : 0
+  const drainMs = backups?.continuous ? drainTimeoutMs : 0
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<'late'>((resolve) => {
-    timer = setTimeout(resolve, closeTimeoutMs + handOverMs, 'late')
+    timer = setTimeout(resolve, closeTimeoutMs + handOverMs + drainMs, 'late')
   })
   try {
     const outcome = await Promise.race([member.close(), late])

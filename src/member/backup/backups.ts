@@ -2,24 +2,31 @@ import { clusterStatus } from '../../api/grpc/index.js'
 import { compressInThreadPool, maxRunSegments } from '../../archive/format/index.js'
 import { isS3Url, type Target } from '../../archive/target/index.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { FileSystem } from '../../base/disk/file-system.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
 import type { OpenedData } from '../open-data.js'
 import { ContinuousBackup } from './continuous-backup.js'
 import { ScheduledBackups } from './scheduled-backups.js'
 
+/** Where backups go. `files` is what the target uses if it is a directory. */
+export interface BackupStorage {
+  readonly target: Target
+  readonly files: FileSystem
+}
+
 /** A member's scheduled and continuous backups. Its peers count on it from its creation. */
 export class Backups {
   readonly #data: OpenedData
   readonly #configuration: BackupConfiguration
-  readonly #target: Target
+  readonly #storage: BackupStorage
   readonly #continuous: ContinuousBackup | undefined
   #scheduled: ScheduledBackups | undefined
 
-  constructor(data: OpenedData, configuration: BackupConfiguration, target: Target) {
+  constructor(data: OpenedData, configuration: BackupConfiguration, storage: BackupStorage) {
     this.#data = data
     this.#configuration = configuration
-    this.#target = target
+    this.#storage = storage
     const continuous = this.#openContinuous()
     this.#continuous = continuous
     data.work.archive = continuous && (() => continuous.status())
@@ -27,7 +34,7 @@ export class Backups {
 
   start(topics: Topics): void {
     const { store, work, peers } = this.#data
-    const { clock, disk, logger } = this.#data.environment
+    const { clock, logger } = this.#data.environment
     // A bucket records which directory owns a backup, so that ID must survive a restart.
     if (isS3Url(this.#configuration.directory))
       peers.directories.storedDirectories().catch(() => {})
@@ -37,10 +44,9 @@ export class Backups {
       topics,
       work,
       logger,
-      target: this.#target,
+      ...this.#storage,
       owner: peers.directories,
       archive: this.#continuous,
-      files: disk.fileSystem,
       clock,
       dateMs: clock.dateMs,
       clusterStatus: this.#clusterStatus,
@@ -69,7 +75,7 @@ export class Backups {
     return new ContinuousBackup({
       configuration: continuous,
       everyMs,
-      target: this.#target,
+      target: this.#storage.target,
       log: store.appliedLog,
       store,
       clusterId: identity.clusterId,

@@ -30,7 +30,8 @@ const maxLeaderlessMs = 3000
 /** A member that failed is eligible again once another has written this long without failing. */
 const probationMs = 30_000
 const catchUpTimeoutMs = 300
-const drainTimeoutMs = 3000
+/** How long a shutdown waits for the last segments. */
+export const drainTimeoutMs = 3000
 
 /**
  * Returns the member that writes the archive without failing, if any. Of several, all members

@@ -1,0 +1,52 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { readOrSkip } from '../../src/archive/writer/starting-point.js'
+import { readWholeFile, replaceFile } from '../../src/base/disk/file-system.js'
+import { backupFiles } from '../../src/member/backup/backup-files.js'
+import type { AppliedLog } from '../../src/store/index.js'
+import { AuthUserAddRequest, Command } from '../../src/wire/index.js'
+import { MemoryFiles } from '../consensus/driver/memory-files.js'
+import { openMemberStore } from '../support/member-store.js'
+import { turnOnAuth } from '../support/users.js'
+
+test('archived entries hold no password or token', async () => {
+  const store = await openMemberStore(
+    { appliedLogBytes: 2 ** 20, onBackgroundError: expect.unreachable },
+    { tickMs: 1 },
+  )
+  onTestFinished(() => store.close())
+  await turnOnAuth(store)
+  const unused = { name: 'bob', password: 'unused', options: { noPassword: true } }
+  await store.auth.change({ userAdd: AuthUserAddRequest.create(unused) })
+  const { token } = await store.auth.authenticate({ name: 'root', password: 'secret' })
+
+  const read = await readOrSkip(store.appliedLog as AppliedLog, 0, 2 ** 20)
+  const commands = read?.entries.map(({ data }) => Buffer.from(data)) ?? []
+  expect(Command.decode(commands.at(-1) as Buffer).grantToken?.user).toBe('root')
+  const secrets = ['secret', 'unused', token.split('.')[0] as string]
+  expect(secrets.filter((secret) => Buffer.concat(commands).includes(secret))).toEqual([])
+})
+
+test('a hung backup directory takes only two threads', async () => {
+  const disk = new MemoryFiles()
+  const hung: (() => void)[] = []
+  disk.exists = () => new Promise((resolve) => hung.push(() => resolve(true)))
+  const files = backupFiles(disk, [])
+  const calls = ['/a', '/b', '/c'].map((path) => files.exists(path))
+  await new Promise(setImmediate)
+  expect(hung).toHaveLength(2)
+  hung[0]?.()
+  await calls[0]
+  await new Promise(setImmediate)
+  expect(hung).toHaveLength(3)
+})
+
+test("backups leave room on the member's own disk, but may fill another", async () => {
+  const low = { totalBytes: 2 ** 34, freeBytes: 2 ** 29 }
+  let own = low
+  const space = async (directory: string) => (directory === '/data' ? own : low)
+  const files = backupFiles(Object.assign(new MemoryFiles(), { space }), ['/data'])
+  await expect(replaceFile(files, '/backup', Buffer.of(1))).rejects.toThrow("member's own disk")
+  own = { ...low, freeBytes: 2 ** 33 }
+  await replaceFile(files, '/backup', Buffer.of(1))
+  expect(await readWholeFile(files, '/backup')).toEqual(Buffer.of(1))
+})
