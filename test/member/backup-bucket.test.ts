@@ -147,3 +147,27 @@ test.each(['directory', 'bucket'])('a base in a %s outlives --backup-keep', asyn
   expect(minutesOf(names)).toEqual(['00', '00', '03'])
   expect(names).toContain(`${base.snapshot}.records`)
 })
+
+test("archives that share a directory leave each other's unfinished bases alone", async () => {
+  await using folder = await temporaryFolder('bucket')
+  await using server = await openStore()
+  const part = 'metastore-1970-01-01T00-00-00.000Z.db.1234.part'
+  await writeFile(`${folder.path}/${part}`, 'being written')
+  const names = new Set()
+  const start = (digit: string) => {
+    const archive = {
+      clusterId: digit,
+      origin: () => ({ timeline: digit.repeat(16), writer: digit.repeat(16) }),
+      beforeManifest: async () => {},
+      onBase: ({ snapshot }) => names.add(snapshot),
+    }
+    const snapshot = (options) => server.store.snapshot(options)
+    return startBackups(folder.path, 1n, snapshot, { directory: folder.path, archive })
+  }
+  const [one, other] = await Promise.all([start('1'), start('2')])
+  await using first = one
+  await using second = other
+  await Promise.all([first.idle(), second.idle()])
+  expect(await readdir(folder.path)).toEqual(['continuous', part, ...[...names].sort()])
+  expect(names.size).toBe(2)
+})

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { snapshotName } from '../../archive/format/index.js'
 import { type FileHandle, type FileSystem, readingFile } from '../../base/disk/file-system.js'
+import { systemCodeOf } from '../../base/disk/io-errors.js'
 import {
   completeCopy,
   incompleteCopyName,
@@ -37,12 +38,16 @@ export class BackupDirectory implements BackupLocation {
     const names = await this.list()
     for (let at = dateMs; ; at++) {
       const name = snapshotName(at)
-      if (!names.some((each) => each.startsWith(name))) return name
+      if (!names.some((each) => each.startsWith(name)) && (await this.#claim(name))) return name
     }
   }
 
-  save(name: string, source: BackupSource): Promise<SavedBackup> {
-    return saveBackup({ ...source, files: this.#files, path: this.locate(name) })
+  async save(name: string, source: BackupSource): Promise<SavedBackup> {
+    try {
+      return await saveBackup({ ...source, files: this.#files, path: this.locate(name) })
+    } finally {
+      await this.remove(claimOf(name)).catch(() => {})
+    }
   }
 
   read<T>(name: string, read: (file: FileHandle) => Promise<T>): Promise<T> {
@@ -63,4 +68,20 @@ export class BackupDirectory implements BackupLocation {
   remove(name: string): Promise<void> {
     return this.#files.remove(this.locate(name))
   }
+
+  /** Another writer may have chosen the same millisecond, and would overwrite the snapshot. */
+  async #claim(name: string): Promise<boolean> {
+    try {
+      await (await this.#files.open(this.locate(claimOf(name)), 'create')).close()
+      return true
+    } catch (error) {
+      if (systemCodeOf(error) === 'EEXIST') return false
+      throw error
+    }
+  }
+}
+
+/** Named like a temporary file, so that retention removes it after a crash. */
+function claimOf(name: string): string {
+  return `${name}.claim.part`
 }

@@ -69,6 +69,9 @@ const checkIntervalMs = 60_000
 /** How long a shutdown waits for a canceled backup, which may be stuck on a network file system. */
 const closeTimeoutMs = 5000
 
+/** How long another cluster's snapshot in a shared directory may take to get its base manifest. */
+const maxPendingBaseMs = 60 * 60_000
+
 /**
  * Whether this member should write the backup. Followers are preferred, in ID order, because all
  * writes wait for the leader. A member is skipped while it is down or its backups fail. A failing
@@ -97,6 +100,8 @@ export class ScheduledBackups {
   #queue: Promise<unknown> = Promise.resolve()
   /** The last backup that this member wrote should have had records, but has none. */
   #lacksRecords = false
+  /** The snapshots that this process has begun, and that are not bases. */
+  #ownNames: string[] = []
 
   constructor(options: ScheduledBackupsOptions) {
     const logger = options.logger.with({ caller: 'member/backup/scheduled-backups.ts' })
@@ -214,6 +219,7 @@ export class ScheduledBackups {
     // timestamp.
     await store.range({ key: Buffer.of(0) }, { signal })
     const name = await this.#location.reserve(startMs)
+    if (origin !== undefined) this.#ownNames.push(name)
     let state: BaseState | undefined
     const onBaseState = (captured: BaseState) => {
       state = captured
@@ -327,10 +333,21 @@ export class ScheduledBackups {
     const all = await this.#list()
     const bases = await listBaseSnapshots(this.#options.target, this.#closing.signal)
     const protectedNames = new Set([...bases].flatMap((name) => [name, recordsPathOf(name)]))
-    const backups = all.filter(({ name }) => !protectedNames.has(name))
+    const plain = all.filter(({ name }) => !protectedNames.has(name))
+    this.#ownNames = this.#ownNames.filter((own) => plain.some(({ name }) => name.startsWith(own)))
+    const backups = plain.filter((backup) => !this.#mayBecomeBase(backup))
     const unrelated = await this.#findUnrelated(backups, newest)
     if (unrelated.length > 0) await this.#location.setAside(unrelated)
     await this.#removeOld(backups.filter(({ name }) => !unrelated.includes(name)))
+  }
+
+  /** A bucket lists only this cluster's files, but a directory also has another's unfinished ones. */
+  #mayBecomeBase({ name, dateMs }: Backup): boolean {
+    const { archive, configuration, dateMs: nowMs } = this.#options
+    if (archive === undefined || isS3Url(configuration.directory)) return false
+    return (
+      nowMs() - dateMs < maxPendingBaseMs && !this.#ownNames.some((own) => name.startsWith(own))
+    )
   }
 
   /** Retention must not replace the backups of a lost cluster with those of its empty successor. */
