@@ -55,7 +55,11 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     'staging files and caches; old files are replaced by verified, synced conversions',
   ],
   'member/backup/backup-bucket.ts': ['1 remove', 'an upload that was never verified'],
-  'member/backup/backup-directory.ts': ['1 moveEntries, 1 remove', 'for scheduled-backups.ts'],
+  'member/backup/backup-directory.ts': [
+    '1 moveEntries, 2 remove',
+    'for scheduled-backups.ts, and its own claim on a name',
+  ],
+  'member/backup/backup-files.ts': ['1 remove, 1 rename, 1 truncate', 'passes calls on'],
   'member/backup/scheduled-backups.ts': [
     '1 remove',
     'retention, after backups of another history were set aside',
