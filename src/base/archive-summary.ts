@@ -10,7 +10,7 @@ export interface ArchiveSummary {
   readonly revision: number
   /** The name of the member that writes the archive, if any does. */
   readonly writer?: string
-  /** The names of the members whose last attempt to write failed. */
+  /** The names of the members whose last attempt to write failed, sorted. */
   readonly failing: readonly string[]
   /** Failed attempts since the members started. */
   readonly failures: number
@@ -42,7 +42,10 @@ export function summarizeArchive(reports: readonly ArchiveReport[]): ArchiveSumm
     lagSeconds: (writer?.lagMs ?? Math.max(...informed.map(({ lagMs }) => lagMs))) / 1000,
     revision: Math.max(...reports.map(({ archivedRevision }) => archivedRevision)),
     ...(writer && { writer: writer.name }),
-    failing: reports.filter(({ failing }) => failing).map(({ name }) => name),
+    failing: reports
+      .filter(({ failing }) => failing)
+      .map(({ name }) => name)
+      .sort(new Intl.Collator('en', { numeric: true }).compare),
     failures: reports.reduce((sum, { failures }) => sum + failures, 0),
     gaps: reports.reduce((sum, { gaps }) => sum + gaps, 0),
   }
@@ -56,7 +59,7 @@ export function describeArchive(summary: ArchiveSummary): string[] {
     ...(revision > 0 || lagSeconds > 0 ? [lag] : []),
     revision > 0 ? `revision ${revision}` : 'no archived revision known',
     writer === undefined ? 'no writer' : `writer: ${writer}`,
-    ...(failing.length > 0 ? [`failing on ${failing.join(' and ')}`] : []),
+    ...(failing.length > 0 ? [`failing on ${new Intl.ListFormat('en-GB').format(failing)}`] : []),
     ...(failures > 0 ? [`${failures} ${failures === 1 ? 'failure' : 'failures'}`] : []),
     ...(gaps > 0 ? [`${gaps} ${gaps === 1 ? 'gap' : 'gaps'}`] : []),
   ]

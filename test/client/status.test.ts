@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { describeArchive } from '../../src/base/archive-summary.js'
+import { describeArchive, summarizeArchive } from '../../src/base/archive-summary.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { clusterStatusOf } from '../../src/client/operations/cluster-status.js'
 import { readStatus } from '../../src/client/operations/status.js'
@@ -60,6 +60,12 @@ test('lists every reason why a cluster is unhealthy', () => {
     'members disagree on the leader: a, d',
     'alarm CORRUPT is active on member d',
   ])
+})
+
+test('failing members are listed in order', () => {
+  const report = { ...ArchiveStatus.create({ failing: true }), hasLeader: true }
+  const summary = summarizeArchive(['m1', 'm10', 'm2'].map((name) => ({ ...report, name })))
+  expect(summary && describeArchive(summary)).toContain('failing on m1, m2 and m10')
 })
 
 test.each([
