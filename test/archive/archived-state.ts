@@ -77,7 +77,7 @@ export class ArchivedState {
     const { pieces } = await encodeSnapshot(contents, { ...contents, members: [] })
     const database = Buffer.concat(await collect(pieces))
     const digest = createHash('sha256').update(database).digest()
-    const snapshot = snapshotName(Date.UTC(2026, 0, ++this.#bases))
+    const snapshot = snapshotName(1000 * this.#bases++)
     await this.target.put(snapshot, Buffer.concat([database, digest]))
     const hashes = [await this.hashAll()]
     const file = { snapshot, sizeBytes: database.length + 32, sha256: digest.toString('hex') }

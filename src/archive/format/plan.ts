@@ -37,8 +37,9 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
   const period =
     periods.findLast(({ first, last }) => isBefore(first) && compare(last, point) >= 0) ??
     periods.findLast(({ first }) => hasReached(first))
-  if (period === undefined) {
-    const message = `${describePoint(point)} is not in the archive; the first point that can be restored is ${describePosition(oldest.first)}`
+  const earliest = earliestOf(timeline, oldest.first)
+  if (period === undefined || !hasReached(earliest)) {
+    const message = `${describePoint(point)} is not in the archive; the first point that can be restored is ${describePosition(earliest)}`
     throw new MetastoreError(point.kind === 'time' ? 'time-not-recorded' : 'compacted', message)
   }
   if (compare(period.last, point) < 0) {
@@ -66,6 +67,19 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
     .filter((last) => last.index >= from && isPast(last))
     .reduce((least, last) => (last.index < least.index ? last : least), period.last)
   return { timeline, point, bases, through }
+}
+
+/**
+ * A revision without a time, such as a new cluster's empty store, would precede every time. It counts
+ * from its snapshot instead, or from an earlier write if the snapshot's date is wrong.
+ */
+function earliestOf(timeline: Timeline, first: Position): Position {
+  if (first.timeMs > 0) return first
+  const timeMs = timeline.stretches.reduce(
+    (least, { last }) => (last.timeMs > 0 ? Math.min(least, last.timeMs) : least),
+    startMsOf(timeline),
+  )
+  return { ...first, timeMs }
 }
 
 /** Plans the replay of a whole period, from its oldest base. */

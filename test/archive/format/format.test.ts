@@ -116,6 +116,18 @@ describe('the catalogue', () => {
     expect(await archive.restore(atHour(4))).toBe('[2] 3 4')
   })
 
+  test('a first revision without a time does not precede every time', async () => {
+    const archive = new SampleArchive()
+    archive.wrongHours = { 1: 0 }
+    archive.base('a', 1)
+    await archive.run('a', [1, 2, 3])
+    await expect(archive.restore(atHour(0.5))).rejects.toThrow(
+      'first point that can be restored is revision 1 (1970-01-01T01:00:00.000Z)',
+    )
+    expect(await archive.restore(atHour(1))).toBe('[1] 2')
+    expect(await archive.restore(1)).toBe('[1]')
+  })
+
   test('a clock glitch does not cut a plan short, or mislead it', async () => {
     const archive = new SampleArchive()
     archive.wrongHours = { 3: 9000, 4: 9001, 8: 0.5 }
