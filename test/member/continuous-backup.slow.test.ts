@@ -26,7 +26,9 @@ async function archivedCluster(options: Options = {}) {
     ],
     tuning: {
       archive: { compress: compressInline, appliedLogBytes },
-      ...(segmentBytes && { storage: { segmentBytes, snapshotThresholdBytes: segmentBytes } }),
+      ...(segmentBytes && {
+        storage: { segmentBytes, snapshotThresholdBytes: segmentBytes, catchUpBytes: 0 },
+      }),
     },
   })
   const { objects } = cluster.bucket
@@ -57,6 +59,7 @@ async function archivedCluster(options: Options = {}) {
 }
 
 const value = Buffer.alloc(200)
+const shortLog = ['--engine=memory', '--snapshot-catchup-entries=5']
 
 test.each([
   ['backups', 1000],
@@ -162,6 +165,42 @@ test.each([
   cluster.bucket.isUnreachable = () => false
   await archived('a')
   expect(status('a')).toMatchObject({ failing: false, gaps })
+  expect(await bases()).toEqual(periods)
+})
+
+test('a cluster recovers from a long outage with one gap and one snapshot', async () => {
+  const options = { flags: shortLog, appliedLogBytes: 2048, segmentBytes: 4096 }
+  const { cluster, objects, status, put, archived, bases } = await archivedCluster(options)
+  cluster.bucket.isUnreachable = () => true
+  await put('a', 60)
+  await cluster.advance(8000)
+  cluster.bucket.isUnreachable = () => false
+  await archived('a', 15_000)
+  await cluster.advance(3000)
+  expect(cluster.running.map((name) => status(name)?.gaps).sort()).toEqual([0, 0, 1])
+  expect(cluster.running.filter((name) => status(name)?.stranded)).toEqual([])
+  expect([...objects.keys()].filter((name) => /^[^/]*\.db$/.test(name))).toHaveLength(2)
+  expect(await bases()).toEqual([[1, 1]])
+})
+
+test.each([
+  ['continues the period', true, [[1]]],
+  ['is not awaited for long if it keeps failing', false, [[1, 1]]],
+])('the only member that has the entries %s', async (_, recovers, periods) => {
+  const options = { flags: shortLog, segmentBytes: 4096 }
+  const { cluster, put, archived, bases } = await archivedCluster(options)
+  const leader = await cluster.converged()
+  cluster.bucket.isUnreachable = () => true
+  await put(leader, 60)
+  // A restart empties the memory for entries, and the WAL has moved on.
+  for (const name of cluster.running.filter((each) => each !== leader)) {
+    cluster.kill(name)
+    await cluster.start(name)
+  }
+  cluster.bucket.isUnreachable = (name) => name === leader
+  await cluster.advance(4000)
+  if (recovers) cluster.bucket.isUnreachable = () => false
+  await archived(leader, 20_000)
   expect(await bases()).toEqual(periods)
 })
 

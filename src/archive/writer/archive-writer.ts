@@ -107,6 +107,12 @@ export class ArchiveWriter {
   #rescuedIndex = 0
   /** The entries after this one could not be read. */
   #unreadableIndex = -1
+  /** The archive's end, if this member's log does not reach back to it. */
+  #strandedIndex: number | undefined
+  /** A stranded writer leaves the target alone until its role changes or it may leave a gap. */
+  #isWaiting = false
+  #mayLeaveGap = false
+  #countedGapIndex = -1
   #nextSegmentMs = 0
   #isDraining = false
   #takingBase: Promise<void> | undefined
@@ -132,6 +138,8 @@ export class ArchiveWriter {
   set role(role: Role) {
     if (role === this.#role) return
     this.#role = role
+    this.#isWaiting = false
+    this.#mayLeaveGap = false
     this.#ended ??= this.#run()
     this.#sleep.abort(undefined)
   }
@@ -160,13 +168,21 @@ export class ArchiveWriter {
       lagMs: this.#lag.behindMs(index, clock.nowMs()),
       gaps: this.#gaps,
       failures: this.#failures,
+      stranded: this.#strandedIndex !== undefined,
     })
   }
 
   /** Called on a standby with the status of the writer. */
   follow({ archivedIndex: index, archivedRevision: revision }: ArchiveStatus): void {
     if (index > this.#archived.index) this.#archived = { index, revision }
+    if (index > (this.#strandedIndex ?? index)) this.#strandedIndex = undefined
     this.#options.log.release(index)
+  }
+
+  /** Lets a stranded writer start a new period, because no other member continues the last one. */
+  allowGap(): void {
+    this.#mayLeaveGap = this.#strandedIndex !== undefined
+    this.#isWaiting = false
   }
 
   /** Makes a standby eligible again. */
@@ -203,6 +219,7 @@ export class ArchiveWriter {
   /** Writes what is left and stops. Resolves at the first failure, or on {@link close}. */
   async drain(): Promise<void> {
     this.#isDraining = true
+    this.#isWaiting = false
     this.#urgentIndex = this.#options.log.last.index
     this.#sleep.abort(undefined)
     await this.#ended
@@ -233,6 +250,7 @@ export class ArchiveWriter {
       this.#tenure = undefined
       return baseCheckMs
     }
+    if (this.#isWaiting) return pollMs
     this.#tenure ??= await this.#begin()
     const tenure = this.#tenure
     if (tenure === undefined) return pollMs
@@ -243,7 +261,8 @@ export class ArchiveWriter {
     }
     const waitMs = this.#untilSegment(tenure.run.position.index)
     if (waitMs === 0) await this.#writeSegment(tenure)
-    this.#succeeded()
+    // Finding that the log has moved on says nothing about the target.
+    if (this.#tenure !== undefined) this.#succeeded()
     return waitMs
   }
 
@@ -279,7 +298,7 @@ export class ArchiveWriter {
     this.#options.log.release(run.position.index)
   }
 
-  /** Returns undefined if a rescuer has nothing to add. */
+  /** Returns undefined if a rescuer has nothing to add, or a writer is stranded. */
   async #begin(): Promise<Tenure | undefined> {
     const { log, clock, memberName: member, compress, runSegments } = this.#options
     const isWriter = this.#role === 'writer'
@@ -290,6 +309,12 @@ export class ArchiveWriter {
     if (tip?.hasBase) this.#archived = tip.position
     if (!isWriter && !(tip?.hasBase && this.isBehind)) {
       this.#rescuedIndex = lastChangeIndex
+      return undefined
+    }
+    if (start.kind === 'gap' && !this.#mayLeaveGap && !this.#isDraining) {
+      this.#strandedIndex = start.tip.position.index
+      this.#isWaiting = this.#role === 'writer'
+      this.#failuresInRow = 0
       return undefined
     }
     const after = tip?.position ?? log.last
@@ -306,6 +331,8 @@ export class ArchiveWriter {
     const put = (file: ArchiveFile) => this.#put(file)
     const run = await RunWriter.open(manifest, { put, compress, runSegments, hashes: this.#hashes })
     this.#mustFork = false
+    this.#strandedIndex = undefined
+    this.#mayLeaveGap = false
     this.#began(start, after)
     return {
       run,
@@ -337,7 +364,10 @@ export class ArchiveWriter {
     if (start.kind === 'new') logger.info('started a timeline of the continuous backup', fields)
     else if (start.kind === 'continue') logger.info('continuing the continuous backup', fields)
     else {
-      this.#gaps++
+      // Until the new period has a base, further attempts only widen the same gap.
+      const { hasBase, position } = start.tip
+      if (hasBase && position.index !== this.#countedGapIndex) this.#gaps++
+      this.#countedGapIndex = position.index
       logger.warn(
         'the continuous backup has a gap, because the log has moved on; starting a new period',
         {

@@ -6,9 +6,10 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { pause, withDeadline } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
-import { type ArchiveStatus, BackupStatus, type MemberStatus } from '../../wire/index.js'
+import type { ArchiveStatus, MemberStatus } from '../../wire/index.js'
 import type { ContinuousBackupConfiguration } from '../configuration/index.js'
-import { type BaseArchive, writesBackup } from './scheduled-backups.js'
+import type { BaseArchive } from './scheduled-backups.js'
+import { currentWriter, gapDelayMs, isPreferred } from './writer-choice.js'
 
 export interface ContinuousBackupOptions
   extends Omit<ArchiveWriterOptions, 'intervalMs' | 'takeBase'> {
@@ -34,24 +35,6 @@ const catchUpTimeoutMs = 300
 export const drainTimeoutMs = 3000
 
 /**
- * Returns the member that writes the archive without failing, if any. Of several, all members
- * choose the same.
- */
-function currentWriter(members: readonly MemberStatus[]): MemberStatus | undefined {
-  const writers = members.filter(({ archive }) => archive?.writing === true && !archive.failing)
-  return writers.find(({ memberId }) => isPreferred(memberId, writers)) ?? writers[0]
-}
-
-/** Members without continuous backup, such as those of an earlier release, are left out. */
-function isPreferred(memberId: bigint, members: readonly MemberStatus[]): boolean {
-  const candidates = members.flatMap((member) => {
-    const { archive } = member
-    return archive ? { ...member, backups: BackupStatus.create({ failing: archive.failing }) } : []
-  })
-  return writesBackup(memberId, candidates)
-}
-
-/**
  * Decides every second whether this member writes the archive. A writer keeps the role until it
  * fails or is out of reach. The decision needs no agreement, because two writers are harmless.
  */
@@ -65,6 +48,8 @@ export class ContinuousBackup implements BaseArchive {
   #isRetaining = false
   #hadLeaderMs = 0
   #lackedWriterMs = 0
+  /** Since when this member has been stranded with no writer in sight. */
+  #strandedMs: number | undefined
 
   constructor(options: ContinuousBackupOptions) {
     const logger = options.logger.with({ caller: 'member/backup/continuous-backup.ts' })
@@ -152,6 +137,8 @@ export class ContinuousBackup implements BaseArchive {
     const nowMs = clock.nowMs()
     if (leaderId !== 0n) this.#hadLeaderMs = nowMs
     const current = currentWriter(members)
+    const isStranded = current === undefined && writer.status().stranded
+    this.#strandedMs = isStranded ? (this.#strandedMs ?? nowMs) : undefined
     if (current?.archive !== undefined && current.memberId !== nodeId) {
       writer.role = 'standby'
       writer.follow(current.archive)
@@ -165,6 +152,8 @@ export class ContinuousBackup implements BaseArchive {
     } else if (current !== undefined || isPreferred(nodeId, members)) writer.role = 'writer'
     // A failing writer keeps trying until its successor has taken over.
     else if (writer.role === 'rescuer') writer.role = 'standby'
+    if (this.#strandedMs === undefined || writer.role !== 'writer') return
+    if (nowMs - this.#strandedMs >= gapDelayMs(nodeId, members)) writer.allowGap()
   }
 
   async #applyRetention({ timeline, writer }: BaseManifest): Promise<void> {

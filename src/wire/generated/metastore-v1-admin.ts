@@ -194,6 +194,7 @@ export interface ArchiveStatus {
   lagMs: number
   gaps: number
   failures: number
+  stranded: boolean
 }
 
 export const ArchiveStatus: MessageCodec<ArchiveStatus> = {
@@ -206,6 +207,7 @@ export const ArchiveStatus: MessageCodec<ArchiveStatus> = {
     lagMs: init.lagMs ?? 0,
     gaps: init.gaps ?? 0,
     failures: init.failures ?? 0,
+    stranded: init.stranded ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -225,6 +227,7 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
   let lagMs = 0
   let gaps = 0
   let failures = 0
+  let stranded = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -249,6 +252,9 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
       case 56:
         failures = reader.int64()
         break
+      case 64:
+        stranded = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -261,10 +267,12 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
     lagMs,
     gaps,
     failures,
+    stranded,
   }
 }
 
 function writeArchiveStatus(message: ArchiveStatus, writer: Writer): void {
+  if (message.stranded) writer.bool(64, message.stranded)
   if (message.failures !== 0) writer.int64(56, message.failures)
   if (message.gaps !== 0) writer.int64(48, message.gaps)
   if (message.lagMs !== 0) writer.int64(40, message.lagMs)
