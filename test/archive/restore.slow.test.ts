@@ -65,13 +65,26 @@ test('members restore the same point of a growing archive, or else get different
   expect(await set.clusterIdOf('b2')).not.toBe(await set.clusterIdOf('a1'))
 })
 
+test("members agree on a past time after the archive's end, and say where it ends", async () => {
+  await using set = await setUp()
+  const restored = [0, expect.stringMatching(/to revision 3 .*the archive ends at revision 3 /s)]
+  expect(await set.restoreMember('a1', '--to', '2000-01-01')).toEqual(restored)
+  await set.cluster.segment(put(3000))
+  const followed = await set.restoreMember('b1', '--to', '2000-01-01')
+  expect(followed).toEqual(restored)
+  expect(followed[1]).toContain('grown to revision 4')
+  expect(await set.clusterIdOf('b1')).toBe(await set.clusterIdOf('a1'))
+})
+
 test('without a place to record the point, a cluster needs a fixed one', async () => {
   await using set = await setUp()
   await writeFile(`${set.archive}/restores`, '')
-  expect(await set.restoreMember('a')).toEqual([
-    1,
-    expect.stringMatching(/give every member .* --to 3\n/),
-  ])
+  for (const flags of [[], ['--to', '2000-01-01']]) {
+    expect(await set.restoreMember('a', ...flags)).toEqual([
+      1,
+      expect.stringMatching(/give every member .* --to 3\n/),
+    ])
+  }
   expect(await set.restoreMember('a', '--to', '3')).toEqual([
     0,
     expect.stringContaining('revision 1000000003'),
@@ -86,7 +99,7 @@ test('a point that cannot be restored is an error that leaves nothing behind', a
   for (const [flags, last] of [
     [[], 3],
     [['--to', '6'], 5],
-    [['--to', '1m'], 5],
+    [['--to', '2999-01-01'], 5],
   ] as const) {
     const advice = `the last point that can be restored is revision ${last} `
     expect(await set.restore('data', ...flags)).toEqual([1, expect.stringContaining(advice)])

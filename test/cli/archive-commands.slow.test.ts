@@ -119,8 +119,9 @@ test('--verify compares the replay with a later base', async () => {
   const recorded = await archived.hashAll()
   archived.hashAll = async () => ({ ...recorded, hash: 1 })
   await archived.base()
-  const { code, err } = await run('snapshot list URL --verify')
+  const { code, out, err } = await run('snapshot list URL --verify')
   expect(code).toBe(1)
+  expect(out).toContain(': 4 recorded hashes matched, 1 problem')
   expect(err).toMatch(/but the cluster recorded 1; .*revision 5/)
 })
 
@@ -133,6 +134,21 @@ test('exports compacted configuration in any format', async () => {
   expect((await run('export app/ --from URL --at 3 --format toml --typed')).out).toBe('port = 3\n')
   const written = await run(`export app/ --from URL --at 2 --format env --output ${url}.env`)
   expect([written.code, await readFile(`${url}.env`, 'utf8')]).toEqual([0, 'PORT=2\n'])
+})
+
+test("exports a past time after the archive's end with a notice, unless there is a gap", async () => {
+  const { run, segments } = await start()
+  const exportAt = (point: string) => run(`export app/port --format raw --from URL --at ${point}`)
+  const failure = (text: string) => ({ code: 1, out: '', err: expect.stringContaining(text) })
+  expect(await exportAt('2026-01-02')).toEqual({
+    code: 0,
+    out: '7',
+    err: expect.stringContaining('the archive ends at revision 7 '),
+  })
+  expect(await exportAt('2999-01-01')).toEqual(failure('is in the future'))
+  expect(await exportAt('8')).toEqual(failure('is not in the archive'))
+  await rm(segments[6] ?? '')
+  expect(await exportAt('2026-01-02')).toEqual(failure('has a gap'))
 })
 
 test.each(['export app/ --from URL --at 4', 'snapshot list URL --verify'])(

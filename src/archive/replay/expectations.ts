@@ -15,6 +15,7 @@ export class Expectations {
   /** The number of hashes that matched. */
   checkedHashes = 0
   readonly #state: KeyValueState
+  readonly #onMatch: () => void
   /** By descending index. */
   readonly #pending: Expectation[] = []
   /** The hashes of the latest compactions, by revision. */
@@ -22,8 +23,9 @@ export class Expectations {
   /** The last revisions at which each kind of check passed, or 0. */
   readonly #confirmed = { position: 0, hash: 0 }
 
-  constructor(state: KeyValueState) {
+  constructor(state: KeyValueState, onMatch: () => void) {
     this.#state = state
+    this.#onMatch = onMatch
   }
 
   /** Commit and call {@link check} once this entry is applied. */
@@ -70,6 +72,7 @@ export class Expectations {
       throw divergence(problem, this.#confirmed.hash)
     }
     this.checkedHashes++
+    this.#onMatch()
     this.#confirmed.hash = Math.max(this.#confirmed.hash, expected.revision)
   }
 

@@ -1,4 +1,5 @@
 export { type AgreedPoint, agreeOnPoint, type Choice } from './agreement.js'
+export { endNotice, rejectFutureTime, timeAfterEnd } from './archive-end.js'
 export { download } from './download.js'
 export { type Replayed, type ReplayOptions, replayArchive, replayPlan } from './replay.js'
 export { type Verification, verifyArchive } from './verify.js'

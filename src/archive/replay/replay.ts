@@ -15,6 +15,7 @@ import {
   readEntries,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
+import { rejectFutureTime } from './archive-end.js'
 import { download } from './download.js'
 import { replayToTime } from './replay-to-time.js'
 import { Replayer } from './replayer.js'
@@ -27,6 +28,8 @@ export interface ReplayOptions {
   readonly onDownload?: ((doneBytes: number, totalBytes: number) => void) | undefined
   /** Called with the number of log entries read so far. The replay may end before `total`. */
   readonly onProgress?: ((done: number, total: number) => void) | undefined
+  /** Called for each recorded hash that matches, even if the replay fails later. */
+  readonly onHashMatched?: (() => void) | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -56,11 +59,15 @@ export async function replayArchive(
     readonly point?: Point | undefined
     readonly timeline?: string | undefined
     readonly catalogue?: Catalogue | undefined
+    /** The current time, if a later one is to be rejected. */
+    readonly nowMs?: number | undefined
   },
 ): Promise<Replayed> {
   const { target, point = { kind: 'latest' }, timeline, signal } = options
   const catalogue = options.catalogue ?? (await readCatalogue(target, signal))
-  return replayPlan({ ...options, plan: planRestore(catalogue, point, timeline) })
+  const plan = planRestore(catalogue, point, timeline)
+  if (options.nowMs !== undefined) rejectFutureTime(plan, options.nowMs)
+  return replayPlan({ ...options, plan })
 }
 
 /**
@@ -72,12 +79,12 @@ export async function replayArchive(
 export async function replayPlan(
   options: ReplayOptions & { readonly plan: Plan },
 ): Promise<Replayed> {
-  const { target, workspace, plan, onProgress, signal } = options
+  const { target, workspace, plan, onProgress, onHashMatched, signal } = options
   const { point } = plan
   const snapshotPath = join(workspace.directory, 'base.db')
   const { base, applyState, damagedBases } = await fetchBase(options, snapshotPath)
   const replayer = await readingFile(workspace.files, snapshotPath, async (file) =>
-    Replayer.load(workspace.engine, await EtcdSnapshot.open(file), base, applyState),
+    Replayer.load(workspace.engine, await EtcdSnapshot.open(file), base, applyState, onHashMatched),
   )
   const { state, expectations } = replayer
   const first = base.position.index

@@ -32,10 +32,10 @@ export class Replayer {
   /** The last index of the last segment whose records were added to {@link expectations}. */
   #expectedThrough = 0
 
-  private constructor(engine: Engine, state: KeyValueState) {
+  private constructor(engine: Engine, state: KeyValueState, onHashMatched: () => void) {
     this.#engine = engine
     this.state = state
-    this.expectations = new Expectations(state)
+    this.expectations = new Expectations(state, onHashMatched)
     this.#sweeper = new Sweeper(engine, state, noPause)
   }
 
@@ -45,10 +45,12 @@ export class Replayer {
     snapshot: StateContents,
     base: BaseManifest,
     applyState: Buffer,
+    onHashMatched = () => {},
   ): Promise<Replayer> {
     await restoreContents(engine, snapshot, base.position)
     await restoreApplyState(engine, applyState, base.position.index)
-    const replayer = new Replayer(engine, await KeyValueState.open(engine, { rowCacheBytes }))
+    const state = await KeyValueState.open(engine, { rowCacheBytes })
+    const replayer = new Replayer(engine, state, onHashMatched)
     replayer.expectations.add(base.position, base.hashes)
     await replayer.#settle()
     return replayer

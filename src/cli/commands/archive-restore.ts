@@ -1,4 +1,5 @@
 import { snapshotDateMs } from '../../archive/format/index.js'
+import { endNotice, timeAfterEnd } from '../../archive/replay/index.js'
 import { openTarget, type Target } from '../../archive/target/index.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { messageOf } from '../../base/errors/errors.js'
@@ -84,7 +85,10 @@ function warningsOf({ replayed, planned, records }: RestoredArchive, target: Tar
       `topic records are as of the snapshot of ${dateOf(savedMs)}; later ones are not in the archive`,
     )
   }
-  if (plan.point.kind !== 'latest') return warnings
+  const notice = endNotice(plan)
+  if (notice !== undefined) warnings.push(notice)
+  else if (plan.point.kind !== 'latest') return warnings
+  const untilMs = timeAfterEnd(plan) ?? Number.POSITIVE_INFINITY
   const { end } = plan.timeline
   if (planned.isFollowed && end.revision > revision) {
     warnings.push(
@@ -92,7 +96,7 @@ function warningsOf({ replayed, planned, records }: RestoredArchive, target: Tar
     )
   }
   const newest = planned.catalogue.snapshots.findLast(
-    ({ dateMs }) => dateMs > Math.max(timeMs, savedMs),
+    ({ dateMs }) => dateMs > Math.max(timeMs, savedMs) && dateMs <= untilMs,
   )
   if (newest !== undefined) {
     warnings.push(

@@ -1,13 +1,12 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import {
   type Catalogue,
-  lastRestorable,
   type Plan,
   type Point,
   planRestore,
   readCatalogue,
 } from '../../archive/format/index.js'
-import { agreeOnPoint, type Choice } from '../../archive/replay/index.js'
+import { agreeOnPoint, type Choice, rejectFutureTime, timeAfterEnd } from '../../archive/replay/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -59,9 +58,11 @@ export async function planPoint(
     signal,
   }).catch((error: unknown) => {
     if (!hasCode(error, 'backup-denied', 'backup-failed')) throw error
-    // A fixed point needs no agreement.
-    if (point.kind !== 'latest' && relativeText === undefined) return undefined
-    throw readOnlyError(error, ownPlan())
+    const plan = ownPlan()
+    // A point needs no agreement if neither the clock nor the archive's growth can move it.
+    const isFixed = point.kind !== 'latest' && relativeText === undefined
+    if (isFixed && timeAfterEnd(plan) === undefined) return undefined
+    throw readOnlyError(error, plan)
   })
   if (agreement === undefined) return { catalogue, plan: ownPlan() }
   const { choice, finish } = agreement
@@ -84,11 +85,8 @@ function planWithin(catalogue: Catalogue, { target, point, timeline }: PointRequ
     )
   }
   const plan = planRestore(catalogue, point, timeline)
-  const { end } = plan.timeline
-  if (point.kind !== 'time' || point.timeMs <= end.timeMs) return plan
-  // The archive cannot tell an idle cluster from one whose later changes were not archived.
-  const message = `${new Date(point.timeMs).toISOString()} is after the archive's last change; ${lastRestorable(end)}: use --to ${end.revision}, or no --to`
-  throw new MetastoreError('future-revision', message)
+  rejectFutureTime(plan, Date.now())
+  return plan
 }
 
 function choiceOf({ timeline, bases, through, point }: Plan, chosenBy: string): Choice {
@@ -110,8 +108,10 @@ function planOf(choice: Choice, { timelines }: Catalogue, requested: Point): Pla
   throw new MetastoreError('backup-not-found', message)
 }
 
-function readOnlyError(cause: MetastoreError, { through, timeline, point }: Plan) {
-  const to = point.kind === 'time' ? new Date(point.timeMs).toISOString() : through.revision
+function readOnlyError(cause: MetastoreError, plan: Plan) {
+  const { through, timeline, point } = plan
+  const isArchivedTime = point.kind === 'time' && timeAfterEnd(plan) === undefined
+  const to = isArchivedTime ? new Date(point.timeMs).toISOString() : through.revision
   const message = `cannot record the point for the other members to restore (${messageOf(cause)}); give every member --timeline ${timeline.id} --to ${to}`
   return new MetastoreError(cause.code, message, { cause })
 }

@@ -1,6 +1,7 @@
-import { replayArchive, withTemporaryWorkspace } from '../../../archive/replay/index.js'
+import { endNotice, replayArchive, withTemporaryWorkspace } from '../../../archive/replay/index.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
 import { RangeRequest, RangeResponse, ResponseHeader } from '../../../wire/index.js'
+import { printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/command-definition.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import type { RangeStore } from '../stored-entries.js'
@@ -17,15 +18,18 @@ export function withArchivedKeys<T>(
     withTemporaryDirectory(process, (directory) =>
       withTemporaryWorkspace(directory, async (workspace) => {
         const { signal } = archive
-        const { state, revision } = await replayArchive({
+        const { state, revision, plan } = await replayArchive({
           ...archive,
           workspace,
           point: archivePointOf(point),
+          nowMs: Date.now(),
           timeline: flags.get('timeline'),
           onProgress: (done, total) => progress.showBar('replaying', done, total),
           onDownload: (done, total) => progress.showBar('reading snapshot', done, total),
         })
         progress.clear()
+        const notice = endNotice(plan)
+        if (notice !== undefined) printProblem(process.stderr, notice)
         const header = ResponseHeader.create({ revision })
         const range = async (request: Partial<RangeRequest>) => {
           signal.throwIfAborted()
