@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { applyRetention, type Point, readCatalogue } from '../../src/archive/format/index.js'
-import { agreeOnPoint, replayArchive, verifyArchive } from '../../src/archive/replay/index.js'
+import { replayArchive, verifyArchive } from '../../src/archive/replay/index.js'
+import { SpillingEngine } from '../../src/archive/replay/spilling-engine.js'
 import { openTarget } from '../../src/archive/target/index.js'
+import { agreeOnPoint } from '../../src/member/backup/restore-agreement.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import {
   ClockGlitch,
@@ -69,6 +71,28 @@ test('commands have the outcomes that they had in the cluster, also where a snap
   expect(state.revisionInfo(8)).toMatchObject({ author: 'ann', reason: 'undo' })
   expect(state.quota).toEqual(cluster.state.quota)
   expect(state.canSweep).toBe(false)
+})
+
+test('rows stay in memory until they outgrow it, and then move to disk', async () => {
+  const { target, files, cluster } = await setUp()
+  const replayKind = async () => {
+    cluster.hashes.push(await cluster.hashAll())
+    await cluster.segment()
+    const disk = new MemoryEngine()
+    const workspace = { engine: new SpillingEngine(disk, 1500), files, directory: '/work' }
+    const { state } = await replayArchive({ target, workspace })
+    expect(await state.hashAll(noPause)).toEqual(await cluster.state.hashAll(noPause))
+    return disk.sizes().totalBytes > 0 ? 'disk' : 'memory'
+  }
+  await cluster.base()
+  await cluster.apply(put(1, 'old'))
+  for (let revision = 3; revision < 20; revision++) {
+    await cluster.apply(put(revision, 'k', 'x'.repeat(300)), operation.compact(revision))
+  }
+  expect(await replayKind()).toBe('memory')
+  await cluster.segment(put(20, 'large', 'x'.repeat(1500)))
+  await cluster.apply(put(21), operation.compact(21))
+  expect(await replayKind()).toBe('disk')
 })
 
 test('a revision is the state right after its entry, and the latest state includes what follows', async () => {

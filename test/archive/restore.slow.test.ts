@@ -76,6 +76,14 @@ test("members agree on a past time after the archive's end, and say where it end
   expect(await set.clusterIdOf('b1')).toBe(await set.clusterIdOf('a1'))
 })
 
+test('history is restored only if the revision is not bumped', async () => {
+  await using set = await setUp()
+  await set.cluster.segment(at(3000, operation.put('gone', '')))
+  await set.cluster.segment(at(4000, operation.deleteRange('gone', '')))
+  expect((await set.restore('bumped'))[1]).toContain('restored 1 change ')
+  expect((await set.restore('whole', '--bump-revision', '0'))[1]).toContain('restored 4 changes ')
+})
+
 test('without a place to record the point, a cluster needs a fixed one', async () => {
   await using set = await setUp()
   await writeFile(`${set.archive}/restores`, '')

@@ -121,7 +121,7 @@ test('--verify compares the replay with a later base', async () => {
   await archived.base()
   const { code, out, err } = await run('snapshot list URL --verify')
   expect(code).toBe(1)
-  expect(out).toContain(': 4 recorded hashes matched, 1 problem')
+  expect(out).toContain(': 4 recorded hashes matched, 2 problems')
   expect(err).toMatch(/but the cluster recorded 1; .*revision 5/)
 })
 

@@ -1,4 +1,3 @@
-export { type AgreedPoint, agreeOnPoint, type Choice } from './agreement.js'
 export { endNotice, rejectFutureTime, timeAfterEnd } from './archive-end.js'
 export { download } from './download.js'
 export { type Replayed, type ReplayOptions, replayArchive, replayPlan } from './replay.js'

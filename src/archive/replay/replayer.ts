@@ -13,7 +13,6 @@ import type { ArchivedEntry, BaseManifest, Segment } from '../format/index.js'
 import { Expectations, noPause } from './expectations.js'
 
 const entriesPerCommit = 1024
-const rowCacheBytes = 16 * 1024 * 1024
 
 /** Returns undefined for an empty entry. @throws MetastoreError `malformed-message` */
 export function commandOf({ data }: ArchivedEntry): Command | undefined {
@@ -49,7 +48,8 @@ export class Replayer {
   ): Promise<Replayer> {
     await restoreContents(engine, snapshot, base.position)
     await restoreApplyState(engine, applyState, base.position.index)
-    const state = await KeyValueState.open(engine, { rowCacheBytes })
+    // Few commands read rows when nobody waits for their response.
+    const state = await KeyValueState.open(engine, { rowCacheBytes: 0 })
     const replayer = new Replayer(engine, state, onHashMatched)
     replayer.expectations.add(base.position, base.hashes)
     await replayer.#settle()

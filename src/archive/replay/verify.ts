@@ -34,7 +34,7 @@ export interface VerifyOptions {
 export interface Verification {
   readonly periods: number
   readonly snapshots: number
-  /** The recorded hashes that matched, in the replays that reached their end. */
+  /** The recorded hashes that matched, including those before a failure. */
   readonly hashes: number
 }
 
@@ -112,10 +112,10 @@ class Verifier {
       const plan = { ...planPeriod(timeline, period), bases: [base], through }
       const onProgress = (done: number, total: number) =>
         this.#options.onProgress?.(this.#done + done / total, this.#snapshots)
-      const replay = withWorkspace(async (workspace) => {
-        const { checkedHashes } = await replayPlan({ target, workspace, plan, onProgress, signal })
-        this.#hashes += checkedHashes
-      })
+      const onHashMatched = () => this.#hashes++
+      const replay = withWorkspace((workspace) =>
+        replayPlan({ target, workspace, plan, onProgress, onHashMatched, signal }),
+      )
       await this.#attempt(replay, (problem) => {
         failures.push(problem)
         report(problem)

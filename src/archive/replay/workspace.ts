@@ -2,6 +2,11 @@ import { mkdtemp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type FileSystem, systemFileSystem as files } from '../../base/disk/file-system.js'
 import { type Engine, LevelEngine } from '../../store/engine/index.js'
+import { SpillingEngine } from './spilling-engine.js'
+
+const maxMemoryBytes = 32 * 1024 * 1024
+/** Rows that wait for LevelDB. Nobody waits for a commit here, so more would only use memory. */
+const maxOverlayBytes = 8 * 1024 * 1024
 
 /** Where a replay keeps its data. */
 export interface Workspace {
@@ -21,12 +26,13 @@ export async function withTemporaryWorkspace<T>(
   return withWorkspace(directory, work).finally(() => files.remove(directory))
 }
 
-/** Runs `work` with a LevelDB engine in an empty directory, which the caller removes. */
+/** Runs `work` with an engine that spills to an empty directory, which the caller removes. */
 export async function withWorkspace<T>(
   directory: string,
   work: (workspace: Workspace) => Promise<T>,
 ): Promise<T> {
-  const engine = await LevelEngine.open({ folder: join(directory, 'level') })
+  const disk = await LevelEngine.open({ folder: join(directory, 'level'), maxOverlayBytes })
+  const engine = new SpillingEngine(disk, maxMemoryBytes)
   try {
     return await work({ engine, files, directory })
   } finally {

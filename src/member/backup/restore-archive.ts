@@ -9,7 +9,7 @@ import {
 import { systemFileSystem as files } from '../../base/disk/file-system.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { EtcdSnapshot } from '../../store/backup/index.js'
-import type { CapturedContents } from '../../store/mvcc/index.js'
+import type { CapturedContents, Change, KeyValueState } from '../../store/mvcc/index.js'
 import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
 import { Alarm } from '../../wire/index.js'
 import type { MemberIdentity } from '../data-directory/data-directory.js'
@@ -77,7 +77,8 @@ async function restoreReplayed(
   const derived = { ...identity, clusterId: digest.readBigUInt64BE() }
   const captured = state.capture(pause)
   try {
-    const contents = asInSnapshot(captured)
+    const saved = asInSnapshot(captured)
+    const contents = options.raisedBy === 0 ? saved : withoutHistory(saved, state)
     const topics = await SavedTopics.read(contents)
     const records = topics.count > 0 ? await fetchRecords(replayed, base, options) : undefined
     const onRestored = (changes: number) =>
@@ -99,6 +100,19 @@ function asInSnapshot(contents: CapturedContents): CapturedContents {
       for await (const leases of contents.leases()) {
         yield leases.map((lease) => ({ ...lease, grantIndex: undefined }))
       }
+    },
+  }
+}
+
+/** A bumped revision compacts all history, so the member would only have to sweep it. */
+function withoutHistory(contents: CapturedContents, state: KeyValueState): CapturedContents {
+  // A deletion can undo a put of the same revision, and is then not the revision's first change.
+  const isNeeded = ({ main, sub, isDeletion, keyValue }: Change) =>
+    (!isDeletion || sub > 0) && state.lastChange(keyValue.key, contents.revision) === main
+  return {
+    ...contents,
+    async *changes() {
+      for await (const changes of contents.changes()) yield changes.filter(isNeeded)
     },
   }
 }

@@ -6,11 +6,12 @@ import {
   planRestore,
   readCatalogue,
 } from '../../archive/format/index.js'
-import { agreeOnPoint, type Choice, rejectFutureTime, timeAfterEnd } from '../../archive/replay/index.js'
+import { rejectFutureTime, timeAfterEnd } from '../../archive/replay/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { MemberIdentity } from '../data-directory/data-directory.js'
+import { agreeOnPoint, type Choice } from './restore-agreement.js'
 
 export interface PointRequest {
   readonly target: Target

@@ -1,0 +1,107 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
+import type { MetastoreError } from '../../base/errors/errors.js'
+import { type Engine, MemoryEngine, type RowChanges } from '../../store/engine/index.js'
+
+const rowsPerCopy = 1024
+
+/**
+ * Keeps temporary rows in memory, and moves them to `disk` for good once they exceed `maxBytes`.
+ * Most rows of a replay are swept soon after they are written, so LevelDB would only add cost.
+ * Rows move in {@link flush}, so nothing may be committed while that runs.
+ */
+export class SpillingEngine implements Engine {
+  readonly #disk: Engine
+  readonly #maxBytes: number
+  #current: Engine = new MemoryEngine()
+  #position = 0
+  /** The size of the values committed since the rows were last copied. */
+  #writtenBytes = 0
+
+  /** `disk` must be empty, and is closed with this engine. */
+  constructor(disk: Engine, maxBytes: number) {
+    this.#disk = disk
+    this.#maxBytes = maxBytes
+  }
+
+  get kind() {
+    return this.#current.kind
+  }
+
+  get durablePosition() {
+    return this.#disk.durablePosition
+  }
+
+  get failure() {
+    return this.#disk.failure
+  }
+
+  get congested(): boolean {
+    if (this.#current === this.#disk) return this.#disk.congested
+    return this.#isFull || this.#writtenBytes > 2 * this.#maxBytes
+  }
+
+  get(key: ByteString) {
+    return this.#current.get(key)
+  }
+
+  view() {
+    return this.#current.view()
+  }
+
+  commit(changes: RowChanges, position: number): void {
+    this.#current.commit(changes, position)
+    this.#position = position
+    for (const value of changes.values()) this.#writtenBytes += value?.length ?? 0
+  }
+
+  onDurable(listener: (position: number) => void): void {
+    this.#disk.onDurable(listener)
+  }
+
+  onFailure(listener: (error: MetastoreError) => void): void {
+    this.#disk.onFailure(listener)
+  }
+
+  sizes() {
+    return this.#current.sizes()
+  }
+
+  async flush(): Promise<void> {
+    if (this.#current !== this.#disk && this.congested) {
+      await this.#copyTo(this.#isFull ? this.#disk : this.#current)
+    }
+    await this.#current.flush()
+  }
+
+  reclaim(signal?: CancelSignal) {
+    return this.#current.reclaim(signal)
+  }
+
+  close() {
+    return this.#disk.close()
+  }
+
+  get #isFull(): boolean {
+    return this.#current.sizes().totalBytes > this.#maxBytes
+  }
+
+  /** Copying in place frees memory too: a small value keeps its whole slab of Node's buffer pool. */
+  async #copyTo(engine: Engine): Promise<void> {
+    const view = this.#current.view()
+    try {
+      const scan = view.scan({ gte: '', lt: undefined })
+      while (true) {
+        const rows = await scan.next(rowsPerCopy)
+        if (rows.length === 0) break
+        const copies = new Map(rows.map(({ key, value }) => [key, Buffer.from(value)]))
+        engine.commit(copies, this.#position)
+        if (engine.congested) await engine.flush()
+      }
+    } finally {
+      view.close()
+    }
+    this.#current = engine
+    this.#writtenBytes = 0
+  }
+}
