@@ -1,4 +1,3 @@
-import { setTimeout as wait } from 'node:timers/promises'
 import {
   type Catalogue,
   type Plan,
@@ -10,6 +9,7 @@ import { rejectFutureTime, timeAfterEnd } from '../../archive/replay/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import { setTimeout } from '../../base/time/timers.js'
 import type { MemberIdentity } from '../data-directory/data-directory.js'
 import { agreeOnPoint, type Choice } from './restore-agreement.js'
 
@@ -55,7 +55,7 @@ export async function planPoint(
       return own
     },
     nowMs: Date.now,
-    wait,
+    wait: (durationMs) => new Promise((resolve) => setTimeout(resolve, durationMs)),
     signal,
   }).catch((error: unknown) => {
     if (!hasCode(error, 'backup-denied', 'backup-failed')) throw error
