@@ -204,6 +204,30 @@ test.each([
   expect(await bases()).toEqual(periods)
 })
 
+test('a new writer that is slow to catch up continues what was archived meanwhile', async () => {
+  const { cluster, objects, writers, put, archived, bases } = await archivedCluster()
+  const leader = await cluster.converged()
+  let catchUp = () => {}
+  const caughtUp = new Promise<void>((resolve) => {
+    catchUp = resolve
+  })
+  for (const name of cluster.running) {
+    const store = cluster.store(name)
+    const readIndex = store.readIndex.bind(store)
+    store.readIndex = (options) => caughtUp.then(() => readIndex(options))
+  }
+  // The first writer's uploads arrive only after its successor has begun.
+  cluster.kill(writers()[0] as string)
+  const late = [...objects]
+  objects.clear()
+  await cluster.advance(4000)
+  for (const [name, bytes] of late) objects.set(name, bytes)
+  await put(leader, 3)
+  catchUp()
+  await archived(leader)
+  expect(await bases()).toEqual([[1]])
+})
+
 test('a hung upload is retried, and does not hold up a shutdown', async () => {
   const { cluster, put, archived } = await archivedCluster({ names: ['a'] })
   const hung = { ...reliableBucket, slow: 1000, slowMs: 1e9 }

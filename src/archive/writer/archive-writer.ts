@@ -344,6 +344,9 @@ export class ArchiveWriter {
 
   async #findStart(mustCatchUp: boolean): Promise<StartingPoint> {
     const { target, store, log, clusterId, directories } = this.#options
+    // Catching up can take long, and another writer may extend the archive meanwhile. Doing most of
+    // it first keeps the listing fresh.
+    if (mustCatchUp) await store.readIndex({ signal: this.#closing })
     const bootstrap = { clusterId, directories: await directories() }
     const timelines = await this.#call(2 * timeoutMs, (signal) =>
       findOwnTimelines(target, bootstrap, signal),
