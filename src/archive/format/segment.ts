@@ -1,5 +1,5 @@
 import { promisify } from 'node:util'
-import { constants, deflateRaw, deflateRawSync, inflateRawSync } from 'node:zlib'
+import { brotliCompress, brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib'
 import * as v from 'valibot'
 import { invariant, messageOf } from '../../base/errors/errors.js'
 import { type ArchiveFile, damaged, openBody, openHeader, seal } from './envelope.js'
@@ -40,17 +40,21 @@ const maxSegmentBytes = 1024 * 1024 * 1024
 /** A 48-bit term and a 32-bit length. */
 const entryHeaderBytes = 10
 
-/** Produces raw DEFLATE data. */
+/** Produces Brotli data. */
 export type Compress = (bytes: Buffer) => Buffer | Promise<Buffer>
 
-const level = constants.Z_BEST_SPEED
+/** Smaller than DEFLATE's fastest level, and four times as fast on encrypted values. */
+const params = { [constants.BROTLI_PARAM_QUALITY]: 1 }
 
 /** Large chunks, because each one is a round trip to the thread pool. */
 export const compressInThreadPool: Compress = (bytes) =>
-  promisify(deflateRaw)(bytes, { level, chunkSize: Math.min(bytes.length + 1024, 1024 * 1024) })
+  promisify(brotliCompress)(bytes, {
+    params,
+    chunkSize: Math.min(bytes.length + 1024, 1024 * 1024),
+  })
 
 /** For simulations, which must not depend on the timing of threads. */
-export const compressInline: Compress = (bytes) => deflateRawSync(bytes, { level })
+export const compressInline: Compress = (bytes) => brotliCompressSync(bytes, { params })
 
 const headerSchema = v.object({
   after: positionSchema,
@@ -63,17 +67,24 @@ export async function encodeSegment(segment: Segment, compress: Compress): Promi
   const key = segmentKey({ run, firstIndex: after.index + 1, last })
   invariant(parseSegmentKey(key) !== undefined, `invalid segment name ${key}`)
   invariant(isComplete(segment), `the entries of ${key} do not match its name`)
-  const entryBytes = entries.reduce((sum, { data }) => sum + entryHeaderBytes + data.length, 0)
-  const header = v.parse(headerSchema, { after, hashes, entryBytes })
-  const body = Buffer.allocUnsafe(entryBytes)
+  const body = encodeEntries(entries)
+  const header = v.parse(headerSchema, { after, hashes, entryBytes: body.length })
+  return seal('archiveSegment', key, header, await compress(body))
+}
+
+function encodeEntries(entries: readonly ArchivedEntry[]): Buffer {
+  const size = entries.reduce((sum, { data }) => sum + entryHeaderBytes + data.length, 0)
+  const body = Buffer.allocUnsafe(size)
+  const view = new DataView(body.buffer, body.byteOffset, size)
   let offset = 0
   for (const { term, data } of entries) {
-    offset = body.writeUIntLE(term, offset, 6)
-    offset = body.writeUInt32LE(data.length, offset)
-    body.set(data, offset)
-    offset += data.length
+    view.setUint32(offset, term, true)
+    view.setUint16(offset + 4, term / 2 ** 32, true)
+    view.setUint32(offset + 6, data.length, true)
+    body.set(data, offset + entryHeaderBytes)
+    offset += entryHeaderBytes + data.length
   }
-  return seal('archiveSegment', key, header, await compress(body))
+  return body
 }
 
 /** @throws `data-corrupt`, or `program-too-old` for a newer version */
@@ -81,7 +92,7 @@ export function decodeSegment(key: string, bytes: Buffer): Segment {
   const { after, hashes, entryBytes } = openHeader('archiveSegment', { key, bytes }, headerSchema)
   const id = parseSegmentKey(key)
   if (id?.firstIndex !== after.index + 1) throw damaged(key, 'invalid header')
-  const body = inflate(key, openBody({ key, bytes }), entryBytes)
+  const body = decompress(key, openBody({ key, bytes }), entryBytes)
   const entries: ArchivedEntry[] = []
   let offset = 0
   for (let index = id.firstIndex; index <= id.last.index; index++) {
@@ -106,10 +117,10 @@ function isComplete({ after, last, entries }: Segment): boolean {
   )
 }
 
-function inflate(key: string, compressed: Buffer, maxOutputLength: number): Buffer {
+function decompress(key: string, compressed: Buffer, maxOutputLength: number): Buffer {
   try {
     const chunkSize = Math.min(maxOutputLength, segmentTargetBytes * 2) + 64
-    return inflateRawSync(compressed, { maxOutputLength, chunkSize })
+    return brotliDecompressSync(compressed, { maxOutputLength, chunkSize })
   } catch (error) {
     throw damaged(key, messageOf(error))
   }

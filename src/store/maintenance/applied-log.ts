@@ -39,6 +39,7 @@ interface Mark {
 interface Chunk {
   readonly before: Mark
   readonly bytes: Buffer
+  readonly view: DataView
   used: number
 }
 
@@ -103,11 +104,11 @@ export class AppliedLog {
       this.#revision = revision
       this.lastChangeIndex = this.#index
     }
-    const { bytes, used } = chunk
-    bytes.writeDoubleLE(term, used)
-    bytes.writeDoubleLE(this.#revision, used + 8)
-    bytes.writeDoubleLE(timeMs, used + 16)
-    bytes.writeUInt32LE(data.length, used + 24)
+    const { bytes, view, used } = chunk
+    view.setFloat64(used, term, true)
+    view.setFloat64(used + 8, this.#revision, true)
+    view.setFloat64(used + 16, timeMs, true)
+    view.setUint32(used + 24, data.length, true)
     bytes.set(data, used + headerBytes)
     chunk.used += size
     this.#offset += size
@@ -155,16 +156,16 @@ export class AppliedLog {
     let size = 0
     let revision = 0
     let timeMs = 0
-    scan: for (const { before, bytes, used } of this.#chunks.slice(firstChunk)) {
+    scan: for (const { before, bytes, view, used } of this.#chunks.slice(firstChunk)) {
       for (let at = 0, index = before.position.index + 1; at < used; index++) {
-        const end = at + headerBytes + bytes.readUInt32LE(at + 24)
+        const end = at + headerBytes + view.getUint32(at + 24, true)
         if (index > afterIndex) {
           size += end - at
           if (size > maxBytes && entries.length > 0) break scan
           const data = bytes.subarray(at + headerBytes, end)
-          entries.push({ index, term: bytes.readDoubleLE(at), data })
-          revision = bytes.readDoubleLE(at + 8)
-          timeMs = bytes.readDoubleLE(at + 16)
+          entries.push({ index, term: view.getFloat64(at, true), data })
+          revision = view.getFloat64(at + 8, true)
+          timeMs = view.getFloat64(at + 16, true)
         }
         at = end
       }
@@ -207,7 +208,8 @@ export class AppliedLog {
     const { maxBytes } = this.#options
     const size = Math.max(leastBytes, Math.min(maxChunkBytes, maxBytes >> 2))
     while (this.#chunks.length > 0 && this.#heldBytes + size > maxBytes) this.#dropChunk()
-    const chunk = { before: this.#end, bytes: Buffer.allocUnsafeSlow(size), used: 0 }
+    const bytes = Buffer.allocUnsafeSlow(size)
+    const chunk = { before: this.#end, bytes, view: new DataView(bytes.buffer), used: 0 }
     this.#chunks.push(chunk)
     this.#heldBytes += size
     return chunk

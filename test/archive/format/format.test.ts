@@ -1,4 +1,4 @@
-import { crc32, deflateRawSync } from 'node:zlib'
+import { brotliCompressSync, crc32 } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import {
   applyRetention,
@@ -34,7 +34,7 @@ describe('files', () => {
   })
 
   test('a segment cannot inflate beyond its declared size', async () => {
-    const { key, bytes } = await encodeSegment(segment, () => deflateRawSync(Buffer.alloc(1e5)))
+    const { key, bytes } = await encodeSegment(segment, () => brotliCompressSync(Buffer.alloc(1e5)))
     expect(() => decodeSegment(key, bytes)).toThrow(/damaged.*larger than 23 bytes/)
   })
 
