@@ -47,6 +47,8 @@ export class RaftChecker {
   private readonly places = new Map<string, { readonly before: number; readonly entry: Entry }>()
   private readonly lives = new Map<bigint, Life>()
   private readonly left = new Map<bigint, Left>()
+  /** The members that have lost their disks. What they had acknowledged stays in {@link left}. */
+  private readonly wiped = new Set<bigint>()
   private readonly members: ConfigurationModel
   private readonly promisedTerms = new Map<bigint, number>()
   /** The number of successful elections. */
@@ -75,7 +77,7 @@ export class RaftChecker {
     // Inspect a core before its first action, while its state is exactly what it loaded from disk.
     const ends = (['step', 'tick', 'campaign'] as const).map((name) =>
       patch<(this: Raft, ...args: unknown[]) => void>(Raft.prototype, name, (original) => {
-        const notice = (raft: Raft) => guarded(() => this.lifeOf(raft))
+        const notice = (raft: Raft) => guarded(() => this.observe(raft))
         return function (...args) {
           notice(this)
           original.apply(this, args)
@@ -108,7 +110,19 @@ export class RaftChecker {
     this.left.set(member, { stable, firstIndex, terms })
   }
 
+  /**
+   * Records that a member, whose process has stopped, has lost its disk. It may start again under
+   * its ID if it reaches no peer that remembers it, but must never take part in Raft.
+   */
+  lostDisk(member: bigint): void {
+    this.wiped.add(member)
+  }
+
   sent(message: PeerMessage): void {
+    assert(
+      !this.wiped.has(message.from),
+      `${message.from} sent a ${message.type} after losing its disk`,
+    )
     if (message.type !== 'vote-response' && message.type !== 'append-response') return
     const { from, to, term, reject } = message
     const promised = this.promisedTerms.get(from) ?? 0
@@ -121,7 +135,8 @@ export class RaftChecker {
   }
 
   private taken(raft: Raft, ready: Ready): void {
-    const life = this.lifeOf(raft)
+    const life = this.observe(raft)
+    if (life === undefined) return
     const { id } = life.core
     this.checkMonotonic(id, life)
     this.checkMatching(life.core, ready.entries)
@@ -138,8 +153,14 @@ export class RaftChecker {
     }
   }
 
-  private lifeOf(raft: Raft): Life {
+  /** Returns undefined for a member that has lost its disk, which must stay empty. */
+  private observe(raft: Raft): Life | undefined {
     const core = coreOf(raft)
+    if (this.wiped.has(core.id)) {
+      const isEmpty = core.term === 0 && core.log.lastIndex === 0
+      assert(isEmpty, `${core.id} accepted a term or entries after losing its disk`)
+      return undefined
+    }
     const known = this.lives.get(core.id)
     if (known?.raft === raft) return known
     const life = { raft, core, term: 0, commit: 0, applied: 0, ledTerm: 0 }

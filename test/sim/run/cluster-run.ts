@@ -127,6 +127,7 @@ export class ClusterRun {
         pauses: (member, durationMs) => this.nemesis.pauses(member, durationMs),
         logged: (member, line) => this.archive?.logged(member, line),
         processEnded: (member) => this.raft.ended(member),
+        lostDisk: (member) => this.raft.lostDisk(member),
         wasRemoved: (member) => this.raft.wasRemoved(member),
       })
     members.push(...scenario.members.map((name) => newMember(name, initialIdOf(name))))

@@ -27,6 +27,7 @@ export interface MemberContext extends World {
   readonly pauses: (member: SimulatedMember, durationMs: number) => void
   readonly logged: (member: SimulatedMember, line: LogLine) => void
   readonly processEnded: (member: bigint) => void
+  readonly lostDisk: (member: bigint) => void
   /** Whether any member has applied the removal of this one. */
   readonly wasRemoved: (member: bigint) => boolean
 }
@@ -142,6 +143,7 @@ export class SimulatedMember {
     this.isOutOfService = true
     this.#lostId = this.id
     this.machine.wipeDisk()
+    this.#world.lostDisk(this.id)
     this.#prepareDisk()
   }
 

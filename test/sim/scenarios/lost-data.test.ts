@@ -1,5 +1,9 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { toHexId } from '../../../src/base/ids.js'
+import { Admission } from '../../../src/member/admission/admission.js'
+import { RaftChecker } from '../check/raft-checker.js'
+import { initialIdOf } from '../run/member.js'
+import { clusterToken } from '../run/scenario.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { durationMs, engineFlags, leaderFirst, put, read } from './requests.js'
 
@@ -48,5 +52,57 @@ describe.each(engineFlags)('a member with %s that has lost its data', (engine) =
     await cluster.start(lost, impatient)
     cluster.heal()
     expect((await cluster.exited(lost))?.message).toContain('has already been bootstrapped')
+  })
+})
+
+describe('the Raft checker, when a member starts without its data and reaches no peer', () => {
+  async function startWiped() {
+    const checker = new RaftChecker(['a', 'b', 'c'].map(initialIdOf))
+    const violations: string[] = []
+    const report = (error: unknown) => void violations.push(String(error))
+    onTestFinished(checker.watchAll(report))
+    const cluster = await SimulatedCluster.start({
+      flags: [`--initial-cluster-token=${clusterToken}`],
+    })
+    cluster.network.onSent = (message) => {
+      try {
+        checker.sent(message)
+      } catch (error) {
+        report(error)
+      }
+    }
+    const [lost, other] = await leaderFirst(cluster)
+    await put(cluster, lost, 'key', 'value')
+    const lostId = cluster.idOf(lost)
+    cluster.wipeDisk(lost)
+    checker.ended(lostId)
+    checker.lostDisk(lostId)
+    cluster.partition(lost)
+    await cluster.start(lost, impatient)
+    expect(cluster.idOf(lost)).toBe(lostId)
+    return { cluster, lost, other, violations }
+  }
+
+  test('accepts that it runs under its old ID until a peer rejects it', async () => {
+    const { cluster, lost, other, violations } = await startWiped()
+    await cluster.advance(2500)
+    cluster.heal()
+    expect(await cluster.exited(lost)).toMatchObject({ code: 'data-lost' })
+    await cluster.converged()
+    expect(await read(cluster, other, 'key')).toBe('value')
+    expect(violations).toEqual([])
+  })
+
+  test('reports it if it takes part', async () => {
+    const { cluster, violations } = await startWiped()
+    onTestFinished(() => void vi.restoreAllMocks())
+    vi.spyOn(Admission.prototype, 'respond').mockRejectedValue(new Error('no introductions'))
+    for (const gate of ['accepts', 'mayCarry'] as const) {
+      vi.spyOn(Admission.prototype, gate).mockReturnValue(true)
+    }
+    cluster.heal()
+    await cluster.advance(500)
+    expect(violations).toContainEqual(expect.stringMatching(/sent a .* after losing its disk/))
+    expect(violations).toContainEqual(expect.stringContaining('accepted a term or entries'))
   })
 })
