@@ -4,6 +4,7 @@ import { DirectoryTarget } from '../../src/archive/target/directory-target.js'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { restore } from '../sim/archive/restore.js'
 import { SimulatedCluster } from '../sim/simulated-cluster.js'
+import { failed } from '../sim/simulated-disk.js'
 import { bucketUrl, readerOf, reliableBucket } from '../sim/world/bucket.js'
 import { seededRandom } from '../support/seeded-random.js'
 
@@ -166,6 +167,68 @@ test.each([
   await archived('a')
   expect(status('a')).toMatchObject({ failing: false, gaps })
   expect(await bases()).toEqual(periods)
+})
+
+test.each([
+  ['for a while is retried', 3, [[1]], 0],
+  ['for good ends in a new period', Number.POSITIVE_INFINITY, [[1, 1]], 1],
+])('a WAL read that fails %s', async (_, failures, periods, gaps) => {
+  const options = { names: ['a'], flags: ['--engine=memory'], appliedLogBytes: 2048 }
+  const { cluster, status, put, archived, bases } = await archivedCluster(options)
+  await put('a')
+  await archived('a')
+  let reads = 0
+  cluster.machine('a').disk.readFailure = (path) =>
+    reads++ < failures ? failed('EMFILE', path) : undefined
+  await put('a', 30)
+  await archived('a', 80_000)
+  expect(cluster.logs('a', 'continuous backup failed')).not.toEqual([])
+  expect([status('a')?.gaps, await bases()]).toEqual([gaps, periods])
+})
+
+/** Rejects uploads until the oldest snapshot is deleted. */
+function fill({ bucket }: SimulatedCluster): void {
+  const oldest = [...bucket.objects.keys()].find((name) => /^[^/]*\.db$/.test(name))
+  bucket.rejects = (change) => change === 'put' && bucket.objects.has(oldest as string)
+}
+
+test('a restart with a shorter retention makes room in a full archive', async () => {
+  const options = { names: ['a'], flags: ['--backup-every=2s'] }
+  const { cluster, put, archived } = await archivedCluster(options)
+  await put('a')
+  await cluster.advance(9000)
+  await cluster.stop('a')
+  fill(cluster)
+  await cluster.start('a', ['--backup-retention=2s'])
+  await put('a')
+  await archived('a')
+})
+
+test('a failed write repeats a retention that failed', async () => {
+  const options = { names: ['a'], flags: ['--backup-every=2s', '--backup-retention=2s'] }
+  const { cluster, put, archived } = await archivedCluster(options)
+  cluster.bucket.rejects = (change, name) => change === 'delete' && name.endsWith('.db')
+  await put('a')
+  await cluster.advance(9000)
+  // Lets a retention that is in progress fail too.
+  cluster.bucket.rejects = () => true
+  await cluster.advance(1000)
+  fill(cluster)
+  await put('a')
+  await archived('a', 80_000)
+})
+
+test('a gap after uploads that the next writer could not see yet is reported', async () => {
+  const { cluster, objects, status, writers, put, archived, bases } = await archivedCluster()
+  const leader = await cluster.converged()
+  cluster.kill(writers()[0] as string)
+  const late = [...objects]
+  objects.clear()
+  await put(leader, 3)
+  await archived(leader)
+  for (const [name, bytes] of late) objects.set(name, bytes)
+  await cluster.until(() => status(writers()[0] as string)?.gaps === 1, 70_000)
+  expect(await bases()).toEqual([[1, 1]])
 })
 
 test('a cluster recovers from a long outage with one gap and one snapshot', async () => {

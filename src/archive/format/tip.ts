@@ -1,5 +1,5 @@
 import type { Target } from '../target/index.js'
-import { describeTimeline } from './catalogue.js'
+import { describeTimeline, type Gap } from './catalogue.js'
 import { contentsOf, findHistories } from './histories.js'
 import type { BaseManifest } from './manifests.js'
 import type { RunId } from './names.js'
@@ -15,6 +15,8 @@ export interface Tip {
   readonly entry: ArchivedEntry | undefined
   /** Whether a base and the segments after it lead to the tip. If not, take a base. */
   readonly hasBase: boolean
+  /** Reliable only in a young timeline, because older runs are not read. */
+  readonly lastGap: Gap | undefined
 }
 
 /** Finds the end of a timeline's longest history. Reads only the runs since the newest base. */
@@ -29,7 +31,9 @@ export async function findTip(
   const [history] = await findHistories(reader, survey)
   if (history === undefined) return undefined
   const contents = contentsOf(survey, history)
-  const period = describeTimeline(timeline, survey, contents, listing).periods.at(-1)
+  const { periods, gaps } = describeTimeline(timeline, survey, contents, listing)
+  const period = periods.at(-1)
+  const lastGap = gaps.at(-1)
   const base = period?.bases.at(-1)
   const stretch = contents.stretches.toSorted((a, b) => a.last.index - b.last.index).at(-1)
   const archived = stretch?.last.index ?? -1
@@ -41,13 +45,19 @@ export async function findTip(
     (stretch === undefined ||
       survey.runs.some(({ writer, afterIndex }) => writer === base.writer && afterIndex > archived))
   if (startsPeriod) {
-    return { writer: base.writer, position: base.position, entry: undefined, hasBase: true }
+    return {
+      writer: base.writer,
+      position: base.position,
+      entry: undefined,
+      hasBase: true,
+      lastGap,
+    }
   }
   if (stretch === undefined) return undefined
   const segment = await reader.segmentAt(stretch.run, archived)
   const entry = segment?.entries[archived - segment.after.index - 1]
   const hasBase = entry !== undefined && period !== undefined && period.last.index >= archived
-  return { writer: stretch.run.writer, position: stretch.last, entry, hasBase }
+  return { writer: stretch.run.writer, position: stretch.last, entry, hasBase, lastGap }
 }
 
 /** Leaves out runs that end well before the newest base. `runs` is sorted by writer and index. */

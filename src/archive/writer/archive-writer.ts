@@ -16,16 +16,17 @@ import {
   type Position,
   type RunManifest,
   segmentTargetBytes,
+  type Tip,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
 import { Lag } from './lag.js'
+import { LogReader } from './log-reader.js'
 import { RunWriter } from './run-writer.js'
 import {
   type Bootstrap,
   chooseStartingPoint,
   findOwnTimelines,
-  readOrSkip,
   type StartingPoint,
 } from './starting-point.js'
 import { TargetCalls } from './target-calls.js'
@@ -56,6 +57,9 @@ export interface ArchiveWriterOptions {
   readonly intervalMs: number
   /** Takes a base for {@link ArchiveWriter.origin}, and reports it to `baseTaken`. */
   readonly takeBase: () => Promise<unknown>
+  /** Called before this member writes to a history that exists. */
+  readonly onTakeover: (predecessor: Origin) => void
+  readonly onFailure: (error: unknown) => void
   readonly compress: Compress
   /** The number of segments after which a run is full. */
   readonly runSegments: number
@@ -81,6 +85,8 @@ interface Tenure {
   readonly run: RunWriter
   /** Whether the period has a base, without which its segments cannot be restored. */
   hasBase: boolean
+  /** Whether this writer began the timeline, and has not listed it since. */
+  isNew: boolean
   runCheckAtMs: number
   baseCheckAtMs: number
 }
@@ -92,6 +98,7 @@ export class ArchiveWriter {
   readonly #closing = new CancelSource()
   readonly #calls: TargetCalls
   readonly #hashes: HashRecorder
+  readonly #reader: LogReader
   readonly #lag = new Lag()
   #ended: Promise<void> | undefined
   #sleep = new CancelSource()
@@ -127,6 +134,7 @@ export class ArchiveWriter {
     this.#options = options
     this.#id = newWriterId(options.random)
     this.#mustFork = options.isForked
+    this.#reader = new LogReader(options.log)
     this.#calls = new TargetCalls(options.clock, this.#closing)
     this.#hashes = new HashRecorder(options.store.backupHashes, options.clock)
   }
@@ -187,6 +195,7 @@ export class ArchiveWriter {
 
   /** Makes a standby eligible again. */
   forgetFailures(): void {
+    this.#reader.forgetFailures()
     this.#failuresInRow = 0
     this.#baseFailuresInRow = 0
   }
@@ -280,7 +289,7 @@ export class ArchiveWriter {
     if (!this.#isDraining) this.#hashes.sample(this.#closing)
     // Whatever does not fit into this segment follows without a pause.
     const rest = log.last.index
-    const read = await readOrSkip(log, tenure.run.position.index, segmentTargetBytes)
+    const read = await this.#reader.read(tenure.run.position.index, segmentTargetBytes)
     if (read === undefined) {
       // Another member may have archived these entries. If not, the next tenure reports the gap.
       this.#unreadableIndex = tenure.run.position.index
@@ -319,6 +328,10 @@ export class ArchiveWriter {
     }
     const after = tip?.position ?? log.last
     const { timeline } = start
+    // A full target may have no room for this writer's manifest.
+    if (isWriter && start.kind !== 'new') {
+      this.#options.onTakeover({ timeline, writer: start.tip.writer })
+    }
     const clusterId = toHexId(this.#options.clusterId)
     const parent = tip?.writer === this.#id ? undefined : tip?.writer
     const last = this.#lastManifest
@@ -337,6 +350,7 @@ export class ArchiveWriter {
     return {
       run,
       hasBase: tip?.hasBase === true,
+      isNew: start.kind === 'new',
       runCheckAtMs: clock.nowMs() + runCheckMs,
       baseCheckAtMs: clock.nowMs() + baseCheckMs,
     }
@@ -356,7 +370,7 @@ export class ArchiveWriter {
       this.#forkedTimeline ??= timelines.next
       return { kind: 'new', timeline: this.#forkedTimeline }
     }
-    const start = await chooseStartingPoint(timelines, log)
+    const start = await chooseStartingPoint(timelines, log, this.#reader)
     const isStuck = start.kind === 'continue' && start.tip.position.index === this.#unreadableIndex
     return isStuck ? { ...start, kind: 'gap' } : start
   }
@@ -396,6 +410,7 @@ export class ArchiveWriter {
       // The listing grows with the segments since the base, and holds up the next one.
       tenure.baseCheckAtMs = nowMs + Math.max(baseCheckMs, 100 * (clock.nowMs() - nowMs))
       if (tip?.hasBase !== true) size = undefined
+      else if (tenure.isNew) this.#reportEarlierStart(tenure, tip)
     }
     tenure.runCheckAtMs = nowMs + runCheckMs
     if (size !== undefined) return true
@@ -405,6 +420,21 @@ export class ArchiveWriter {
       location: target.locate(),
     })
     return false
+  }
+
+  /** Another writer may have begun the same timeline, with uploads that arrived too late to be seen. */
+  #reportEarlierStart(tenure: Tenure, { lastGap }: Tip): void {
+    const { logger, target } = this.#options
+    const { start, manifest } = tenure.run
+    tenure.isNew = false
+    if (lastGap === undefined || lastGap.after.index >= start.index) return
+    this.#gaps++
+    logger.warn('the continuous backup has a gap, because two members started its timeline', {
+      location: target.locate(),
+      timeline: manifest.timeline,
+      revision: lastGap.before.revision,
+      lastArchivedRevision: lastGap.after.revision,
+    })
   }
 
   /** Segments continue meanwhile, or the log might move on before a large snapshot is stored. */
@@ -451,6 +481,7 @@ export class ArchiveWriter {
   #report(error: unknown): void {
     const { clock, logger } = this.#options
     this.#failures++
+    this.#options.onFailure(error)
     if (this.#closing.aborted || clock.nowMs() < this.#nextFailureLogMs) return
     this.#nextFailureLogMs = clock.nowMs() + failureLogMs
     logger.error('continuous backup failed', { error, archivedRevision: this.#archived.revision })

@@ -2,7 +2,7 @@ import type { AppliedLog } from '../../store/index.js'
 import { findTip, type Tip, timelineOf } from '../format/index.js'
 import { archiveFolder, parseBaseName, parseRunName } from '../format/names.js'
 import type { Target } from '../target/index.js'
-import { maskToken } from './masked-tokens.js'
+import type { LogReader } from './log-reader.js'
 
 /** Identifies a cluster's history. */
 export interface Bootstrap {
@@ -65,10 +65,11 @@ export async function findOwnTimelines(
 export async function chooseStartingPoint(
   { existing, next }: OwnTimelines,
   log: AppliedLog,
+  reader: LogReader,
 ): Promise<StartingPoint> {
   let interrupted: TimelineTip | undefined
   for (const each of existing) {
-    const isSame = await hasSameHistory(each.tip, log)
+    const isSame = await hasSameHistory(each.tip, log, reader)
     if (isSame === true) return { kind: 'continue', ...each }
     if (isSame === undefined) interrupted ??= each
   }
@@ -79,28 +80,16 @@ export async function chooseStartingPoint(
 async function hasSameHistory(
   { position, entry }: Tip,
   log: AppliedLog,
+  reader: LogReader,
 ): Promise<boolean | undefined> {
   const { index, term, revision } = position
   const { last } = log
   if (index > last.index || term > last.term || revision > last.revision) return false
   const known = log.positionAt(index)
   if (known !== undefined && (known.term !== term || known.revision !== revision)) return false
-  const own = index === 0 ? undefined : await readOrSkip(log, index - 1, 0)
+  const own = index === 0 ? undefined : await reader.read(index - 1, 0)
   const [first] = own?.entries ?? []
   if (first === undefined) return known === undefined ? undefined : true
   if (first.term !== term) return false
   return entry === undefined || Buffer.compare(entry.data, first.data) === 0
-}
-
-/**
- * Returns entries as they are archived. The WAL can delete a file at any time, so a failed read means
- * that the log has moved on.
- */
-export async function readOrSkip(
-  log: AppliedLog,
-  afterIndex: number,
-  maxBytes: number,
-): ReturnType<AppliedLog['read']> {
-  const read = await log.read(afterIndex, maxBytes).catch(() => undefined)
-  return read && { ...read, entries: read.entries.map(maskToken) }
 }

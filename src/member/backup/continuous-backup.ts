@@ -1,8 +1,8 @@
-import { applyRetention, type BaseManifest } from '../../archive/format/index.js'
+import { applyRetention, type BaseManifest, type Origin } from '../../archive/format/index.js'
 import { ArchiveWriter, type ArchiveWriterOptions } from '../../archive/writer/index.js'
 import { BackgroundTask } from '../../base/background-task.js'
 import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { pause, withDeadline } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -12,7 +12,7 @@ import type { BaseArchive } from './scheduled-backups.js'
 import { currentWriter, gapDelayMs, isPreferred } from './writer-choice.js'
 
 export interface ContinuousBackupOptions
-  extends Omit<ArchiveWriterOptions, 'intervalMs' | 'takeBase'> {
+  extends Omit<ArchiveWriterOptions, 'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure'> {
   readonly takeBase: (signal: AbortSignal) => Promise<unknown>
   readonly configuration: ContinuousBackupConfiguration
   /** The interval between bases. */
@@ -30,6 +30,9 @@ const electionIntervalMs = 1000
 const maxLeaderlessMs = 3000
 /** A member that failed is eligible again once another has written this long without failing. */
 const probationMs = 30_000
+/** Retention reads a whole snapshot, so takeovers and failed writes repeat it only this often. */
+const retentionPauseMs = 10 * 60_000
+const retentionRetryMs = 60_000
 const catchUpTimeoutMs = 300
 /** How long a shutdown waits for the last segments. */
 export const drainTimeoutMs = 3000
@@ -46,6 +49,9 @@ export class ContinuousBackup implements BaseArchive {
   #elections: BackgroundTask | undefined
   #baseRequest = new AbortController()
   #isRetaining = false
+  /** A base that was stored while retention was running. */
+  #pendingBase: Origin | undefined
+  #nextRetentionMs = Number.NEGATIVE_INFINITY
   #hadLeaderMs = 0
   #lackedWriterMs = 0
   /** Since when this member has been stranded with no writer in sight. */
@@ -59,6 +65,8 @@ export class ContinuousBackup implements BaseArchive {
       ...this.#options,
       ...options.configuration,
       takeBase: () => this.#takeBase(),
+      onTakeover: (predecessor) => this.#retainIfDue(predecessor),
+      onFailure: (error) => this.onFailure(error),
     })
   }
 
@@ -84,7 +92,14 @@ export class ContinuousBackup implements BaseArchive {
   onBase(base: BaseManifest): void {
     this.#writer.baseTaken(base)
     this.#baseRequest.abort()
-    if (!this.#isRetaining) void this.#applyRetention(base)
+    if (this.#isRetaining) this.#pendingBase = base
+    else void this.#applyRetention(base)
+  }
+
+  /** Deleting expired files may make room. A target that hangs must not get further calls. */
+  onFailure(error: unknown): void {
+    const { origin } = this.#writer
+    if (origin !== undefined && !hasCode(error, 'backup-unreachable')) this.#retainIfDue(origin)
   }
 
   /** Archives the remaining changes unless another member will, for a bounded time. Idempotent. */
@@ -156,8 +171,13 @@ export class ContinuousBackup implements BaseArchive {
     if (nowMs - this.#strandedMs >= gapDelayMs(nodeId, members)) writer.allowGap()
   }
 
-  async #applyRetention({ timeline, writer }: BaseManifest): Promise<void> {
-    const { target, configuration, everyMs, dateMs, logger } = this.#options
+  #retainIfDue(origin: Origin): void {
+    if (this.#isRetaining || this.#closing.signal.aborted) return
+    if (this.#options.clock.nowMs() >= this.#nextRetentionMs) void this.#applyRetention(origin)
+  }
+
+  async #applyRetention({ timeline, writer }: Origin): Promise<void> {
+    const { target, configuration, everyMs, clock, dateMs, logger } = this.#options
     const { retentionMs } = configuration
     const { signal } = this.#closing
     const origin = { timeline, writer }
@@ -165,15 +185,20 @@ export class ContinuousBackup implements BaseArchive {
     try {
       const nowMs = dateMs()
       const removed = await applyRetention({ target, origin, retentionMs, everyMs, nowMs, signal })
+      this.#nextRetentionMs = clock.nowMs() + retentionPauseMs
       const { snapshots, segments, damaged } = removed
       if (damaged.length > 0) logger.warn('found damaged snapshots in the backup', { damaged })
       if (snapshots.length + segments > 0) {
         logger.info('removed expired backups', { snapshots: snapshots.length, segments })
       }
     } catch (error) {
+      this.#nextRetentionMs = clock.nowMs() + retentionRetryMs
       if (!signal.aborted) logger.warn('failed to remove expired backups', { error })
     } finally {
       this.#isRetaining = false
     }
+    const pending = this.#pendingBase
+    this.#pendingBase = undefined
+    if (pending !== undefined && !signal.aborted) void this.#applyRetention(pending)
   }
 }

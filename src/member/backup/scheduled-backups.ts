@@ -42,6 +42,7 @@ export interface BaseArchive {
   /** Awaited between the verification of a snapshot and the upload of its manifest. */
   beforeManifest(position: Position): Promise<void>
   onBase(base: BaseManifest): void
+  onFailure?(error: unknown): void
 }
 
 export interface ScheduledBackupsOptions {
@@ -169,6 +170,7 @@ export class ScheduledBackups {
     } catch (error) {
       if (this.#closing.signal.aborted) return
       work.isBackupFailing = true
+      this.#options.archive?.onFailure?.(error)
       const lastBackup = work.lastBackupMs && new Date(work.lastBackupMs).toISOString()
       logger.error('backup failed', { error, lastBackup: lastBackup ?? 'none' })
     }

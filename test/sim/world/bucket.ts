@@ -40,6 +40,8 @@ export class SimulatedBucket {
   conditions = reliableBucket
   /** Whether all of a machine's requests fail. */
   isUnreachable: (machine: string) => boolean = () => false
+  /** Whether a change is rejected, as an upload is if the bucket is full. */
+  rejects: (change: 'put' | 'delete', name: string) => boolean = () => false
   /** Called after an upload or deletion has changed {@link objects}. */
   onChange: (change: 'put' | 'delete', name: string) => void = () => {}
   readonly #clock: Clock
@@ -52,7 +54,7 @@ export class SimulatedBucket {
 
   /** Returns the target of a process. */
   connect(machine: string, process: SimulatedProcess): Target {
-    return targetOf(this.objects, {
+    const target = targetOf(this.objects, {
       send: (effect, options) => this.#send(machine, process, effect, options),
       put: (name, contents) => {
         this.#store(name, contents)
@@ -62,6 +64,12 @@ export class SimulatedBucket {
         if (this.objects.delete(name)) this.onChange('delete', name)
       },
     })
+    const rejected = () => Promise.reject(new MetastoreError('backup-failed', 'rejected'))
+    return {
+      ...target,
+      put: (...args) => (this.rejects('put', args[0]) ? rejected() : target.put(...args)),
+      delete: (...args) => (this.rejects('delete', args[0]) ? rejected() : target.delete(...args)),
+    }
   }
 
   #store(name: string, contents: Buffer): void {
