@@ -96,7 +96,8 @@ test('a target that hangs holds neither the snapshot nor the shutdown', async ()
       state = 'closed'
     }
   }
-  const hung = { ...files, open: async () => ({ write: () => new Promise(() => {}) }) }
+  const file = { write: () => new Promise(() => {}), close: async () => {} }
+  const hung = { ...files, open: async () => file }
   const overrides = { directory: folder.path, files: hung, clock }
   const { backups } = await startBackups(folder.path, 1n, snapshot, overrides)
   await waitFor('the snapshot is open', () => state === 'open')
