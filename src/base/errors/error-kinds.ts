@@ -28,6 +28,7 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   // As in Go: the certificate may be replaced, or the next server may have a valid one.
   'tls-failed': 'unavailable',
   'connection-lost': 'unavailable',
+  'backup-unreachable': 'unavailable',
   'request-canceled': 'temporary',
   'watch-canceled': 'temporary',
   'context-canceled': 'temporary',
@@ -127,7 +128,6 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   'disk-failed': 'final',
   'backup-not-found': 'final',
   'backup-denied': 'final',
-  'backup-unreachable': 'temporary',
   'backup-failed': 'final',
   'invariant-violated': 'final',
   'address-unusable': 'final',
