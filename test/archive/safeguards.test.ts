@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { readOrSkip } from '../../src/archive/writer/starting-point.js'
+import { LogReader } from '../../src/archive/writer/log-reader.js'
 import { readWholeFile, replaceFile } from '../../src/base/disk/file-system.js'
 import { backupFiles } from '../../src/member/backup/backup-files.js'
 import type { AppliedLog } from '../../src/store/index.js'
@@ -19,7 +19,7 @@ test('archived entries hold no password or token', async () => {
   await store.auth.change({ userAdd: AuthUserAddRequest.create(unused) })
   const { token } = await store.auth.authenticate({ name: 'root', password: 'secret' })
 
-  const read = await readOrSkip(store.appliedLog as AppliedLog, 0, 2 ** 20)
+  const read = await new LogReader(store.appliedLog as AppliedLog).read(0, 2 ** 20)
   const commands = read?.entries.map(({ data }) => Buffer.from(data)) ?? []
   expect(Command.decode(commands.at(-1) as Buffer).grantToken?.user).toBe('root')
   const secrets = ['secret', 'unused', token.split('.')[0] as string]
