@@ -18,6 +18,7 @@ const addedFields: Record<string, readonly string[]> = {
     'mayUseReservedPrefix',
     'requiredVersion',
   ],
+  MemberStatus: ['archive'],
   Partition: ['impaired', 'isOffline', 'isUnderReplicated'],
   PeerAcknowledgement: ['protocolVersion'],
   PeerClusterRequest: ['membershipId'],

@@ -88,7 +88,7 @@ export interface MemberStatus {
   status: StatusResponse | undefined
   certificates: readonly CertificateStatus[]
   backups: BackupStatus | undefined
-  archive: ArchiveStatus | undefined
+  archive?: ArchiveStatus | undefined
 }
 
 export const MemberStatus: MessageCodec<MemberStatus> = {
