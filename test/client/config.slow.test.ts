@@ -254,6 +254,21 @@ describe('the cache file', () => {
     expect(errors.at(-1)).toContain('cannot write the cache file')
   })
 
+  test.each([
+    ['keeps', 'db:\n  host: mine\n'],
+    ['keeps', '{"format":1,"db":{}}'],
+    ['replaces', ''],
+    ['replaces', '\0\0\0'],
+    ['replaces', '{"form'],
+    ['replaces', '{\n  "format": 1,\n  "sha256": "ab'],
+  ])('%s a file that holds %j', async (action, text) => {
+    const { client, options, errors, cacheFile } = await withCache()
+    await writeFile(cacheFile, text)
+    await (await client.config('', Pool, options)).close()
+    expect((await readFile(cacheFile, 'utf8')) === text).toBe(action === 'keeps')
+    expect(errors.at(-1)).toContain(action === 'keeps' ? 'not a metastore cache' : 'damaged')
+  })
+
   test('can be shared', async () => {
     const { client, options, errors, cacheFile } = await withCache()
     const configs = await Promise.all([1, 2, 3, 4].map(() => client.config('', Pool, options)))

@@ -25,6 +25,7 @@ export class SnapshotCache {
   #pending: PrefixSnapshot | undefined
   #writing: Promise<void> | undefined
   #hasFailed = false
+  #mayReplace = false
 
   constructor(path: string, prefixes: readonly Buffer[], onError: (error: Error) => void) {
     this.#path = resolve(path)
@@ -39,10 +40,10 @@ export class SnapshotCache {
 
   async read(): Promise<PrefixSnapshot | undefined> {
     try {
-      if (!(await stat(this.#path)).isFile()) throw new Error('it is not a regular file')
-      return decode(await readFile(this.#path, 'utf8'), this.#prefixes)
+      const text = await readCacheText(this.#path)
+      return text === undefined ? undefined : decode(text, this.#prefixes)
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.reportIgnored(error)
+      this.reportIgnored(error)
       return undefined
     }
   }
@@ -65,6 +66,9 @@ export class SnapshotCache {
     for (let snapshot = this.#pending; snapshot !== undefined; snapshot = this.#pending) {
       this.#pending = undefined
       try {
+        // A mistaken path, such as the service's own settings file, must not destroy that file.
+        if (!this.#mayReplace) await readCacheText(this.#path)
+        this.#mayReplace = true
         await systemFileSystem.makeDirectory(dirname(this.#path))
         await publishFile(this.#path, encode(snapshot, this.#prefixes), { mode: 0o600 })
         this.#hasFailed = false
@@ -79,6 +83,24 @@ export class SnapshotCache {
   #report(action: string, cause: unknown): void {
     const message = `${action} the cache file ${quote(this.#path)}: ${messageOf(cause)}`
     this.#onError(configurationError(message, cause))
+  }
+}
+
+/**
+ * Returns undefined if the file is missing.
+ * @throws unless it is a cache, or what truncation, zeroing or an edit left of one
+ */
+async function readCacheText(path: string): Promise<string | undefined> {
+  try {
+    if (!(await stat(path)).isFile()) throw new Error('it is not a regular file')
+    const text = await readFile(path, 'utf8')
+    const start = text.replace(/[\s\0]+/g, '').replace(/\d+/, '1')
+    const header = '{"format":1,"sha256":"'
+    if (header.startsWith(start.slice(0, header.length))) return text
+    throw new Error('it is not a metastore cache; delete it or choose another path')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw error
   }
 }
 
