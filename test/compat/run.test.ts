@@ -118,3 +118,21 @@ test('with etcd: exit codes, and a restart of a service behind a shell', async (
   await client.put('web/db/host', 'two')
   await wrapped.serves('two')
 })
+
+test('with no keys, a program starts from a cache that has some, and ignores a damaged one', async () => {
+  await using folder = await temporaryFolder('run')
+  await using etcd = await startEtcd({ dataDirectory: `${folder.path}/etcd` })
+  await using client = connect(etcd.endpoint)
+  const cache = `${folder.path}/cache`
+  const args = runArguments(
+    [etcd.endpoint],
+    ['--cache-file', cache, '--', 'sh', '-c', 'echo "[$DB_HOST]"'],
+  )
+  const run = async () => (await StartedProcess.run({ command: process.execPath, args })).output
+  await client.put('web/db/host', 'one')
+  await run()
+  await client.deletePrefix('web/')
+  expect(await run()).toContain('[one]')
+  writeFileSync(cache, '')
+  expect(await run()).toContain('[]')
+})

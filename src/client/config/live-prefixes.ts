@@ -32,8 +32,9 @@ export interface LivePrefixesOptions {
   /**
    * Receives each snapshot that differs from the one before, never concurrently. It throws to
    * reject the snapshot, which then is not cached.
+   * @param fallback what a rejection leaves in use: the last accepted snapshot, or else the cache
    */
-  accept(snapshot: PrefixSnapshot): unknown
+  accept(snapshot: PrefixSnapshot, fallback?: PrefixSnapshot): unknown
   /** Called when a snapshot has been accepted, or found unchanged at another revision. */
   onCurrent?(snapshot: PrefixSnapshot): void
   /** Receives rejections, cache failures and failed reloads, but not outages. */
@@ -174,13 +175,13 @@ export class LivePrefixes {
 
   async #offer(snapshot: PrefixSnapshot): Promise<void> {
     // The old cache is read before it can be replaced.
-    if (this.#accepted === undefined) await this.#cached
+    const fallback = this.#accepted ?? (await this.#cached)
     if (this.#closed.aborted) return
     if (this.#rejected && hasSameContents(snapshot, this.#rejected.snapshot)) return
     const isNew = this.#accepted === undefined || !hasSameContents(snapshot, this.#accepted)
     const wasRejected = this.#rejected !== undefined
     try {
-      if (isNew || wasRejected) await this.#options.accept(snapshot)
+      if (isNew || wasRejected) await this.#options.accept(snapshot, fallback)
     } catch (error) {
       this.#rejected = { snapshot, error }
       if (!(await this.#useCache())) this.#stop(error)

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import { constants } from 'node:os'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
@@ -62,18 +61,18 @@ export async function runProgram(command: Subcommand, process: CommandProcess): 
     })
   }
 
-  const environmentOf = (snapshot: PrefixSnapshot): Environment => {
+  const environmentOf = (snapshot: PrefixSnapshot, fallback?: PrefixSnapshot): Environment => {
     const layers = layersOf(snapshot, prefixes)
     // Losing every key is more likely a mistaken delete, or an empty replacement cluster, than a wish.
-    const hadKeys = isStarted || (!snapshot.fromCache && existsSync(cacheFile ?? ''))
+    const hadKeys = fallback !== undefined && !layersOf(fallback, prefixes).every(isEmpty)
     if (hadKeys && layers.every(isEmpty)) {
       throw new Error(`no keys under ${prefixes.map(quote).join(', ')}`)
     }
     return buildEnvironment(layers, options)
   }
-  const accept = (snapshot: PrefixSnapshot): void => {
+  const accept = (snapshot: PrefixSnapshot, fallback?: PrefixSnapshot): void => {
     try {
-      supervisor.offer(environmentOf(snapshot))
+      supervisor.offer(environmentOf(snapshot, fallback))
     } catch (error) {
       supervisor.withdraw()
       throw error
