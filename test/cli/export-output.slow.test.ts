@@ -119,3 +119,10 @@ test('a command that hangs is killed at the timeout', async () => {
   await clock.advance(30_000)
   expect(await outcome).toContain('--reload timed out after 30 s')
 })
+
+test('does not blank a file when only folder markers are left', async () => {
+  const { run, put, path, list } = await start()
+  await put('a/db/', '')
+  expect((await run('a/', '--format', 'env', '--output', path('out'))).err).toContain('no keys')
+  expect(list()).toEqual([])
+})

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { buildEnvironment } from '../../src/cli/commands/run/environment.js'
+import { buildEnvironment, layersOf } from '../../src/cli/commands/run/environment.js'
 import { Supervisor } from '../../src/cli/commands/run/supervisor.js'
 import { loadsCode } from '../../src/cli/commands/run/unsafe-variables.js'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
@@ -19,6 +19,15 @@ test('arguments after -- are untouched, and flags repeat', () => {
   ]) {
     expect(() => parse(['run', '--prefix', 'a/', ...words])).toThrow('put -- before')
   }
+})
+
+test('folder markers and the keys of a longer prefix are left out of a layer', () => {
+  const stored = (...keys) => keys.map((key) => ({ key: Buffer.from(key), value: Buffer.alloc(0) }))
+  const layers = [stored('é/', 'é/2/port', 'é/db/', 'é/db/host'), stored('é/2/port')]
+  const names = layersOf({ layers }, ['é/', 'é/2/']).map(({ entries }) =>
+    entries.map(([key]) => key),
+  )
+  expect(names).toEqual([['db/host'], ['port']])
 })
 
 /** Each layer has the prefix `p/`. */

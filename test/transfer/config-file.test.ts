@@ -44,12 +44,12 @@ test.each([
 })
 
 test.each([
-  ['nested-json', { a: '', 'a/b': '', 'c/': '' }, /"p\/a", "p\/a\/b": .*; "p\/c\/": .*empty/],
+  ['nested-json', { a: '', 'a/b': '', 'c/': 'x' }, /"p\/a", "p\/a\/b": .*; "p\/c\/": .*empty/],
   ['nested-json', { a: '{"b":1,"b":2}' }, /"p\/a": .*duplicate/],
   ['nested-yaml', { a: '["\\ud800"]' }, /"p\/a": .*surrogate/],
   ['nested-yaml', { a: `${'['.repeat(64)}${']'.repeat(64)}` }, /"p\/a": nesting/],
   ['toml', { a: 'null', b: '[{"c":null}]' }, /"p\/a", "p\/b": TOML has no null/],
-  ['properties', { '': '', a: '\0' }, /"p\/a": binary.*; "p\/": .*empty/],
+  ['properties', { '': 'x', a: '\0' }, /"p\/a": binary.*; "p\/": .*empty/],
   ['properties', { 'a.b': '', 'a/b': '' }, /"p\/a.b", "p\/a\/b": .*collide as a\.b/],
   ['env', { 'a-b': '', 'a/b': '', c: '"\\u0000"' }, /"p\/a-b", "p\/a\/b": .*A_B; "p\/c": .*NUL/],
   ['env', { optind: 'a[$(date)]', seconds: '5' }, /env: "p\/optind": .*as code$/],
@@ -88,3 +88,11 @@ test('a typed round trip keeps names that contain "/" or are empty', async () =>
   expect(warnings).toEqual([])
   expect(JSON.parse(text)).toEqual(tree)
 })
+
+test.each(['env', 'properties', 'toml'] as const)(
+  '%s leaves out folder markers',
+  async (format) => {
+    const withMarkers = Object.entries({ '': '', 'db/': '', 'db/host': '' })
+    expect(await exported(format, withMarkers)).toEqual(await exported(format, [['db/host', '']]))
+  },
+)

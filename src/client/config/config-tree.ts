@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import {
   describeProblems,
+  isFolderMarker,
   maxKeyDepth,
   nestKeys,
   parseSetting,
@@ -51,8 +52,7 @@ export function settingsOf(
       const key = keys.decode(stored)
       if (!isUtf8(stored))
         throw new UnreadableValueError(key, revision, 'the key is not valid UTF-8')
-      const isFolderMarker = bytes.length === 0 && key.endsWith('/')
-      if (isFolderMarker || nested.some((other) => key.startsWith(other))) continue
+      if (isFolderMarker(key, bytes) || nested.some((other) => key.startsWith(other))) continue
       const setting = { key, name: key.slice(prefix.length), bytes, revision, primitive: undefined }
       knownSettings.set(entry, setting)
       settings.push(setting)

@@ -1,6 +1,6 @@
 // Writes keys as an ordinary configuration file, for programs that know nothing of metastore.
 
-import { describeProblems, type KeyProblem } from '../keys/index.js'
+import { describeProblems, isFolderMarker, type KeyProblem } from '../keys/index.js'
 import type { ByteString, StoredEntry } from '../stored-entry.js'
 import { decodeUtf8 } from '../utf8.js'
 import { writeEnv } from './env-writer.js'
@@ -49,6 +49,7 @@ export async function writeConfigFile(
     warn: (reason, ...keys) => warnings.push({ keys, reason }),
   }
   for (const entry of entries) {
+    if (isFolderMarker(entry.key, entry.value)) continue
     const name = entry.key.slice(prefix.length)
     const [key, value] = [decodeUtf8(name), decodeUtf8(entry.value)]
     if (key === undefined || value === undefined || key.includes('\0') || value.includes('\0')) {

@@ -2,6 +2,13 @@
 // loads no parser.
 
 export { describeProblems, type KeyProblem } from './key-problems.js'
-export { type KeyTree, maxKeyDepth, nestKeys, setField, toObject } from './key-tree.js'
+export {
+  isFolderMarker,
+  type KeyTree,
+  maxKeyDepth,
+  nestKeys,
+  setField,
+  toObject,
+} from './key-tree.js'
 export { parseSetting } from './setting-value.js'
 export { untypedText, variableNames } from './variables.js'

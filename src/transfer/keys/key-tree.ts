@@ -73,3 +73,8 @@ export function setField(object: Record<string, unknown>, name: string, value: u
     Object.defineProperty(object, name, attributes)
   } else object[name] = value
 }
+
+/** Consul stores a folder as an empty value whose key ends with `/`. It is not a setting. */
+export function isFolderMarker(key: string, value: string | Uint8Array): boolean {
+  return value.length === 0 && key.endsWith('/')
+}

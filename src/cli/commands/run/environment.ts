@@ -1,6 +1,8 @@
 import { isUtf8 } from 'node:buffer'
+import type { PrefixSnapshot } from '../../../client/index.js'
 import {
   describeProblems,
+  isFolderMarker,
   type KeyProblem,
   untypedText,
   variableNames,
@@ -22,6 +24,19 @@ const pointerBytes = 8
 export interface Layer {
   readonly prefix: string
   readonly entries: readonly (readonly [key: string, value: Buffer])[]
+}
+
+/** Selects keys as `client.config` does: one under several prefixes belongs to the longest. */
+export function layersOf({ layers }: PrefixSnapshot, prefixes: readonly string[]): Layer[] {
+  return prefixes.map((prefix, index) => {
+    const nested = prefixes.filter((other) => other !== prefix && other.startsWith(prefix))
+    const entries = (layers[index] ?? []).flatMap(({ key: stored, value }) => {
+      const key = stored.toString()
+      if (isFolderMarker(key, value) || nested.some((other) => key.startsWith(other))) return []
+      return [[key.slice(prefix.length), value] as const]
+    })
+    return { prefix, entries }
+  })
 }
 
 export interface EnvironmentOptions {

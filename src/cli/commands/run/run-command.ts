@@ -9,7 +9,7 @@ import { valuesOf } from '../../parsing/repeatable-flags.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../client-flags.js'
 import { ChildProgram, exitCodeOf } from './child-program.js'
-import { buildEnvironment, type Layer } from './environment.js'
+import { buildEnvironment, type Layer, layersOf } from './environment.js'
 import { type Environment, type OnChange, Supervisor } from './supervisor.js'
 
 const defaultKillTimeoutMs = 10_000
@@ -111,16 +111,6 @@ export async function runProgram(command: Subcommand, process: CommandProcess): 
       await live?.close()
     }
   })
-}
-
-function layersOf({ layers }: PrefixSnapshot, prefixes: readonly string[]): Layer[] {
-  return prefixes.map((prefix, index) => ({
-    prefix,
-    entries: (layers[index] ?? []).map(({ key, value }) => [
-      key.toString('utf8', Buffer.byteLength(prefix)),
-      value,
-    ]),
-  }))
 }
 
 function isEmpty({ entries }: Layer): boolean {

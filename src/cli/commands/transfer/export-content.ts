@@ -11,6 +11,7 @@ import {
   isTransferred,
   type StoredEntry,
 } from '../../../transfer/index.js'
+import { isFolderMarker } from '../../../transfer/keys/index.js'
 import type { Subcommand } from '../../parsing/command-definition.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { configFileText, exportFormatOf } from './export-format.js'
@@ -52,7 +53,10 @@ export class ExportContent {
   async render({ entries: stored, revision }: Keys): Promise<Rendering> {
     const { prefix } = this
     const format = this.#format
-    const entries = stored.filter(({ key }) => isTransferred(key, prefix))
+    const entries = stored.filter(
+      ({ key, value }) =>
+        isTransferred(key, prefix) && !(isConfigFormat(format) && isFolderMarker(key, value)),
+    )
     const [first] = entries
     if (first === undefined) {
       const name = quote(this.#command.operands[0] ?? '')

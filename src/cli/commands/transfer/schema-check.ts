@@ -6,7 +6,13 @@ import type { ErrorObject, ValidateFunction } from 'ajv'
 import { fromByteString } from '../../../base/encoding/bytes.js'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { type ByteString, isTransferred } from '../../../transfer/index.js'
-import { describeProblems, nestKeys, parseSetting, toObject } from '../../../transfer/keys/index.js'
+import {
+  describeProblems,
+  isFolderMarker,
+  nestKeys,
+  parseSetting,
+  toObject,
+} from '../../../transfer/keys/index.js'
 
 export interface CheckedEntry {
   readonly key: ByteString
@@ -30,8 +36,7 @@ export function schemaProblems(
   const leaves = new Map<string, CheckedEntry>()
   for (const entry of new Map(entries.map((each) => [each.key, each])).values()) {
     const { key, value } = entry
-    const isFolderMarker = value === '' && key.endsWith('/')
-    if (isFolderMarker || !isTransferred(key, prefix)) continue
+    if (isFolderMarker(key, value) || !isTransferred(key, prefix)) continue
     if (!isUtf8(fromByteString(key))) return [`${placeOf(entry)}${quote(key)} is not valid UTF-8`]
     leaves.set(textOf(key.slice(prefix.length)), entry)
   }
