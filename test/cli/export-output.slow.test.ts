@@ -126,3 +126,14 @@ test('does not blank a file when only folder markers are left', async () => {
   expect((await run('a/', '--format', 'env', '--output', path('out'))).err).toContain('no keys')
   expect(list()).toEqual([])
 })
+
+test('requires a format for a file whose name rules out the default', async () => {
+  const { run, put, path, list } = await start()
+  await put('a/x', '1')
+  for (const name of ['.env', '.env.local', 'nginx.conf', 'app.YML']) {
+    expect((await run('a/', '--output', path(name))).err).toContain('requires --format')
+  }
+  await run('a/', '--output', path('a.json'))
+  await run('a/', '--output', path('a.yaml'), '--yaml')
+  expect(list()).toEqual(['a.json', 'a.yaml'])
+})

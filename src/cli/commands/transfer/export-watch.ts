@@ -1,7 +1,8 @@
 // `metastore export` with `--output`, `--watch` or `--format raw`.
 
-import { resolve } from 'node:path'
+import { basename, resolve } from 'node:path'
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
+import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../../../base/errors/errors.js'
 import { systemClock as clock, pause } from '../../../base/time/clock.js'
 import { isOutage, LivePrefixes, type RemoteStore } from '../../../client/index.js'
@@ -22,6 +23,7 @@ const reconnectMs = 1000
 const reloadGraceMs = 5000
 
 const fileFlags = ['output', 'watch', 'check', 'reload']
+const settingsFileName = /^\.env\.|\.(?:env|properties|toml|ya?ml|conf|cfg|ini|xml)$/i
 
 /** Runs `metastore export`, and leaves an export of a prefix to standard output to `runExport`. */
 export async function routeExport(command: Subcommand, process: CommandProcess): Promise<number> {
@@ -83,6 +85,12 @@ async function exportToFile(
   const formatFlags = new Map([...flags].filter(([name]) => name !== 'json'))
   const source = new ExportContent({ ...command, flags: formatFlags }, process.stderr)
   await file.locate()
+  // The default format would replace a program's settings with a file that it cannot read.
+  if (!flags.has('format') && !flags.has('yaml') && settingsFileName.test(basename(file.path))) {
+    throw configurationError(
+      `--output ${quote(file.path)} requires --format, such as env, nested-yaml or raw, because the default is a JSON export file`,
+    )
+  }
   // Until this runs, a signal can end the process at once: there is no temporary file.
   const update = async (from: { keys: Keys } | { store: RemoteStore }) => {
     let keys = 'keys' in from ? from.keys : undefined
