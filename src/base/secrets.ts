@@ -55,6 +55,7 @@ interface Span {
 const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{},:]|[^ \t\r\n"[\]{},:]+/gs
 const pairNames = /^"(?:name|key)"$/
 const settingNames = /^([ \t]*)(?:export |- )?["']?([\w.-]{1,200})["']?[ \t]*[=:][ \t]*/gm
+const parameterNames = /[?&;"' ]([\w.-]{1,200})=(?!=)/g
 const privateKeys = /-----BEGIN [A-Z\d ]{0,40}PRIVATE KEY.*?(?:-----END [A-Z\d ]{0,60}-----|$)/dgs
 const urlPasswords = /:\/\/[^ \t\r\n/:"]*:([^ \t\r\n/"]+)@/dg
 
@@ -122,6 +123,29 @@ function* jsonPairSecrets(text: string): Generator<Span> {
   }
 }
 
+/** Finds `password=x` within a line, as in a URL's query or a connection string. */
+function* parameterSecrets(text: string): Generator<Span> {
+  const value = /'[^'"\r\n]*'|(?:[^ \t\r\n&;"\\]+|\\.){1,1000}/y
+  let end = 0
+  for (const { 0: head, 1: name = '', index } of text.matchAll(parameterNames)) {
+    if (index < end || !looksSecret(name)) continue
+    const start = index + head.length
+    value.lastIndex = start
+    if (!value.test(text)) continue
+    end = value.lastIndex
+    yield { start, end, name }
+  }
+}
+
+/** Returns the text in a JSON string, which is how `import --typed` stores text. */
+function unquoted(value: string): string | undefined {
+  try {
+    return value.startsWith('"') ? JSON.parse(value) : undefined
+  } catch {
+    return undefined
+  }
+}
+
 function* matchedSecrets(text: string, pattern: RegExp): Generator<Span> {
   for (const { indices } of text.matchAll(pattern)) {
     const [start, end] = indices?.at(-1) ?? [0, 0]
@@ -132,9 +156,29 @@ function* matchedSecrets(text: string, pattern: RegExp): Generator<Span> {
 /** Returns a value's secrets in order, with overlapping ones merged. */
 function findSecrets(key: string, value: string): Span[] {
   if (looksSecret(key)) return [{ start: 0, end: value.length, name: '' }]
+  const text = unquoted(value)
+  if (text === undefined) return secretsInText(key, value)
+  // Converts ascending offsets in the text to offsets in its JSON spelling.
+  let [inText, inValue] = [0, 1]
+  const spelled = (offset: number): number => {
+    for (; inText < offset; inText++) {
+      if (value[inValue] !== '\\') inValue++
+      else inValue += value[inValue + 1] === 'u' ? 6 : 2
+    }
+    return inValue
+  }
+  return secretsInText(key, text).map(({ start, end, name }) => ({
+    start: spelled(start),
+    end: spelled(end),
+    name,
+  }))
+}
+
+function secretsInText(key: string, value: string): Span[] {
   const isJson = /^(?:\ufeff|\xef\xbb\xbf)?\s*(?:\{|\[\s*[^\sa-zA-Z])/.test(value)
   const found = [
     ...(isJson ? [...jsonSecrets(key, value), ...jsonPairSecrets(value)] : settingSecrets(value)),
+    ...parameterSecrets(value),
     ...matchedSecrets(value, privateKeys),
     ...matchedSecrets(value, urlPasswords),
   ]
