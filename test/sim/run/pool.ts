@@ -71,6 +71,8 @@ function lost(seed: number): SeedResult {
     membersChanged: 0,
     hashesCompared: 0,
     backups: 0,
+    restores: 0,
+    gaps: 0,
     infosChecked: 0,
     rollbacks: 0,
     simulatedMs: 0,
