@@ -20,6 +20,8 @@ export default defineConfig({
     pool: 'forks',
     // Reloading Vitest and the sources for each file takes longer than running most files.
     isolate: false,
+    // Keeps transformed modules between runs, keyed by their contents. `npm ci` clears the cache.
+    experimental: { fsModuleCache: true },
     maxWorkers: availableParallelism(),
     testTimeout: 120_000 * Math.max(1, effort),
     // Hooks also start members, which can be slow on a busy machine.

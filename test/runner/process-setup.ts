@@ -10,6 +10,8 @@ const marker = 'METASTORE_TEST_PROCESS'
 
 if (process.env[marker] !== String(process.pid)) {
   process.env[marker] = String(process.pid)
+  // Every child process would parse these certificates, which takes longer than starting Node.
+  delete process.env.NODE_EXTRA_CA_CERTS
   endOrderly()
   chooseSeed()
   compareBytesAtOnce()

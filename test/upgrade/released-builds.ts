@@ -38,7 +38,8 @@ async function buildUnlessCached(commit: string): Promise<string> {
     await run(projectRoot, 'git', 'archive', '--output', archive, commit)
     await run(checkout, 'tar', '-xf', archive)
     await run(checkout, 'npm', 'ci', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund')
-    await run(checkout, 'npm', 'run', 'build')
+    // In releases with a `prepare` script, `npm ci` has built already.
+    if (!existsSync(join(checkout, 'dist', 'main.js'))) await run(checkout, 'npm', 'run', 'build')
     await rename(checkout, folder).catch((error: unknown) => {
       // Another process may have finished the same build first.
       if (!existsSync(folder)) throw error
