@@ -2,7 +2,7 @@
 # The job runner of .ci/run and .ci/extended. A script declares its jobs, then calls `run_jobs "$@"`.
 
 names=()
-declare -A commands=() packages=() in_background=()
+declare -A commands=() packages=() in_background=() partners=()
 
 # The packages of the jobs that use etcd and other clients.
 etcd_tools=(etcd-server etcd-client nghttp2-client curl python3-etcd3gw)
@@ -21,6 +21,12 @@ background_job() {
   in_background[$1]=true
 }
 
+# Like `job`, but runs at the same time as the previous `job`. Each of the two should need about one core.
+paired_job() {
+  partners[$1]=${names[-1]}
+  job "$@"
+}
+
 # on_node VERSION COMMAND...: runs the command with a Node version from .ci/install-runtimes.
 on_node() {
   PATH="$PWD/.runtimes/node-$1/bin:$PATH" "${@:2}"
@@ -31,6 +37,10 @@ usage() {
   echo "usage: $0 [--parallel] [JOB...]"
   echo 'Runs the named jobs, or all of them. --parallel starts them all at once, and needs about two cores per job.'
   for name in "${names[@]}"; do printf '  %-12s %s\n' "$name" "${commands[$name]}"; done
+}
+
+is_selected() {
+  [[ -n $1 && " ${selected[*]} " == *" $1 "* ]]
 }
 
 # Sets `selected` and `parallel`.
@@ -45,7 +55,7 @@ parse_arguments() {
           { echo "unknown job \"$argument\"" && usage; } >&2
           exit 2
         fi
-        [[ " ${selected[*]} " == *" $argument "* ]] || selected+=("$argument")
+        is_selected "$argument" || selected+=("$argument")
         ;;
     esac
   done
@@ -109,17 +119,26 @@ run_jobs() {
 
   # Jobs that overlap print their output at the end, so that it is not interleaved.
   local overlapping=() serial=() status=0
+  local -A beside=()
   for name in "${selected[@]}"; do
     if ((${#selected[@]} > 1)) && [[ $parallel == true || -n ${in_background[$name]-} ]]; then
       overlapping+=("$name")
       start_job "$name" &>"$results/$name.log"
+    elif is_selected "${partners[$name]-}"; then
+      overlapping+=("$name")
+      beside[${partners[$name]}]=$name
     else
       serial+=("$name")
     fi
   done
   for name in "${serial[@]}"; do
     start_job "$name"
-    wait $! || true
+    local started=($!) partner=${beside[$name]-}
+    if [[ -n $partner ]]; then
+      start_job "$partner" &>"$results/$partner.log"
+      started+=($!)
+    fi
+    wait "${started[@]}" || true
   done
   wait
   for name in "${overlapping[@]}"; do cat "$results/$name.log"; done

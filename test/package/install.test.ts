@@ -47,7 +47,10 @@ async function expectGlobalInstall([command, ...args]: string[]): Promise<void> 
   await expectServesOnEveryNode(project, join(project.path, 'global', 'bin', 'metastore'))
 }
 
-const installs = (['tarball', 'gitUrl'] as const).flatMap((kind) => {
+// An install from git fetches the build tools and builds the package, as `npm ci` does in any scope.
+const sources = coreOnly ? (['tarball'] as const) : (['tarball', 'gitUrl'] as const)
+
+const installs = sources.flatMap((kind) => {
   const source = inject(kind)
   const isGit = kind === 'gitUrl'
   const builds = ['classic-level', 'protobufjs', ...(isGit ? [`metastore-server@${source}`] : [])]
@@ -62,13 +65,13 @@ const installs = (['tarball', 'gitUrl'] as const).flatMap((kind) => {
     ['yarn 1', false, ['node', yarn1, 'add']],
     ['yarn 1', true, ['node', yarn1, 'global', 'add']],
   ]
-  // Every install from git builds the package, so the core scope has only the first.
   return commands
-    .slice(0, isGit && coreOnly ? 1 : undefined)
+    .filter(([tool]) => !coreOnly || tool === 'npm')
     .map(([tool, isGlobal, command]) => ({ tool, kind, isGlobal, command: [...command, source] }))
 })
 
 for (const group of [['yarn 1'], ['npm', 'pnpm']]) {
+  if (!installs.some(({ tool }) => group.includes(tool))) continue
   // Two yarn 1 processes corrupt each other's entries in the cache that they share.
   const concurrent = !group.includes('yarn 1')
 

@@ -1,5 +1,5 @@
 /**
- * Whether METASTORE_TEST_SCOPE is `core`, as in `.ci/run`. The package and upgrade suites
+ * Whether METASTORE_TEST_SCOPE is `core`, as in `.ci/run`. The package, upgrade and compat suites
  * then run only their most important cases, and leave the rest to `.ci/extended`.
  */
 export const coreOnly: boolean = readScope(process.env.METASTORE_TEST_SCOPE ?? 'all') === 'core'

@@ -1,4 +1,5 @@
 import { type EngineName, engineNames } from '../../support/member-process.js'
+import { coreOnly } from '../../support/scope.js'
 
 /** The size of the run. The default is a short run of 5,000 operations per engine. */
 export interface DifferentialSettings {
@@ -17,7 +18,7 @@ export interface DifferentialSettings {
 export function readSettings(environment: NodeJS.ProcessEnv): DifferentialSettings {
   const read = (name: string) => environment[`METASTORE_DIFFERENTIAL_${name}`]
   const seed = read('SEED')
-  const seedCount = Number(read('SEEDS') ?? 20)
+  const seedCount = Number(read('SEEDS') ?? (coreOnly ? 8 : 20))
   const engine = read('ENGINE')
   return {
     seeds:
