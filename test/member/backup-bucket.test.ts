@@ -1,7 +1,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { WorkCounts } from '../../src/api/http/index.js'
-import { decodeBase, encodeBase } from '../../src/archive/format/index.js'
+import { decodeBase, encodeBase, snapshotName } from '../../src/archive/format/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { systemFileSystem as files } from '../../src/base/disk/file-system.js'
 import { ScheduledBackups } from '../../src/member/backup/scheduled-backups.js'
@@ -171,4 +171,31 @@ test("archives that share a directory leave each other's unfinished bases alone"
   await Promise.all([first.idle(), second.idle()])
   expect(await readdir(folder.path)).toEqual(['continuous', part, ...[...names].sort()])
   expect(names.size).toBe(2)
+})
+
+test('an archive in a directory removes only the plain snapshots that it wrote', async () => {
+  await using folder = await temporaryFolder('bucket')
+  await using server = await openStore()
+  await using other = await openStore()
+  await other.store.put({ key: Buffer.from('k'), value: Buffer.from('v') })
+  const directory = folder.path
+  await using plain = await startBackups(directory, 2n, () => other.store.snapshot(), { directory })
+  await plain.idle()
+  for (const name of [snapshotName(1), snapshotName(2), `${snapshotName(3)}.records`]) {
+    await writeFile(`${directory}/${name}`, 'foreign')
+  }
+  const foreign = await readdir(directory)
+  await writeFile(`${directory}/${snapshotName(4)}.1234.part`, 'left by a crash')
+
+  const archive = {
+    clusterId: '1',
+    origin: () => ({ timeline: 'a'.repeat(16), writer: 'b'.repeat(16) }),
+    beforeManifest: () => Promise.reject(new Error('no manifest')),
+  }
+  const snapshot = (options) => server.store.snapshot(options)
+  const overrides = { directory, archive, startMs: 120 * minuteMs }
+  await using writer = await startBackups(directory, 1n, snapshot, overrides)
+  await writer.idle()
+  await writer.next()
+  expect(await readdir(directory)).toEqual([...foreign, expect.stringMatching(/T02-01-.*\.db$/)])
 })

@@ -70,8 +70,8 @@ const checkIntervalMs = 60_000
 /** How long a shutdown waits for a canceled backup, which may be stuck on a network file system. */
 const closeTimeoutMs = 5000
 
-/** How long another cluster's snapshot in a shared directory may take to get its base manifest. */
-const maxPendingBaseMs = 60 * 60_000
+/** When another process's temporary file in a shared directory counts as left by a crash. */
+const abandonedAfterMs = 60 * 60_000
 
 /**
  * Whether this member should write the backup. Followers are preferred, in ID order, because all
@@ -337,19 +337,21 @@ export class ScheduledBackups {
     const protectedNames = new Set([...bases].flatMap((name) => [name, recordsPathOf(name)]))
     const plain = all.filter(({ name }) => !protectedNames.has(name))
     this.#ownNames = this.#ownNames.filter((own) => plain.some(({ name }) => name.startsWith(own)))
-    const backups = plain.filter((backup) => !this.#mayBecomeBase(backup))
+    const backups = plain.filter((backup) => this.#mayRemove(backup))
     const unrelated = await this.#findUnrelated(backups, newest)
     if (unrelated.length > 0) await this.#location.setAside(unrelated)
     await this.#removeOld(backups.filter(({ name }) => !unrelated.includes(name)))
   }
 
-  /** A bucket lists only this cluster's files, but a directory also has another's unfinished ones. */
-  #mayBecomeBase({ name, dateMs }: Backup): boolean {
+  /**
+   * A bucket lists only this cluster's files. In a directory, a snapshot without a base manifest may
+   * be anyone's, so an archive leaves it alone unless this process wrote it.
+   */
+  #mayRemove({ name, dateMs, kind }: Backup): boolean {
     const { archive, configuration, dateMs: nowMs } = this.#options
-    if (archive === undefined || isS3Url(configuration.directory)) return false
-    return (
-      nowMs() - dateMs < maxPendingBaseMs && !this.#ownNames.some((own) => name.startsWith(own))
-    )
+    if (archive === undefined || isS3Url(configuration.directory)) return true
+    if (this.#ownNames.some((own) => name.startsWith(own))) return true
+    return kind === 'part' && nowMs() - dateMs >= abandonedAfterMs
   }
 
   /** Retention must not replace the backups of a lost cluster with those of its empty successor. */
