@@ -1,4 +1,9 @@
 export { DirectoryTarget } from './directory-target.js'
-export { openTarget, splitLocation, type TargetEnvironment } from './open-target.js'
+export {
+  openTarget,
+  rejectUnsupportedUrl,
+  splitLocation,
+  type TargetEnvironment,
+} from './open-target.js'
 export { isS3Url, parseS3Url } from './s3-url.js'
 export type { ReadOptions, Target, TargetOptions } from './target.js'

@@ -21,10 +21,21 @@ export async function openTarget(
   location: string,
   { files = systemFileSystem, random = systemRandom }: TargetEnvironment = {},
 ): Promise<Target> {
+  rejectUnsupportedUrl(location)
   if (!isS3Url(location)) return new DirectoryTarget(location, files, random)
   const parsed = parseS3Url(location)
   const { S3Target } = await import('./s3-target.js')
   return S3Target.open(parsed)
+}
+
+/**
+ * `gs://bucket` and `s3:/bucket` are valid relative paths, but a backup there would be lost with the
+ * member's disk. The error does not quote the URL, which may contain credentials.
+ */
+export function rejectUnsupportedUrl(location: string): void {
+  // A single letter is a Windows drive.
+  if (isS3Url(location) || !/^[a-z][a-z\d+.-]+:\//i.test(location)) return
+  throw configurationError('unsupported URL: expected a directory or s3://BUCKET/PREFIX')
 }
 
 /** Splits the path or URL of one object into the location of its target and its name. */

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { isS3Url, parseS3Url } from '../../archive/target/index.js'
+import { isS3Url, parseS3Url, rejectUnsupportedUrl } from '../../archive/target/index.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import type { SettingValues } from './settings/settings.js'
 
@@ -25,7 +25,7 @@ export function backupConfiguration(values: SettingValues): BackupConfiguration 
   if (directory === undefined) return undefined
   const { 'backup-every': everyMs, 'backup-keep': keep } = values
   return {
-    directory: backupLocation(directory),
+    directory: backupLocation(directory, values['backup-continuous']),
     everyMs,
     keep,
     includesRecords: values['backup-include-records'],
@@ -38,9 +38,11 @@ export function backupConfiguration(values: SettingValues): BackupConfiguration 
   }
 }
 
-function backupLocation(text: string): string {
-  if (!isS3Url(text)) return resolve(text)
+function backupLocation(text: string, isContinuous: boolean): string {
   try {
+    // Scheduled backups accept any path, as in 0.3.0.
+    if (isContinuous) rejectUnsupportedUrl(text)
+    if (!isS3Url(text)) return resolve(text)
     parseS3Url(text)
     return text
   } catch (error) {

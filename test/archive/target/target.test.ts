@@ -18,6 +18,11 @@ describe('a directory', () => {
 
   testTargetContract(open)
 
+  test.each(['gs://b', 's3:/b', 's3a://b', 'file:///b', 'https://id:hunter2@host/b'])(
+    'is not what %s means',
+    (url) => expect(openTarget(url)).rejects.toThrow(/^unsupported URL(?!.*ter2)/),
+  )
+
   test('that is a file is not reported as empty', async () => {
     const parent = await open()
     await parent.put('file', Buffer.of(1))

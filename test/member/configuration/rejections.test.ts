@@ -29,6 +29,10 @@ describe('reports the problem and its origin in one line', () => {
       '--backup-directory s3://',
       "--backup-directory: invalid S3 URL: expected s3://BUCKET/PREFIX; a server's address belongs in AWS_ENDPOINT_URL",
     ],
+    [
+      '--backup-directory gs://bucket --backup-continuous',
+      '--backup-directory: unsupported URL: expected a directory or s3://BUCKET/PREFIX',
+    ],
     ['--log-format xml', '--log-format: must be one of json, console, not "xml"'],
     ['--max-txn-ops -5', '--max-txn-ops: must be an integer from 1 to 1000000, not "-5"'],
     [

@@ -53,9 +53,7 @@ async function whyEmpty(location: string): Promise<string> {
   if (isS3Url(location) || (await systemFileSystem.exists(location))) {
     return 'pass the location that the members have as --backup-directory'
   }
-  return /^\w+:\//.test(location)
-    ? 'expected a directory or s3://BUCKET/PREFIX'
-    : 'no such directory'
+  return 'no such directory'
 }
 
 /** Provides a directory that only this user can read, because a replay holds every key. */
