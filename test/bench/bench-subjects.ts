@@ -51,10 +51,21 @@ export interface BenchSubject {
   readonly program?: string
 }
 
-/** A metastore subject with additional command-line flags. `program` defaults to this build. */
-export function member(name: string, flags: readonly string[], program = entryPoint): BenchSubject {
+interface Launch {
+  /** Default: this build. */
+  readonly program?: string
+  readonly nodeFlags?: readonly string[]
+}
+
+/** A metastore subject with additional command-line flags. */
+export function member(
+  name: string,
+  flags: readonly string[],
+  { program = entryPoint, nodeFlags = [] }: Launch = {},
+): BenchSubject {
   const common = {
     entryPoint: program,
+    nodeFlags,
     engine: 'level',
     readyTimeoutMs: timeoutMs,
   } as const
@@ -86,10 +97,14 @@ export function member(name: string, flags: readonly string[], program = entryPo
 }
 
 /** @throws Error if `text` is not `LABEL: FLAGS` */
-export function memberColumn(text: string): BenchSubject {
+export function memberColumn(text: string, launch?: Launch): BenchSubject {
   const [, name, flags] = /^([^:]+):\s*(.*)$/.exec(text) ?? []
   if (name === undefined) throw new Error(`invalid column "${text}": expected LABEL: FLAGS`)
-  return member(name, (flags ?? '').split(/\s+/).filter(Boolean))
+  return member(name, splitFlags(flags ?? ''), launch)
+}
+
+export function splitFlags(text: string): string[] {
+  return text.split(/\s+/).filter(Boolean)
 }
 
 /** The etcd on the PATH. */

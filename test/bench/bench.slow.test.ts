@@ -6,16 +6,19 @@ import { StartedProcess } from '../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { runBench } from './bench.js'
-import { member, memberColumn } from './bench-subjects.js'
+import { type BenchSubject, member, memberColumn } from './bench-subjects.js'
 import { type Calls, messageAt } from './load/calls.js'
 import { LoadGenerator } from './load/generator.js'
 import { closedLoopOf, durationOf, fillOf } from './load/jobs.js'
 import type { Outcome } from './measurement.js'
+import { allSections } from './sections.js'
 import { renderTable } from './table.js'
 
 const time = { warmUpSeconds: 0.1, measureSeconds: 0.2 }
 const program = fileURLToPath(new URL('./main.ts', import.meta.url))
 const longTestMs = 240_000
+const rateCell = /^[\d,.]+; [\d,.]+ \/ [\d,.]+ ms; CPU [\d,.]+ [µm]s$/
+const durationCell = /^[\d,.]+; CPU [\d,.]+ [µm]s$/
 
 describe('the table', () => {
   test('compares medians, shows spread and latency, and explains missing results', () => {
@@ -50,6 +53,28 @@ describe('the table', () => {
       '- ours, hash: not there',
       '',
     ])
+  })
+
+  test('shows CPU time, and that a warm-up reached its limit', () => {
+    const column = (name: string, ...rounds: Outcome[]) => ({
+      name,
+      outcomes: new Map([['put', rounds]]),
+    })
+    const columns = [
+      column('a', { figure: 100, cpuMs: 0.04, unsteady: true }, { figure: 100, cpuMs: 0.06 }),
+      column('b', { figure: 200, cpuMs: 0.2 }),
+    ]
+    expect(renderTable([{ name: 'put', unit: 'requests/s' }], columns)).toContain(
+      '| 100 (100 to 100); CPU 50.0 µs; warm-up limit reached | 200; CPU 200 µs | 0.50; CPU 0.25 |',
+    )
+  })
+
+  test('row names are unique', () => {
+    const steps = allSections(smallOptions('', 1_000_000), time).flatMap(({ groups }) =>
+      groups.flatMap((group) => group.steps),
+    )
+    const names = steps.flatMap(({ rows }) => rows.map(({ name }) => name))
+    expect(names).toEqual([...new Set(names)])
   })
 
   test('compares each column with the last', () => {
@@ -161,7 +186,7 @@ describe('the benchmark', () => {
       expect(failures).toEqual([])
       const cells = figures(markdown)
       expect(cells.length).toBeGreaterThan(0)
-      for (const cell of cells) expect(cell).toMatch(/^[\d,.]+; [\d,.]+ \/ [\d,.]+ ms$/)
+      for (const cell of cells) expect(cell).toMatch(rateCell)
     },
     longTestMs,
   )
@@ -181,9 +206,47 @@ describe('the benchmark', () => {
     longTestMs,
   )
 
+  test(
+    'rows and rounds share a server, which has the Node flags and warms up once per row',
+    async () => {
+      const subject = member('metastore', [], { nodeFlags: ['--no-warnings'] })
+      const commands: string[] = []
+      const start: BenchSubject['start'] = async (folder) => {
+        const server = await subject.start(folder)
+        commands.push(await readFile(`/proc/${server.pid}/cmdline`, 'utf8'))
+        return server
+      }
+      const lines: string[] = []
+      const saved: string[] = []
+      const { markdown } = await runBench({
+        ...smallOptions('empty server: put, distinct keys, 10 connections', 0),
+        time: { ...time, maxWarmUpSeconds: 1 },
+        rounds: 2,
+        subjects: [{ ...subject, start }],
+        log: (line) => lines.push(line),
+        save: (tables) => saved.push(tables),
+      })
+      expect(commands).toEqual([expect.stringContaining('--no-warnings')])
+      expect(lines.filter((line) => line.includes('warm-up limit reached'))).toHaveLength(2)
+      expect(saved).toHaveLength(4)
+      expect(saved.at(-1)).toBe(markdown)
+    },
+    longTestMs,
+  )
+
+  test(
+    'fills the rows of the growing store at each size',
+    async () => {
+      const { markdown, failures } = await smallBench('level', 'growing store', 1050)
+      expect(failures).toEqual([])
+      expect(figures(markdown)).toEqual(Array(20).fill(expect.stringMatching(/^[\d,.]+/)))
+    },
+    longTestMs,
+  )
+
   test('measures the startup of an empty server', async () => {
     const { markdown } = await smallBench('memory', 'empty server: start to ready', 0)
-    expect(figures(markdown)).toEqual([expect.stringMatching(/^[\d,.]+$/)])
+    expect(figures(markdown)).toEqual([expect.stringMatching(durationCell)])
   })
 
   test(
@@ -223,10 +286,10 @@ describe('the benchmark', () => {
   })
 
   test.each([
-    { rows: 'start together', cell: /^[\d,.]+$/ },
-    { rows: 'put, distinct keys', cell: /^[\d,.]+; [\d,.]+ \/ [\d,.]+ ms$/ },
-    { rows: 'catch-up', cell: /^[\d,.]+$/ },
-    { rows: 'leader killed', cell: /^[\d,.]+$/ },
+    { rows: 'start together', cell: durationCell },
+    { rows: 'put, distinct keys', cell: rateCell },
+    { rows: 'catch-up', cell: durationCell },
+    { rows: 'leader killed', cell: durationCell },
   ])(
     'fills the rows of $rows on three members',
     async ({ rows, cell }) => {

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs'
 import { constants, cpus, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -9,22 +10,28 @@ import {
   etcdVersion,
   member,
   memberColumn,
+  splitFlags,
 } from './bench-subjects.js'
 
 const usage = `Usage: npm run bench -- [options]
 
   --rounds N          number of rounds; medians are reported (default 3)
   --seconds N         measurement time per row and round (default 5)
-  --warm-up N         seconds of load before each measurement (default 1)
-  --keys N            number of 256-byte values in the data set; 0 skips it (default 1000000)
+  --max-warm-up N     limit in seconds for warming up until a row's rate is steady, which takes
+                      at least 6; 0 skips it (default 20)
+  --warm-up N         seconds of unmeasured load at the start of each measurement (default 0.5)
+  --keys N            number of 256-byte values in the data set and in the growing store, which is
+                      also measured at 1% and 10% of that; 0 skips both (default 1000000)
   --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "empty server",
-                      "TLS and users", "noisy neighbour", "data set", "three members", "Go clients",
-                      "topics" and "continuous backup" select a section; "Go clients" needs etcd's
-                      benchmark program on the PATH
+                      "TLS and users", "I/O threads", "noisy neighbour", "data set", "growing store",
+                      "three members", "Go clients", "topics" and "continuous backup" select a
+                      section; "Go clients" needs etcd's benchmark program on the PATH
   --missed N          puts that a member misses in the catch-up benchmark (default 100000)
   --kills N           leader kills per round (default 3)
   --column L: FLAGS   add a column L for metastore started with FLAGS; repeatable
                       (default "metastore (level): --engine level")
+  --node-flags=FLAGS  start every metastore server with these Node or V8 flags
+  --output FILE       also write the tables to FILE, after every measurement
   --memory            add a column for the memory engine
   --baseline COMMIT   add a column for an earlier commit, which is built on first use
   --no-etcd           omit the column for the etcd on the PATH
@@ -41,12 +48,15 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '5' },
-    'warm-up': { type: 'string', default: '1' },
+    'max-warm-up': { type: 'string', default: '20' },
+    'warm-up': { type: 'string', default: '0.5' },
     keys: { type: 'string', default: '1000000' },
     rows: { type: 'string', default: '' },
     missed: { type: 'string', default: '100000' },
     kills: { type: 'string', default: '3' },
     column: { type: 'string', multiple: true, default: ['metastore (level): --engine level'] },
+    'node-flags': { type: 'string', default: '' },
+    output: { type: 'string' },
     memory: { type: 'boolean', default: false },
     baseline: { type: 'string' },
     etcd: { type: 'boolean', default: true },
@@ -56,6 +66,8 @@ const { values } = parseArgs({
   },
   allowNegative: true,
 })
+
+const nodeFlags = splitFlags(values['node-flags'])
 
 if (values.help) process.stdout.write(usage)
 else await bench()
@@ -67,14 +79,17 @@ async function bench(): Promise<void> {
   }
   const options: BenchOptions = {
     subjects: [
-      ...values.column.map(memberColumn),
-      ...(values.memory ? [member('metastore (memory)', ['--engine', 'memory'])] : []),
+      ...values.column.map((column) => memberColumn(column, { nodeFlags })),
+      ...(values.memory
+        ? [member('metastore (memory)', ['--engine', 'memory'], { nodeFlags })]
+        : []),
       ...(values.baseline === undefined ? [] : [await baseline(values.baseline)]),
       ...(values.etcd && etcdVersion() !== undefined ? [etcdSubject()] : []),
     ],
     time: {
-      warmUpSeconds: wholeNumber('warm-up', 0),
-      measureSeconds: wholeNumber('seconds', 1),
+      maxWarmUpSeconds: wholeNumber('max-warm-up', 0),
+      warmUpSeconds: seconds('warm-up', 0),
+      measureSeconds: seconds('seconds', 0.1),
     },
     rounds: wholeNumber('rounds', 1),
     keys: wholeNumber('keys', 0),
@@ -85,18 +100,31 @@ async function bench(): Promise<void> {
     retryBudgetMs: wholeNumber('patience', 0) * 60_000,
     log: (line) => process.stderr.write(`${line}\n`),
   }
-  process.stdout.write(conditions(options))
-  const { markdown, failures } = await runBench(options)
+  const heading = conditions(options)
+  process.stdout.write(heading)
+  const { markdown, failures } = await runBench({
+    ...options,
+    save(tables) {
+      if (values.output !== undefined) writeFileSync(values.output, heading + tables)
+    },
+  })
   process.stdout.write(markdown)
   if (failures.length > 0) process.exitCode = 1
 }
 
 async function baseline(commit: string): Promise<BenchSubject> {
-  return member(commit, [], join(await builtRelease(commit), 'dist', 'main.js'))
+  const program = join(await builtRelease(commit), 'dist', 'main.js')
+  return member(commit, [], { program, nodeFlags })
+}
+
+function seconds(option: 'seconds' | 'warm-up', least: number): number {
+  const number = Number(values[option])
+  if (Number.isFinite(number) && number >= least) return number
+  throw new Error(`--${option} must be a number of at least ${least}`)
 }
 
 function wholeNumber(
-  option: 'rounds' | 'seconds' | 'warm-up' | 'keys' | 'missed' | 'kills' | 'patience' | 'processes',
+  option: 'rounds' | 'max-warm-up' | 'keys' | 'missed' | 'kills' | 'patience' | 'processes',
   least: number,
 ): number {
   const number = Number(values[option])
@@ -111,9 +139,9 @@ function conditions({ time, rounds, subjects, processes }: BenchOptions): string
   const [model = 'unknown'] = cores.map((core) => core.model)
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
   return [
-    `Machine: ${cores.length} cores (${model}), ${memory}; Node ${process.version}.`,
+    `Machine: ${cores.length} cores (${model}), ${memory}; Node ${[process.version, ...nodeFlags].join(' ')}.`,
     `Servers: ${subjects.map(({ name }) => name).join(', ')}; ${etcdVersion() ?? 'no etcd on the PATH'}.`,
-    `Results: median of ${rounds} rounds of ${time.measureSeconds} s after a ${time.warmUpSeconds} s warm-up, alternating servers; range in parentheses; then p50 / p99 latency in ms. Ratios: result; p99 latency.`,
+    `Results: median of ${rounds} rounds of ${time.measureSeconds} s after warming up for at most ${time.maxWarmUpSeconds} s, alternating servers; range in parentheses; then p50 / p99 latency in ms; then the servers' CPU time per operation. Ratios: result; p99 latency; CPU time.`,
     `Load: etcd's benchmark program for Go clients, h2load for identical single-key requests, otherwise ${processes} load generator processes.`,
     '',
     '',

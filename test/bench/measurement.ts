@@ -4,6 +4,14 @@ export interface Measurement {
   /** The result, in the row's unit. */
   readonly figure: number
   readonly latency?: LatencySummary
+  /** The number of requests, events or repetitions among which CPU time is divided. Default: 1. */
+  readonly operations?: number
+  /** The CPU time per operation, summed over all members. */
+  readonly cpuMs?: number
+  /** The main threads' share of `cpuMs`. */
+  readonly mainThreadMs?: number
+  /** Whether the warm-up reached its limit before the rate was steady. */
+  readonly unsteady?: boolean
   /** The fraction of CPU time stolen by the hypervisor during the measurement. NaN if unknown. */
   readonly stolenPart?: number
 }
@@ -22,6 +30,9 @@ export interface BenchRow {
 }
 
 export interface RunTime {
+  /** The limit for warming up the servers until a rate is steady. Default: 0, which skips that. */
+  readonly maxWarmUpSeconds?: number
+  /** Unmeasured load at the start of each measurement, on the same connections. */
   readonly warmUpSeconds: number
   readonly measureSeconds: number
 }
@@ -42,6 +53,15 @@ export function median(figures: readonly number[]): number {
     : (sorted[Math.floor(middle)] ?? Number.NaN)
 }
 
+/** Combines repeated measurements of one row. */
+export function medianOf(measurements: readonly Measurement[]): Measurement {
+  return {
+    figure: median(measurements.map(({ figure }) => figure)),
+    cpuMs: median(measurements.flatMap(({ cpuMs }) => cpuMs ?? [])),
+    unsteady: measurements.some(({ unsteady }) => unsteady),
+  }
+}
+
 export async function durationMs(work: () => Promise<unknown>): Promise<number> {
   const startedMs = performance.now()
   await work()
@@ -53,10 +73,11 @@ export async function durationMs(work: () => Promise<unknown>): Promise<number> 
  */
 export async function repeated(work: () => Promise<unknown>, time: RunTime): Promise<Measurement> {
   const measureFromMs = performance.now() + time.warmUpSeconds * 1000
-  while (performance.now() < measureFromMs) await work()
+  let warmUps = 0
+  for (; performance.now() < measureFromMs; warmUps++) await work()
   const latencies = new Latencies()
   do latencies.record(await durationMs(work))
   while (performance.now() < measureFromMs + time.measureSeconds * 1000)
   const latency = latencies.summary()
-  return { figure: latency.p50Ms, latency }
+  return { figure: latency.p50Ms, latency, operations: warmUps + latencies.count }
 }

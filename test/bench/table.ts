@@ -11,13 +11,16 @@ interface Cell {
   readonly figures: readonly number[]
   readonly p50Ms: number
   readonly p99Ms: number
+  readonly cpuMs: number
+  readonly unsteady: boolean
   readonly stolenPart: number
 }
 
 /**
  * Renders a Markdown table. Each cell shows the median result, its range across rounds, the median
- * p50 and p99 latency in ms, and CPU steal if significant. Ratio columns compare each subject's
- * result and p99 with those of the last subject. Notes below the table explain missing results.
+ * p50 and p99 latency in ms, the median CPU time per operation, and CPU steal if significant. Ratio
+ * columns compare each subject's result, p99 and CPU time with those of the last subject. Notes
+ * below the table explain missing results.
  */
 export function renderTable(rows: readonly BenchRow[], columns: readonly Column[]): string {
   const last = columns.at(-1)
@@ -47,7 +50,7 @@ export function outcomeText(outcome: Outcome, unit: string): string {
   const { figure, latency } = outcome
   const percentiles =
     latency === undefined ? '' : `; ${format(latency.p50Ms)} / ${format(latency.p99Ms)} ms`
-  return `${format(figure)} ${unit}${percentiles}${stolenText(outcome.stolenPart ?? Number.NaN)}`
+  return `${format(figure)} ${unit}${percentiles}${remarks(outcome)}`
 }
 
 function cellOf(column: Column, row: BenchRow): Cell {
@@ -59,20 +62,27 @@ function cellOf(column: Column, row: BenchRow): Cell {
     figures: measured.map(({ figure }) => figure),
     p50Ms: median(latencies.map(({ p50Ms }) => p50Ms)),
     p99Ms: median(latencies.map(({ p99Ms }) => p99Ms)),
+    cpuMs: median(measured.flatMap(({ cpuMs }) => cpuMs ?? [])),
+    unsteady: measured.some(({ unsteady }) => unsteady),
     stolenPart: median(measured.map(({ stolenPart = Number.NaN }) => stolenPart)),
   }
 }
 
-function cellText({ figures, p50Ms, p99Ms, stolenPart }: Cell): string {
+function cellText({ figures, p50Ms, p99Ms, ...rest }: Cell): string {
   if (figures.length === 0) return '-'
   const ends = [Math.min(...figures), Math.max(...figures)].map(format)
   const spread = figures.length === 1 ? '' : ` (${ends.join(' to ')})`
   const latency = Number.isNaN(p50Ms) ? '' : `; ${format(p50Ms)} / ${format(p99Ms)} ms`
-  return `${format(median(figures))}${spread}${latency}${stolenText(stolenPart)}`
+  return `${format(median(figures))}${spread}${latency}${remarks(rest)}`
 }
 
-function stolenText(part: number): string {
-  return part >= muchStolenPart ? `; ${Math.round(part * 100)} % stolen` : ''
+function remarks({ cpuMs = Number.NaN, unsteady, stolenPart = 0 }: Partial<Measurement>): string {
+  const cpu = cpuMs < 100 ? `${format(cpuMs * 1000)} µs` : `${format(cpuMs)} ms`
+  return [
+    Number.isFinite(cpuMs) ? `; CPU ${cpu}` : '',
+    unsteady ? '; warm-up limit reached' : '',
+    stolenPart >= muchStolenPart ? `; ${Math.round(stolenPart * 100)} % stolen` : '',
+  ].join('')
 }
 
 function ratioText(ours: Cell | undefined, etcd: Cell | undefined): string {
@@ -80,7 +90,12 @@ function ratioText(ours: Cell | undefined, etcd: Cell | undefined): string {
   const figure = median(ours.figures) / median(etcd.figures)
   const p99 = ours.p99Ms / etcd.p99Ms
   if (Number.isNaN(figure)) return '-'
-  return Number.isNaN(p99) ? figure.toFixed(2) : `${figure.toFixed(2)}; ${p99.toFixed(2)}`
+  const cpu = ours.cpuMs / etcd.cpuMs
+  return [
+    figure.toFixed(2),
+    Number.isNaN(p99) ? '' : `; ${p99.toFixed(2)}`,
+    Number.isFinite(cpu) ? `; CPU ${cpu.toFixed(2)}` : '',
+  ].join('')
 }
 
 function omissions(rows: readonly BenchRow[], columns: readonly Column[]): string[] {

@@ -1,17 +1,22 @@
 import { LeaseGrantRequest, LeaseKeepAliveRequest, RangeRequest } from '../../../src/wire/index.js'
-import { distinctKey, putMessage } from './messages.js'
+import { bulkPutMessage, distinctKey, putMessage } from './messages.js'
 
 const putPath = '/etcdserverpb.KV/Put'
+const txnPath = '/etcdserverpb.KV/Txn'
 const rangePath = '/etcdserverpb.KV/Range'
 const leaseGrantPath = '/etcdserverpb.Lease/LeaseGrant'
 const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 /** A prime, so its multiples visit every key before repeating, unless it divides `keys`. */
 const stride = 7_368_787
+/** Within etcd's limit of 128 operations, and within half an HTTP/2 window. */
+export const putsPerTxn = 100
 
 /** A serializable description of unary requests, for a worker process to send. */
 export type Calls =
   /** Puts of the keys `first`, `first + 1` and so on. */
   | { readonly kind: 'ascending puts'; readonly first: number }
+  /** Transactions that together put the keys from `first` to `end`, exclusive. */
+  | { readonly kind: 'bulk puts'; readonly first: number; readonly end: number }
   /** Puts spread over the keys from 0 to `keys`, visiting each before repeating. */
   | { readonly kind: 'scattered puts'; readonly keys: number }
   /** Ranges of `size` out of `keys` keys at varying offsets, optionally count-only. */
@@ -27,6 +32,7 @@ export type Calls =
   | { readonly kind: 'renewals' }
 
 export function pathOf(calls: Calls): string {
+  if (calls.kind === 'bulk puts') return txnPath
   if (calls.kind === 'ranges') return rangePath
   if (calls.kind === 'renewals') return keepAlivePath
   return calls.kind === 'lease grants' ? leaseGrantPath : putPath
@@ -37,6 +43,10 @@ export function messageAt(calls: Calls, index: number): Buffer {
   switch (calls.kind) {
     case 'ascending puts':
       return putMessage(calls.first + index)
+    case 'bulk puts': {
+      const first = calls.first + index * putsPerTxn
+      return bulkPutMessage(first, Math.min(first + putsPerTxn, calls.end))
+    }
     case 'scattered puts':
       return putMessage(scattered(index, calls.keys))
     case 'ranges':
@@ -51,7 +61,7 @@ export function messageAt(calls: Calls, index: number): Buffer {
 }
 
 function scattered(index: number, count: number): number {
-  return (index * stride) % count
+  return ((index % count) * stride) % count
 }
 
 function rangeOf(first: number, size: number, countOnly: boolean): Buffer {

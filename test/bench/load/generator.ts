@@ -1,6 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Measurement } from '../measurement.js'
-import type { LoadJob } from './job.js'
+import { withCpuTime } from '../cpu-time.js'
+import type { Measurement, RunTime } from '../measurement.js'
+import { steadyRate } from '../steady-rate.js'
+import type { Duration, LoadJob } from './job.js'
+import { durationOf } from './jobs.js'
 import { Latencies } from './latencies.js'
 import { LoadProcess, type ProcessResult } from './worker-process.js'
 
@@ -13,6 +16,8 @@ const busyLimit = 0.9
 export class LoadGenerator {
   readonly #processes: number
   readonly #warn: (text: string) => void
+  /** Where the next closed loop of {@link rate} starts in its sequence of requests. */
+  #nextIndex = 0
 
   /** Closed loops and fills are spread over `processes` workers, given enough connections. */
   constructor(processes: number, warn: (text: string) => void) {
@@ -32,6 +37,24 @@ export class LoadGenerator {
     } finally {
       for (const each of running) each.close()
     }
+  }
+
+  /**
+   * Like {@link measure}, once the rate is steady, and with the CPU time of `pids`. Each run of a
+   * closed loop moves on to other keys, or it would find those of the previous run cached.
+   */
+  rate(
+    { port, pids }: { readonly port: number; readonly pids: readonly number[] },
+    job: LoadJob & Duration,
+    time: RunTime,
+  ): Promise<Measurement> {
+    return steadyRate(time, async (slice) => {
+      const next = { ...job, ...durationOf(slice), index: this.#nextIndex }
+      const measured = await withCpuTime(pids, () => this.measure(port, next))
+      // Workers advance at different speeds, so skip as far as any one of them can have come.
+      this.#nextIndex += (measured.operations ?? 0) * this.#processes
+      return measured
+    })
   }
 
   /**
@@ -59,7 +82,7 @@ export class LoadGenerator {
     return Array.from({ length: of }, (_unused, index) => ({
       ...job,
       connections: Math.floor((job.connections + index) / of),
-      index,
+      index: job.index + index,
       of,
     }))
   }
@@ -67,10 +90,12 @@ export class LoadGenerator {
   #together(job: LoadJob, results: readonly ProcessResult[]): Measurement {
     const latencies = new Latencies()
     let callsPerSecond = 0
+    let operations = 0
     let failed = 0
     for (const result of results) {
       latencies.add(result.latencies)
       callsPerSecond += result.calls / (result.elapsedMs / 1000)
+      operations += result.calls + (result.warmUpCalls ?? 0)
       failed += result.failed
     }
     if (failed > 0 && job.kind !== 'fill') {
@@ -80,7 +105,7 @@ export class LoadGenerator {
     if (busyShare > busyLimit) {
       this.#warn(`the load generator was busy ${Math.round(busyShare * 100)}% of the time`)
     }
-    return { figure: callsPerSecond, latency: latencies.summary() }
+    return { figure: callsPerSecond, latency: latencies.summary(), operations }
   }
 }
 

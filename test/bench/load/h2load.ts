@@ -1,16 +1,20 @@
-import { execFile } from 'node:child_process'
+import { type ChildProcess, type ExecFileException, execFile } from 'node:child_process'
 import { createReadStream, existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { temporaryFolder } from '../../support/temporary-folder.js'
+import { cpuTimeMs, mainThreadTimeMs } from '../cpu-time.js'
 import type { Measurement, RunTime } from '../measurement.js'
+import { steadyRate } from '../steady-rate.js'
 import { type CallAccess, FrameConnection } from './frame-connection.js'
 import { Latencies } from './latencies.js'
 
 const run = promisify(execFile)
 /** Keeps the request log off the disk that the servers sync to. */
 const memoryFolder = '/dev/shm'
+const graceSeconds = 30
 const grpcHeaderBytes = 5
 const tab = 0x09
 const newLine = 0x0a
@@ -18,18 +22,25 @@ const zero = 0x30
 
 export interface H2loadOptions extends RunTime, CallAccess {
   readonly port: number
+  /** The processes whose CPU time is measured. */
+  readonly pids: readonly number[]
   readonly path: string
   readonly message: Buffer
   readonly connections: number
   readonly streams: number
 }
 
+/** Like {@link h2loadOnce}, once the rate is steady. */
+export function h2load(options: H2loadOptions): Promise<Measurement> {
+  return steadyRate(options, (time) => h2loadOnce({ ...options, ...time }))
+}
+
 /**
- * Measures throughput and latencies with h2load.
+ * Measures throughput, latencies and CPU time with h2load.
  * @throws Error on HTTP failures, or if the total response size is too small, which indicates gRPC
  * failures
  */
-export async function h2load(options: H2loadOptions): Promise<Measurement> {
+export async function h2loadOnce(options: H2loadOptions): Promise<Measurement> {
   const length = Buffer.alloc(grpcHeaderBytes)
   length.writeUInt32BE(options.message.length, 1)
   const body = Buffer.concat([length, options.message])
@@ -45,7 +56,7 @@ export async function h2load(options: H2loadOptions): Promise<Measurement> {
 
 /** Like {@link h2load}, for JSON over HTTP/1.1, where the HTTP status indicates failure. */
 export function h2loadJson(options: H2loadOptions): Promise<Measurement> {
-  return drive(options, options.message, ['--h1'], 0)
+  return steadyRate(options, (time) => drive({ ...options, ...time }, options.message, ['--h1'], 0))
 }
 
 async function drive(
@@ -61,22 +72,55 @@ async function drive(
   const bodyFile = join(folder.path, 'message')
   const log = join(folder.path, 'log')
   await writeFile(bodyFile, body)
-  const { stdout } = await run('h2load', [
+  const args = [
     '-c',
     `${options.connections}`,
     '-m',
     `${options.streams}`,
     '-D',
-    `${options.measureSeconds}`,
-    `--warm-up-time=${options.warmUpSeconds}`,
+    `${Math.round(options.measureSeconds * 1000)}ms`,
+    `--warm-up-time=${Math.round(options.warmUpSeconds * 1000)}ms`,
     '-d',
     bodyFile,
     ...flags,
     `--log-file=${log}`,
     `${options.tls ? 'https' : 'http'}://127.0.0.1:${options.port}${options.path}`,
+  ]
+  const timeout = Math.ceil(options.warmUpSeconds + options.measureSeconds + graceSeconds) * 1000
+  const running = run('h2load', args, { timeout })
+  const [{ stdout }, [from, to]] = await Promise.all([
+    running.catch(explainTimeout),
+    cpuReadings(running.child, options.pids),
   ])
   const figure = readReport(stdout, responseBytes)
-  return { figure, latency: (await readLog(createReadStream(log))).summary() }
+  if (from === undefined || to === undefined)
+    throw new Error(`h2load printed no phases:\n${stdout}`)
+  const latencies = await readLog(createReadStream(log))
+  return {
+    figure,
+    latency: latencies.summary(),
+    operations: latencies.count,
+    cpuMs: (to.cpuMs - from.cpuMs) / latencies.count,
+    mainThreadMs: (to.mainThreadMs - from.mainThreadMs) / latencies.count,
+  }
+}
+
+/** h2load never exits if a connection is still being established when its time is up. */
+function explainTimeout(error: ExecFileException): never {
+  throw error.killed
+    ? new Error('h2load did not exit: raise --warm-up so that it can connect')
+    : error
+}
+
+/** Reads CPU times when h2load starts and stops measuring, which leaves out the TLS handshakes. */
+async function cpuReadings({ stdout }: ChildProcess, pids: readonly number[]) {
+  if (stdout === null) return []
+  const readings = []
+  for await (const line of createInterface(stdout)) {
+    if (!line.startsWith('Main benchmark duration is')) continue
+    readings.push({ cpuMs: cpuTimeMs(...pids), mainThreadMs: mainThreadTimeMs(...pids) })
+  }
+  return readings
 }
 
 /**

@@ -69,6 +69,8 @@ export interface Part {
 export interface LoadResult {
   /** The number of requests or events measured. */
   readonly calls: number
+  /** The number of those that preceded the measurement in a closed loop. */
+  readonly warmUpCalls?: number
   readonly failed: number
   /** The duration of the measurement. */
   readonly elapsedMs: number

@@ -21,6 +21,14 @@ export function putMessage(index: number): Buffer {
   return PutRequest.encode(PutRequest.create({ key: distinctKey(index), value }))
 }
 
+/** A transaction that puts the keys from `first` to `end`, exclusive. */
+export function bulkPutMessage(first: number, end: number): Buffer {
+  const success = Array.from({ length: end - first }, (_unused, index) =>
+    RequestOp.create({ requestPut: PutRequest.create({ key: distinctKey(first + index), value }) }),
+  )
+  return TxnRequest.encode(TxnRequest.create({ success }))
+}
+
 export function rangeMessage(serializable: boolean): Buffer {
   return RangeRequest.encode(RangeRequest.create({ key: distinctKey(0), serializable }))
 }

@@ -13,6 +13,7 @@ export class Meter {
   readonly #measureFrom: number
   readonly #latencies = new Latencies()
   readonly #timer: NodeJS.Timeout
+  #warmUpCalls = 0
   #failed = 0
   #over = false
   #finishedAt = 0
@@ -34,7 +35,10 @@ export class Meter {
   count(latencyMs: number, answered: boolean): boolean {
     if (this.#finishedAt > 0) return false
     const now = performance.now()
-    if (now < this.#measureFrom) return true
+    if (now < this.#measureFrom) {
+      this.#warmUpCalls++
+      return true
+    }
     if (answered) this.#latencies.record(latencyMs)
     else this.#failed++
     if (this.#over) this.#end(now)
@@ -44,6 +48,7 @@ export class Meter {
   result(): LoadResult {
     return {
       calls: this.#latencies.count,
+      warmUpCalls: this.#warmUpCalls,
       failed: this.#failed,
       elapsedMs: this.#finishedAt - this.#measureFrom,
       latencies: this.#latencies.recorded,

@@ -75,6 +75,7 @@ class FanOut {
     await this.#finished
     return {
       calls: this.#events - this.#eventsBefore,
+      warmUpCalls: this.#eventsBefore,
       failed: 0,
       elapsedMs: performance.now() - this.#measureFrom,
       latencies: this.#latencies.recorded,

@@ -17,28 +17,24 @@ import { selfSigned, writeIdentity } from '../../support/certificates.js'
 import { RawClient } from '../../support/raw-client.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import type { BenchSubject, RunningServer } from '../bench-subjects.js'
-import type { LoadGenerator } from '../load/generator.js'
+import { cpuTimeMs } from '../cpu-time.js'
+import { type Group, type Setup, standalone } from '../group.js'
 import { h2load } from '../load/h2load.js'
 import { durationOf, openLoopOf } from '../load/jobs.js'
-import { putMessage, rangeMessage } from '../load/messages.js'
+import { putMessage } from '../load/messages.js'
 import { watchLifeCycle } from '../load/watch-life-cycle.js'
-import { median, type Outcome, type RunTime, type Step } from '../measurement.js'
-import { cpuTimeMs } from './process-usage.js'
-
-/** The subject to start and the load generator to run against it. */
-export interface AccessBench {
-  readonly subject: BenchSubject
-  readonly generator: LoadGenerator
-}
+import {
+  type Measurement,
+  medianOf,
+  type Outcome,
+  type RunTime,
+  type Step,
+} from '../measurement.js'
+import { type EmptyServer, openEmptyServer } from './empty-server.js'
 
 const hundred = { connections: 100, streams: 1, label: '100 connections' }
 const thousand = { connections: 10, streams: 100, label: '10 connections x 100 streams' }
 const put = { name: 'put, one key', path: '/etcdserverpb.KV/Put', message: putMessage(0) }
-const range = {
-  name: 'range, linearizable',
-  path: '/etcdserverpb.KV/Range',
-  message: rangeMessage(false),
-}
 const root = { name: 'root', password: 'roots' }
 export const ann = { name: 'ann', password: 'anns' }
 const putsPerSecond = 500
@@ -46,22 +42,24 @@ const logInsPerSecond = 100
 /** At the default cost of 10, 100 logins per second need more CPUs than a typical machine has. */
 const bcryptCost = 4
 
-const tlsSteps: readonly Step<AccessBench>[] = [
-  { ...put, ...hundred },
-  { ...put, ...thousand },
-  { ...range, ...hundred },
-].map(({ name, label, ...call }) => ({
-  rows: [{ name: `${name}, over TLS, ${label}`, unit: 'requests/s' }],
-  measure: ({ subject }, time) =>
-    onServer(subject, { tls: true }, async ({ port }) => [
-      await h2load({ port, tls: true, ...call, ...time }),
-    ]),
-}))
+/** The I/O thread rows cover TLS with one stream per connection. */
+const tlsGroup: Group<EmptyServer> = {
+  lifetime: 'group',
+  open: (setup) => openEmptyServer(setup, { tls: true }),
+  steps: [
+    {
+      rows: [{ name: `${put.name}, over TLS, ${thousand.label}`, unit: 'requests/s' }],
+      measure: async ({ port, pids }, time) => [
+        await h2load({ port, pids, tls: true, ...put, ...thousand, ...time }),
+      ],
+    },
+  ],
+}
 
 /**
  * Alternates unauthenticated and authenticated puts, so that machine noise affects both equally.
  */
-const userStep: Step<AccessBench> = {
+const userStep: Step<Setup> = {
   rows: [
     { name: `${put.name}, authenticated, ${hundred.label}`, unit: 'requests/s' },
     { name: 'CPU time per put, auth disabled', unit: 'µs' },
@@ -71,25 +69,19 @@ const userStep: Step<AccessBench> = {
     onServer(subject, {}, async (openServer) =>
       onServer(subject, {}, async (authServer) => {
         const token = await turnOnAuth(authServer)
-        const turns: { readonly anonymous: TimedPuts; readonly byUser: TimedPuts }[] = []
-        for (let turn = 0; turn < 4; turn++) {
-          turns.push({
-            anonymous: await timedPuts(openServer, time),
-            byUser: await timedPuts(authServer, time, token),
-          })
+        const anonymous: Measurement[] = []
+        const byUser: Measurement[] = []
+        const warm = { ...time, maxWarmUpSeconds: 0 }
+        for (const turn of [time, warm, warm]) {
+          anonymous.push(await timedPuts(openServer, turn))
+          byUser.push(await timedPuts(authServer, turn, token))
         }
-        // Discard the first iteration, in which the servers are cold.
-        const warm = turns.slice(1)
-        return [
-          { figure: median(warm.map(({ byUser }) => byUser.callsPerSecond)) },
-          { figure: median(warm.map(({ anonymous }) => anonymous.microseconds)) },
-          { figure: median(warm.map(({ byUser }) => byUser.microseconds)) },
-        ]
+        return [medianOf(byUser), cpuTimeOf(medianOf(anonymous)), cpuTimeOf(medianOf(byUser))]
       }),
     ),
 }
 
-const logInStep: Step<AccessBench> = {
+const logInStep: Step<Setup> = {
   rows: [
     { name: `${putsPerSecond} puts/s, authenticated, p99`, unit: 'ms' },
     {
@@ -115,7 +107,7 @@ const logInStep: Step<AccessBench> = {
     }),
 }
 
-const leaseSteps: readonly Step<AccessBench>[] = [1_000, 10_000].map((keys) => ({
+const leaseSteps: readonly Step<Setup>[] = [1_000, 10_000].map((keys) => ({
   rows: [
     {
       name: `CPU time per put, authenticated, lease with ${keys.toLocaleString('en')} keys`,
@@ -127,15 +119,11 @@ const leaseSteps: readonly Step<AccessBench>[] = [1_000, 10_000].map((keys) => (
       const lease = await leaseWithKeys(server, keys)
       const token = await turnOnAuth(server)
       const message = PutRequest.encode(PutRequest.create({ key: Buffer.from('0'), lease }))
-      return [
-        {
-          figure: (await timedPuts(server, time, token, { message, connections: 10 })).microseconds,
-        },
-      ]
+      return [cpuTimeOf(await timedPuts(server, time, token, { message, connections: 10 }))]
     }),
 }))
 
-const watchSteps: readonly Step<AccessBench>[] = (['key', 'prefix'] as const).flatMap((kind) =>
+const watchSteps: readonly Step<Setup>[] = (['key', 'prefix'] as const).flatMap((kind) =>
   [10_000, 100_000].map((watches) => ({
     rows: [
       {
@@ -145,20 +133,17 @@ const watchSteps: readonly Step<AccessBench>[] = (['key', 'prefix'] as const).fl
     ],
     measure: ({ subject }) =>
       onServer(subject, {}, async ({ port, pid }) => {
-        const beforeMs = await cpuTimeMs(pid)
+        const beforeMs = cpuTimeMs(pid)
         await watchLifeCycle(port, watches, kind)
-        return [{ figure: (((await cpuTimeMs(pid)) - beforeMs) * 1000) / watches }]
+        return [{ figure: ((cpuTimeMs(pid) - beforeMs) * 1000) / watches }]
       }),
   })),
 )
 
-/** Measures the cost of TLS, authentication and many watches. Each step starts its own servers. */
-export const accessSteps: readonly Step<AccessBench>[] = [
-  ...tlsSteps,
-  userStep,
-  logInStep,
-  ...leaseSteps,
-  ...watchSteps,
+/** Measures the cost of TLS, authentication and many watches. */
+export const accessGroups: readonly Group[] = [
+  tlsGroup,
+  standalone([userStep, logInStep, ...leaseSteps, ...watchSteps]),
 ]
 
 export async function onServer<Result>(
@@ -216,27 +201,21 @@ async function leaseWithKeys({ endpoint }: RunningServer, keys: number): Promise
   }
 }
 
-interface TimedPuts {
-  readonly callsPerSecond: number
-  /** CPU time per put. */
-  readonly microseconds: number
+/** Makes the CPU time in µs the result. */
+function cpuTimeOf({ cpuMs = Number.NaN, unsteady = false }: Measurement): Measurement {
+  return { figure: cpuMs * 1000, unsteady }
 }
 
-async function timedPuts(
+function timedPuts(
   { port, pid }: RunningServer,
   time: RunTime,
   token?: string,
   call?: { readonly message: Buffer; readonly connections: number },
-): Promise<TimedPuts> {
-  const beforeMs = await cpuTimeMs(pid)
-  const startedAt = performance.now()
+): Promise<Measurement> {
   // A dummy token keeps the request size the same. The server ignores it while authentication is
   // disabled.
   const access = { token: token ?? 'nobody.1' }
-  const { figure } = await h2load({ port, ...put, ...hundred, ...call, ...time, ...access })
-  const calls = (figure * (performance.now() - startedAt)) / 1000
-  const usedMs = (await cpuTimeMs(pid)) - beforeMs
-  return { callsPerSecond: figure, microseconds: (usedMs * 1000) / calls }
+  return h2load({ port, pids: [pid], ...put, ...hundred, ...call, ...time, ...access })
 }
 
 /** Sends logins at a fixed rate, regardless of responses. */

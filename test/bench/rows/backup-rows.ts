@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -8,9 +8,10 @@ import { archivedThrough, currentRevision } from '../../support/archive-progress
 import { RawClient } from '../../support/raw-client.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import type { BenchSubject } from '../bench-subjects.js'
-import type { LoadGenerator } from '../load/generator.js'
+import { timedCommand } from '../cpu-time.js'
+import { type Group, type Setup, standalone } from '../group.js'
 import { closedLoopOf, fillOf } from '../load/jobs.js'
-import { type Measurement, median, type RunTime, type Step } from '../measurement.js'
+import { type Measurement, medianOf, type RunTime, type Step } from '../measurement.js'
 import { peakMemoryMib } from './process-usage.js'
 
 const run = promisify(execFile)
@@ -20,20 +21,23 @@ const smallArchiveRevisionsPerSecond = 25_000
 const largeArchiveFactor = 4
 const pollIntervalMs = 50
 
-interface Servers {
-  readonly subject: BenchSubject
-  readonly program: string
-  readonly generator: LoadGenerator
+export function backupGroup(time: RunTime): Group {
+  return {
+    ...standalone(backupSteps(time)),
+    obstacle: (subject) => (hasContinuousBackup(subject) ? undefined : 'no continuous backup'),
+  }
 }
 
-/** Returns false for a release from before continuous backup. */
-export async function hasContinuousBackup(program: string): Promise<boolean> {
-  const { stdout } = await run(process.execPath, [program, '--help'])
-  return stdout.includes('--backup-continuous')
+/** Returns false for etcd, and for a release from before continuous backup. */
+function hasContinuousBackup({ program }: BenchSubject): boolean {
+  return (
+    program !== undefined &&
+    execFileSync(process.execPath, [program, '--help']).includes('--backup-continuous')
+  )
 }
 
 /** The archives grow with the measurement time. */
-export function backupSteps({ measureSeconds }: RunTime): readonly Step<Servers>[] {
+function backupSteps({ measureSeconds }: RunTime): readonly Step<Setup>[] {
   const small = Math.round(smallArchiveRevisionsPerSecond * measureSeconds)
   const sizes = [small, largeArchiveFactor * small]
   return [
@@ -53,7 +57,7 @@ export function backupSteps({ measureSeconds }: RunTime): readonly Step<Servers>
           { name: `${name}, peak memory`, unit: 'MiB' },
         ]
       }),
-      measure: (servers) => measureRestores(servers, sizes),
+      measure: (setup) => measureRestores(setup, sizes),
     },
   ]
 }
@@ -63,21 +67,21 @@ function backupFlags(folder: string): string[] {
 }
 
 /** Measures in the order without, with, with, without, which cancels a steady drift of the machine. */
-async function comparePuts(servers: Servers, time: RunTime): Promise<Measurement[]> {
-  const without: number[] = []
-  const archived: number[] = []
+async function comparePuts(setup: Setup, time: RunTime): Promise<Measurement[]> {
+  const without: Measurement[] = []
+  const archived: Measurement[] = []
   for (const rates of [without, archived, archived, without]) {
-    rates.push(await putRate(servers, time, rates === archived))
+    rates.push(await putRate(setup, time, rates === archived))
   }
-  const remaining = (100 * median(archived)) / median(without)
-  return [median(without), median(archived), remaining].map((figure) => ({ figure }))
+  const remaining = (100 * medianOf(archived).figure) / medianOf(without).figure
+  return [medianOf(without), medianOf(archived), { figure: remaining }]
 }
 
 async function putRate(
-  { subject, generator }: Servers,
+  { subject, generator }: Setup,
   time: RunTime,
   isArchived: boolean,
-): Promise<number> {
+): Promise<Measurement> {
   await using folder = await temporaryFolder('bench')
   const flags = isArchived ? backupFlags(folder.path) : []
   const server = await subject.start(folder.path, { flags })
@@ -85,10 +89,10 @@ async function putRate(
     if (isArchived) await archivedThrough(server.endpoint)
     const shape = { connections: 10, streams: 100 }
     const job = closedLoopOf({ kind: 'ascending puts', first: 0 }, shape, time)
-    const { figure } = await generator.measure(server.port, job)
+    const rate = await generator.rate({ port: server.port, pids: [server.pid] }, job, time)
     // A writer that fails would cost nothing.
     if (isArchived) await archivedThrough(server.endpoint)
-    return figure
+    return rate
   } finally {
     await server.stop()
   }
@@ -96,11 +100,12 @@ async function putRate(
 
 /** Restores one archive as it reaches each size. Its only snapshot is that of the empty store. */
 async function measureRestores(
-  { subject, program, generator }: Servers,
+  { subject, folder, generator }: Setup,
   sizes: readonly number[],
 ): Promise<Measurement[]> {
-  await using folder = await temporaryFolder('bench')
-  const server = await subject.start(folder.path, { flags: backupFlags(folder.path) })
+  const { program } = subject
+  if (program === undefined) return []
+  const server = await subject.start(folder, { flags: backupFlags(folder) })
   try {
     const measurements: Measurement[] = []
     let revision = await archivedThrough(server.endpoint)
@@ -108,7 +113,7 @@ async function measureRestores(
       const puts = fillOf({ kind: 'scattered puts', keys: liveKeys }, size - revision)
       await compactDuring(server.endpoint, generator.measure(server.port, puts))
       revision = await archivedThrough(server.endpoint)
-      measurements.push(...(await measureRestore(program, folder.path, revision)))
+      measurements.push(...(await measureRestore(program, folder, revision)))
     }
     return measurements
   } finally {
@@ -139,11 +144,10 @@ async function measureRestore(
   revision: number,
 ): Promise<Measurement[]> {
   const from = ['--from', join(folder, 'archive'), '--data-dir', join(folder, `at-${revision}`)]
-  const startedMs = performance.now()
   const restoring = run(process.execPath, [program, 'snapshot', 'restore', ...from, '--json'])
   const memory = peakMemoryMib(restoring.child)
+  const { figure: tookMs, cpuMs = Number.NaN } = await timedCommand(() => restoring)
   const { restoredRevision } = JSON.parse((await restoring).stdout)
-  const seconds = (performance.now() - startedMs) / 1000
   if (restoredRevision !== revision) throw new Error(`restored ${restoredRevision} of ${revision}`)
-  return [{ figure: revision / seconds }, { figure: await memory }]
+  return [{ figure: (revision * 1000) / tookMs, cpuMs: cpuMs / revision }, { figure: await memory }]
 }

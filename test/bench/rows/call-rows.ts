@@ -1,4 +1,4 @@
-import type { LoadGenerator } from '../load/generator.js'
+import { type Group, type Setup, standalone } from '../group.js'
 import { h2load, h2loadJson } from '../load/h2load.js'
 import { closedLoopOf, durationOf, fillOf } from '../load/jobs.js'
 import {
@@ -9,12 +9,8 @@ import {
   txnMessage,
 } from '../load/messages.js'
 import type { Step } from '../measurement.js'
-
-/** A server with one key, and its load generator. */
-export interface EmptyServer {
-  readonly port: number
-  readonly generator: LoadGenerator
-}
+import { timedStart } from './data-set.js'
+import { type EmptyServer, openEmptyServer } from './empty-server.js'
 
 type CallStep = Step<EmptyServer>
 
@@ -35,18 +31,19 @@ const unaryCalls = [
 const oneKeySteps: CallStep[] = unaryCalls.flatMap(({ name, path, message }) =>
   shapes.map(({ connections, streams, label }) => ({
     rows: [{ name: `${name}, ${label}`, unit: 'requests/s' }],
-    measure: async ({ port }, time) => [
-      await h2load({ port, path, message, connections, streams, ...time }),
+    measure: async ({ port, pids }, time) => [
+      await h2load({ port, pids, path, message, connections, streams, ...time }),
     ],
   })),
 )
 
 const distinctKeySteps: CallStep[] = shapes.map(({ connections, streams, label }) => ({
   rows: [{ name: `put, distinct keys, ${label}`, unit: 'requests/s' }],
-  measure: async ({ port, generator }, time) => [
-    await generator.measure(
-      port,
+  measure: async ({ port, pids, generator }, time) => [
+    await generator.rate(
+      { port, pids },
       closedLoopOf({ kind: 'ascending puts', first: 0 }, { connections, streams }, time),
+      time,
     ),
   ],
 }))
@@ -54,9 +51,10 @@ const distinctKeySteps: CallStep[] = shapes.map(({ connections, streams, label }
 const gatewaySteps: CallStep[] = (['put', 'range'] as const).flatMap((call) =>
   shapes.slice(0, 3).map(({ label, ...shape }) => ({
     rows: [{ name: `${call}, JSON over HTTP/1.1, ${label}`, unit: 'requests/s' }],
-    measure: async ({ port }, time) => [
+    measure: async ({ port, pids }, time) => [
       await h2loadJson({
         port,
+        pids,
         path: `/v3/kv/${call}`,
         message: jsonMessage(call),
         ...shape,
@@ -68,9 +66,10 @@ const gatewaySteps: CallStep[] = (['put', 'range'] as const).flatMap((call) =>
 
 const leaseGrantStep: CallStep = {
   rows: [{ name: 'lease grant, 100 connections', unit: 'requests/s' }],
-  measure: async ({ port }, time) => [
+  measure: async ({ port, pids }, time) => [
     await h2load({
       port,
+      pids,
       path: '/etcdserverpb.Lease/LeaseGrant',
       message: leaseGrantMessage(),
       connections: 100,
@@ -82,39 +81,58 @@ const leaseGrantStep: CallStep = {
 
 const keepAliveStep: CallStep = {
   rows: [{ name: 'lease keepalive, 100 connections', unit: 'requests/s' }],
-  async measure({ port, generator }, time) {
+  async measure({ port, pids, generator }, time) {
     const connections = 100
     await generator.measure(port, fillOf({ kind: 'lease grants' }, connections))
     return [
-      await generator.measure(port, {
-        kind: 'keep alive',
-        leases: connections,
-        connections,
-        ...durationOf(time),
-      }),
+      await generator.rate(
+        { port, pids },
+        {
+          kind: 'keep alive',
+          leases: connections,
+          connections,
+          ...durationOf(time),
+        },
+        time,
+      ),
     ]
   },
 }
 
 const watchStep: CallStep = {
   rows: [{ name: 'watch, 1,000 watchers of one key, 10 puts in flight', unit: 'events/s' }],
-  measure: async ({ port, generator }, time) => [
-    await generator.measure(port, {
-      kind: 'fan out',
-      connections: 10,
-      watchersPerConnection: 100,
-      inFlight: 10,
-      ...durationOf(time),
-    }),
+  measure: async ({ port, pids, generator }, time) => [
+    await generator.rate(
+      { port, pids },
+      {
+        kind: 'fan out',
+        connections: 10,
+        watchersPerConnection: 100,
+        inFlight: 10,
+        ...durationOf(time),
+      },
+      time,
+    ),
   ],
 }
 
-/** All benchmarks that run against an empty server. */
-export const callSteps: readonly CallStep[] = [
-  ...oneKeySteps,
-  ...distinctKeySteps,
-  ...gatewaySteps,
-  leaseGrantStep,
-  keepAliveStep,
-  watchStep,
+const startStep: Step<Setup> = {
+  rows: [{ name: 'start to ready, empty', unit: 'ms' }],
+  async measure({ subject, folder }) {
+    const { server, startup } = await timedStart(subject, folder)
+    await server.stop()
+    return [startup]
+  },
+}
+
+const open = openEmptyServer
+const requestGroups: readonly Group<EmptyServer>[] = [
+  { lifetime: 'group', open, steps: [...oneKeySteps, ...distinctKeySteps] },
+  { lifetime: 'group', open, steps: gatewaySteps },
+  // Leases would pile up on a shared server.
+  { lifetime: 'measurement', open, steps: [leaseGrantStep, keepAliveStep] },
+  { lifetime: 'group', open, steps: [watchStep] },
 ]
+
+/** The benchmarks that start with an empty server. */
+export const callGroups: readonly Group[] = [standalone([startStep]), ...requestGroups]

@@ -1,8 +1,11 @@
 import { Etcd3 } from 'etcd3'
 import { connect } from '../../../src/client.js'
+import { timed } from '../cpu-time.js'
+import type { Group } from '../group.js'
 import { Latencies } from '../load/latencies.js'
-import { durationMs, type Measurement, type RunTime, type Step } from '../measurement.js'
-import type { EmptyServer } from './call-rows.js'
+import { durationMs, type Measurement, median, type RunTime, type Step } from '../measurement.js'
+import { warmUp } from '../steady-rate.js'
+import { type EmptyServer, openEmptyServer } from './empty-server.js'
 
 interface KeyClient {
   get(): Promise<unknown>
@@ -33,25 +36,32 @@ const clients: Readonly<Record<string, (endpoint: string) => KeyClient>> = {
 }
 
 /** Each step runs both Node clients in turn against one server, from this process. */
-export const clientSteps: readonly Step<EmptyServer>[] = (['get', 'put'] as const).flatMap((call) =>
+const steps: readonly Step<EmptyServer>[] = (['get', 'put'] as const).flatMap((call) =>
   [1, 100].map((inFlight) => ({
     rows: Object.keys(clients).map((name) => ({
       name: `Node clients, ${call}, ${inFlight} in flight, ${name}`,
       unit: 'requests/s',
     })),
-    async measure({ port }: EmptyServer, time: RunTime) {
+    async measure({ port, pids }: EmptyServer, time: RunTime) {
       const opened = Object.values(clients).map((open) => open(`127.0.0.1:${port}`))
       try {
         for (const client of opened) await client.put()
         const requests = opened.map((client) => client[call])
-        await ratesOf(requests, inFlight, time.warmUpSeconds)
-        return await ratesOf(requests, inFlight, time.measureSeconds)
+        const ratesFor = (seconds: number) => ratesOf(requests, inFlight, seconds, pids)
+        const warmth = await warmUp(time, async ({ measureSeconds }) => {
+          const rates = await ratesFor(measureSeconds / requests.length)
+          return { figure: median(rates.map(({ figure }) => figure)) }
+        })
+        await ratesFor(time.warmUpSeconds)
+        return (await ratesFor(time.measureSeconds)).map((rate) => ({ ...rate, ...warmth }))
       } finally {
         for (const client of opened) await client.close()
       }
     },
   })),
 )
+
+export const clientGroup: Group<EmptyServer> = { lifetime: 'group', open: openEmptyServer, steps }
 
 /** The clients take short turns, because they share grpc-js and the first would warm it up for the second. */
 const turnMs = 100
@@ -60,8 +70,14 @@ async function ratesOf(
   requests: readonly (() => Promise<unknown>)[],
   inFlight: number,
   seconds: number,
+  pids: readonly number[],
 ): Promise<Measurement[]> {
-  const runs = requests.map((request) => ({ request, latencies: new Latencies(), elapsedMs: 0 }))
+  const runs = requests.map((request) => ({
+    request,
+    latencies: new Latencies(),
+    elapsedMs: 0,
+    cpuMs: 0,
+  }))
   do {
     for (const run of runs) {
       const endMs = performance.now() + turnMs
@@ -69,11 +85,14 @@ async function ratesOf(
         do run.latencies.record(await durationMs(run.request))
         while (performance.now() < endMs)
       }
-      run.elapsedMs += await durationMs(() => Promise.all(Array.from({ length: inFlight }, repeat)))
+      const turn = await timed(pids, () => Promise.all(Array.from({ length: inFlight }, repeat)))
+      run.elapsedMs += turn.figure
+      run.cpuMs += turn.cpuMs ?? 0
     }
   } while (runs.some(({ elapsedMs }) => elapsedMs < seconds * 1000))
-  return runs.map(({ latencies, elapsedMs }) => ({
+  return runs.map(({ latencies, elapsedMs, cpuMs }) => ({
     figure: (latencies.count * 1000) / elapsedMs,
     latency: latencies.summary(),
+    cpuMs: cpuMs / latencies.count,
   }))
 }

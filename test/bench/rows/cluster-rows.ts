@@ -1,18 +1,17 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { KvService } from '../../../src/wire/generated/services.js'
-import { PutRequest, TxnRequest } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'
+import { cpuTimeMs, withCpuTime } from '../cpu-time.js'
+import type { Group } from '../group.js'
 import { h2load } from '../load/h2load.js'
 import type { Shape } from '../load/job.js'
-import { closedLoopOf, fillOf } from '../load/jobs.js'
+import { bulkFillOf, closedLoopOf, fillOf } from '../load/jobs.js'
 import { putMessage, rangeMessage } from '../load/messages.js'
-import { type Measurement, median, type Step } from '../measurement.js'
-import { cpuTimeMs } from './process-usage.js'
-import { portOf, type ThreeMembers } from './three-members.js'
+import { type Measurement, medianOf, type RunTime, type Step } from '../measurement.js'
+import { portOf, ThreeMembers } from './three-members.js'
 
 type ClusterStep = Step<ThreeMembers>
 
-interface ClusterSizes {
+export interface ClusterSizes {
   /** The number of keys in the store for the second catch-up benchmark; 0 skips it. */
   readonly keys: number
   /** The number of puts that a member misses in the catch-up benchmark. */
@@ -39,28 +38,34 @@ const firstWriteTimeoutMs = 60_000
 const betweenTriesMs = 5
 
 /** All benchmarks that run against three members. */
-export function clusterSteps({
+export function clusterGroups({
   keys,
   missedPuts,
   leaderKills,
-}: ClusterSizes): readonly ClusterStep[] {
-  return [
-    startStep,
+}: ClusterSizes): readonly Group<ThreeMembers>[] {
+  const rates = [
     ...shapes.map((shape) => sameCallStep(put, 'the leader', shape)),
     ...shapes.map(distinctPutStep),
     cpuTimeStep,
     sameCallStep(put, 'a follower', hundred),
     sameCallStep(range, 'the leader', hundred),
     sameCallStep(range, 'a follower', hundred),
+  ]
+  const recoveries = [
+    startStep,
     catchUpStep(missedPuts, 0),
     ...(keys === 0 ? [] : [catchUpStep(missedPuts, keys)]),
     leaderKillStep(leaderKills),
+  ]
+  return [
+    { lifetime: 'group', open: ThreeMembers.start, steps: rates },
+    { lifetime: 'measurement', open: ThreeMembers.start, steps: recoveries },
   ]
 }
 
 const startStep: ClusterStep = {
   rows: [{ name: 'start together until all are ready', unit: 'ms' }],
-  measure: async ({ startedMs }) => [{ figure: startedMs }],
+  measure: async ({ startedMs, pids }) => [{ figure: startedMs, cpuMs: cpuTimeMs(...pids) }],
 }
 
 function sameCallStep(
@@ -72,7 +77,7 @@ function sameCallStep(
     rows: [{ name: `${name}, at ${place}, ${label}`, unit: 'requests/s' }],
     measure: async (members, time) => [
       await driven(members, place, (port) =>
-        h2load({ port, path, message, connections, streams, ...time }),
+        h2load({ port, pids: members.pids, path, message, connections, streams, ...time }),
       ),
     ],
   }
@@ -84,7 +89,11 @@ function distinctPutStep({ label, ...shape }: Shape & { readonly label: string }
     rows: [{ name: `put, distinct keys, at the leader, ${label}`, unit: 'requests/s' }],
     measure: async (members, time) => [
       await driven(members, 'the leader', (port) =>
-        members.generator.measure(port, closedLoopOf(calls, shape, time)),
+        members.generator.rate(
+          { port, pids: members.pids },
+          closedLoopOf(calls, shape, time),
+          time,
+        ),
       ),
     ],
   }
@@ -98,17 +107,22 @@ const cpuTimeStep: ClusterStep = {
   async measure(members, time) {
     const leader = await members.leader()
     const pids = [leader, await members.follower()].map((spec) => members.pidOf(spec))
-    const putFrom = async (first: number) => {
-      const job = closedLoopOf({ kind: 'ascending puts', first }, hundred, time)
-      await members.generator.measure(portOf(leader), job)
+    const putFor = async (runTime: RunTime) => {
+      const job = closedLoopOf({ kind: 'ascending puts', first: 0 }, hundred, runTime)
+      const { unsteady = false } = await members.generator.rate(
+        { port: portOf(leader), pids },
+        job,
+        runTime,
+      )
       const { raftIndex } = await members.status(leader)
-      return { puts: raftIndex, usedMs: await Promise.all(pids.map(cpuTimeMs)) }
+      return { unsteady, puts: raftIndex, usedMs: pids.map((pid) => cpuTimeMs(pid)) }
     }
     // The first run warms up the members.
-    const before = await putFrom(0)
-    const after = await putFrom(before.puts)
+    const before = await putFor(time)
+    const after = await putFor({ ...time, maxWarmUpSeconds: 0 })
     return after.usedMs.map((usedMs, at) => ({
       figure: ((usedMs - (before.usedMs[at] as number)) * 1000) / (after.puts - before.puts),
+      unsteady: before.unsteady,
     }))
   },
 }
@@ -140,7 +154,8 @@ function catchUpStep(missed: number, keys: number): ClusterStep {
       },
     ],
     async measure(members) {
-      await fill(members, keys)
+      if (keys > 0)
+        await members.generator.measure(portOf(await members.leader()), bulkFillOf(0, keys))
       const follower = await members.follower()
       const hasApplied = (index: number) => async () =>
         (await members.status(follower)).raftAppliedIndex >= index
@@ -155,44 +170,31 @@ function catchUpStep(missed: number, keys: number): ClusterStep {
       )
       const { raftAppliedIndex: reached } = await members.status(leader)
       if (reached - before.raftAppliedIndex < missed) throw new Error('too few entries were missed')
+      const beforeMs = cpuTimeMs(...members.pids)
       const from = performance.now()
       await members.start(follower)
       await waitFor('the member has caught up', hasApplied(reached), catchUpTimeoutMs)
-      return [{ figure: (performance.now() - from) / 1000 }]
+      return [
+        { figure: (performance.now() - from) / 1000, cpuMs: cpuTimeMs(...members.pids) - beforeMs },
+      ]
     },
   }
-}
-
-/** etcd's limit. */
-const putsPerTxn = 128
-const txnsInFlight = 8
-
-async function fill(members: ThreeMembers, keys: number): Promise<void> {
-  const client = members.clientOf(await members.leader())
-  const putAll = async (_: unknown, lane: number) => {
-    for (let first = lane * putsPerTxn; first < keys; first += txnsInFlight * putsPerTxn) {
-      const success = Array.from({ length: Math.min(putsPerTxn, keys - first) }, (_, at) => ({
-        requestPut: PutRequest.decode(putMessage(first + at)),
-      }))
-      await client.call(KvService.txn, TxnRequest.create({ success }))
-    }
-  }
-  await Promise.all(Array.from({ length: txnsInFlight }, putAll))
 }
 
 function leaderKillStep(kills: number): ClusterStep {
   return {
     rows: [{ name: `leader killed, time to first write, median of ${kills}`, unit: 'ms' }],
     async measure(members) {
-      const outagesMs: number[] = []
+      const outages: Measurement[] = []
       for (let kill = 1; kill <= kills; kill++) {
         const leader = await members.leader()
         const from = performance.now()
         await members.kill(leader)
-        outagesMs.push((await firstWriteAt(members)) - from)
+        const outage = async () => ({ figure: (await firstWriteAt(members)) - from })
+        outages.push(await withCpuTime(members.pids, outage))
         await members.start(leader)
       }
-      return [{ figure: median(outagesMs) }]
+      return [medianOf(outages)]
     },
   }
 }

@@ -1,7 +1,9 @@
 import * as v from 'valibot'
 import type { Client } from '../../../src/client.js'
+import { withCpuTime } from '../cpu-time.js'
+import type { Group } from '../group.js'
 import { type RunTime, repeated, type Step } from '../measurement.js'
-import type { EmptyServer } from './call-rows.js'
+import { type EmptyServer, openEmptyServer } from './empty-server.js'
 
 const builtClient = new URL('../../../dist/client.js', import.meta.url).href
 const prefix = 'service/'
@@ -11,12 +13,15 @@ const changeTimeoutMs = 30_000
 const Settings = v.object({ version: v.number(), options: v.record(v.string(), v.string()) })
 
 /** The time from the start of a put until the last subscriber has the new, validated object. */
-export const configSteps: readonly Step<EmptyServer>[] = [10, 1000].map((count) => ({
+const steps: readonly Step<EmptyServer>[] = [10, 1000].map((count) => ({
   rows: [{ name: `config change reaches ${count.toLocaleString('en-US')} clients`, unit: 'ms' }],
-  measure: async ({ port }, time) => [await measureFanOut(`127.0.0.1:${port}`, count, time)],
+  measure: async (server, time) => [await measureFanOut(server, count, time)],
 }))
 
-async function measureFanOut(endpoint: string, count: number, time: RunTime) {
+export const configGroup: Group<EmptyServer> = { lifetime: 'group', open: openEmptyServer, steps }
+
+async function measureFanOut({ port, pids }: EmptyServer, count: number, time: RunTime) {
+  const endpoint = `127.0.0.1:${port}`
   // tsx wraps each closure of the source in a call that names it, which users do not pay for.
   const { connect }: typeof import('../../../src/client.js') = await import(builtClient)
   await using writer = connect(endpoint)
@@ -58,7 +63,7 @@ async function measureFanOut(endpoint: string, count: number, time: RunTime) {
     for (let first = 0; first < count; first += opensAtOnce) {
       await Promise.all(clients.slice(first, first + opensAtOnce).map(subscribe))
     }
-    return await repeated(change, time)
+    return await withCpuTime(pids, () => repeated(change, time))
   } finally {
     await Promise.all(clients.map((client) => client.close()))
   }

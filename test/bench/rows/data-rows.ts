@@ -1,10 +1,12 @@
 import { WatchService } from '../../../src/wire/generated/services.js'
 import { WatchCreateRequest, WatchRequest } from '../../../src/wire/index.js'
 import { RawClient } from '../../support/raw-client.js'
+import { withCpuTime } from '../cpu-time.js'
+import { type Group, standalone } from '../group.js'
 import { closedLoopOf, durationOf, fillOf } from '../load/jobs.js'
 import { distinctKey } from '../load/messages.js'
 import { type BenchRow, repeated, type Step } from '../measurement.js'
-import type { DataSet } from './data-set.js'
+import { DataSet } from './data-set.js'
 import { listStep } from './list-rows.js'
 import { compactionStep, longJobSteps } from './long-job-rows.js'
 import { memorySteps } from './memory-rows.js'
@@ -25,16 +27,31 @@ const mostWatchers = 10_000
 const mostLeases = 10_000
 const mostHistoryPuts = 300_000
 
-/** Benchmarks that run when half of `keys` are loaded. */
-export function halfwaySteps(keys: number): readonly DataStep[] {
-  return [restartStep(Math.floor(keys / 2))]
+export function dataGroups(keys: number): readonly Group[] {
+  const half = Math.floor(keys / 2)
+  const steps = [
+    afterLoading(half, restartStep(half)),
+    ...dataSteps(keys).map((step) => afterLoading(keys, step)),
+  ]
+  const loaded: Group<DataSet> = { lifetime: 'round', open: DataSet.open, steps }
+  return [loaded, standalone([listStep(keys), ...memorySteps(keys)])]
+}
+
+function afterLoading(keys: number, step: DataStep): DataStep {
+  return {
+    rows: step.rows,
+    async measure(data, time) {
+      await data.load(keys)
+      return await step.measure(data, time)
+    },
+  }
 }
 
 /**
  * Benchmarks that run when all `keys` are loaded. Reads come first, and puts are repeated after the
  * compaction.
  */
-export function dataSteps(keys: number): readonly DataStep[] {
+function dataSteps(keys: number): readonly DataStep[] {
   return [
     restartStep(keys),
     ...rangeSteps(keys),
@@ -47,9 +64,7 @@ export function dataSteps(keys: number): readonly DataStep[] {
     metricsStep(Math.min(mostWatchers, keys)),
     keepAliveStep(Math.min(mostLeases, keys)),
     memoryStep('after all rows', keys),
-    listStep(keys),
     historyStep(keys),
-    ...memorySteps(keys),
   ]
 }
 
@@ -58,8 +73,7 @@ function restartStep(keys: number): DataStep {
   return {
     rows: [{ name: `restart to ready, ${count(keys)} keys`, unit: 'ms' }, ...memory.rows],
     async measure(data, time) {
-      const figure = await data.restart()
-      return [{ figure }, ...(await memory.measure(data, time))]
+      return [await data.restart(), ...(await memory.measure(data, time))]
     },
   }
 }
@@ -144,10 +158,11 @@ function rangesStep(
 ): DataStep {
   return {
     rows: [{ name, unit: 'requests/s' }],
-    measure: async ({ port, generator }, time) => [
-      await generator.measure(
-        port,
+    measure: async ({ port, pids, generator }, time) => [
+      await generator.rate(
+        { port, pids },
         closedLoopOf({ kind: 'ranges', ...ranges }, { connections, streams: 1 }, time),
+        time,
       ),
     ],
   }
@@ -160,8 +175,12 @@ function putSteps(keys: number, when: string): DataStep[] {
   ]
   return shapes.map(({ label, ...shape }) => ({
     rows: [{ name: `put, distinct keys over ${count(keys)}, ${label}${when}`, unit: 'requests/s' }],
-    measure: async ({ port, generator }, time) => [
-      await generator.measure(port, closedLoopOf({ kind: 'scattered puts', keys }, shape, time)),
+    measure: async ({ port, pids, generator }, time) => [
+      await generator.rate(
+        { port, pids },
+        closedLoopOf({ kind: 'scattered puts', keys }, shape, time),
+        time,
+      ),
     ],
   }))
 }
@@ -175,14 +194,18 @@ function watchStep(watchers: number): DataStep {
         unit: 'events/s',
       },
     ],
-    measure: async ({ port, generator }, time) => [
-      await generator.measure(port, {
-        kind: 'fan out',
-        connections,
-        watchersPerConnection: Math.ceil(watchers / connections),
-        inFlight: 1,
-        ...durationOf(time),
-      }),
+    measure: async ({ port, pids, generator }, time) => [
+      await generator.rate(
+        { port, pids },
+        {
+          kind: 'fan out',
+          connections,
+          watchersPerConnection: Math.ceil(watchers / connections),
+          inFlight: 1,
+          ...durationOf(time),
+        },
+        time,
+      ),
     ],
   }
 }
@@ -190,7 +213,7 @@ function watchStep(watchers: number): DataStep {
 function metricsStep(watchers: number): DataStep {
   return {
     rows: [{ name: `/metrics with ${count(watchers)} watchers`, unit: 'ms' }],
-    async measure({ endpoint }, time) {
+    async measure({ endpoint, pids }, time) {
       const client = new RawClient(endpoint)
       try {
         const stream = client.open(WatchService.watch)
@@ -199,7 +222,7 @@ function metricsStep(watchers: number): DataStep {
           stream.send(WatchRequest.create({ createRequest }))
         }
         await stream.at(watchers - 1)
-        const scrapes = await repeated(() => scrape(endpoint), time)
+        const scrapes = await withCpuTime(pids, () => repeated(() => scrape(endpoint), time))
         stream.cancel()
         return [scrapes]
       } finally {
@@ -219,16 +242,20 @@ async function scrape(endpoint: string): Promise<void> {
 function keepAliveStep(leases: number): DataStep {
   return {
     rows: [{ name: `lease keepalive, ${count(leases)}/s offered`, unit: 'requests/s' }],
-    async measure({ port, generator }, time) {
+    async measure({ port, pids, generator }, time) {
       await generator.measure(port, fillOf({ kind: 'lease grants' }, leases))
       return [
-        await generator.measure(port, {
-          kind: 'keep alive',
-          leases,
-          connections: 100,
-          callsPerSecond: leases,
-          ...durationOf(time),
-        }),
+        await generator.rate(
+          { port, pids },
+          {
+            kind: 'keep alive',
+            leases,
+            connections: 100,
+            callsPerSecond: leases,
+            ...durationOf(time),
+          },
+          time,
+        ),
       ]
     },
   }

@@ -1,9 +1,10 @@
 import { Authority, writeIdentity } from '../../support/certificates.js'
 import { allocateMemberSpecs } from '../../support/cluster-processes.js'
-import { temporaryFolder } from '../../support/temporary-folder.js'
-import type { BenchSubject } from '../bench-subjects.js'
-import { etcdBenchmark } from '../load/etcd-benchmark.js'
-import type { Outcome, RunTime, Step } from '../measurement.js'
+import { withCpuTime } from '../cpu-time.js'
+import { type Group, type Servers, type Setup, standalone } from '../group.js'
+import { etcdBenchmark, hasEtcdBenchmark } from '../load/etcd-benchmark.js'
+import type { Measurement, RunTime, Step } from '../measurement.js'
+import { steadyRate } from '../steady-rate.js'
 import { bareLimitSteps } from './bare-limit-rows.js'
 
 interface Workload {
@@ -17,10 +18,21 @@ interface Workload {
 interface Load {
   readonly workload: Workload
   readonly clients: number
-  /** The program takes a request count, not a duration. This is roughly etcd's rate on two cores. */
+  /** Roughly etcd's rate on two cores, which determines the minimum request count. */
   readonly requestsPerSecond: number
 }
 
+interface Target extends Servers {
+  /** Tell the program how to reach the servers. */
+  readonly flags: readonly string[]
+  /** The latest rate of each load. The program takes a request count, not a duration. */
+  readonly rates: Map<Load, number>
+}
+
+const coldPuts = 2000
+/** V8 optimizes for about this many requests. A single client's rate rises too slowly to show it. */
+const maxPrimingPuts = 70_000
+const primingPutsPerSecond = 7000
 const maxConnections = 100
 const manyKeys = 1_000_000
 
@@ -37,6 +49,11 @@ const list: Workload = {
   command: ['range', '--prefix'],
   fill: [...puts(2048, 500), '--total=500', '--clients=50'],
 }
+const firstPage: Workload = {
+  name: '500 of 100,000 x 2 KB, repeated',
+  command: ['range', '--prefix', '--limit=500'],
+  fill: [...puts(2048, 100_000), '--total=100000', '--clients=500'],
+}
 
 const singleMemberLoads: readonly Load[] = [
   { workload: put, clients: 1, requestsPerSecond: 2000 },
@@ -45,7 +62,12 @@ const singleMemberLoads: readonly Load[] = [
   { workload: get, clients: 100, requestsPerSecond: 10_000 },
   { workload: get, clients: 1000, requestsPerSecond: 10_000 },
   { workload: largePut, clients: 100, requestsPerSecond: 5000 },
+]
+
+/** These read from the whole key space, so each needs its own server. */
+const listLoads: readonly Load[] = [
   { workload: list, clients: 10, requestsPerSecond: 100 },
+  { workload: firstPage, clients: 10, requestsPerSecond: 50 },
 ]
 
 const clusterLoads: readonly Load[] = [
@@ -55,84 +77,128 @@ const clusterLoads: readonly Load[] = [
   { workload: get, clients: 1000, requestsPerSecond: 6000 },
 ]
 
-/** All benchmarks that need etcd's `benchmark` program. Each starts its own servers. */
-export const goClientSteps: readonly Step<BenchSubject>[] = [
-  ...bareLimitSteps,
-  ...singleMemberLoads.map((load) => stepOf('1 member', load, onSingleMember)),
-  ...clusterLoads.map((load) => stepOf('3 members with TLS', load, onTlsCluster)),
-]
+const coldStartStep: Step<Target> = {
+  rows: [
+    {
+      name: `cold start, first ${coldPuts.toLocaleString('en-US')} puts, 1 client`,
+      unit: 'requests/s',
+    },
+  ],
+  measure: async (target) => [await run(target, put, 1, coldPuts)],
+}
 
-/** `flags` tell the program how to reach the servers. */
-type Work = (flags: readonly string[]) => Promise<Outcome>
+/** All benchmarks that need etcd's `benchmark` program, and the lower bounds to compare them with. */
+export function goClientGroups({ maxWarmUpSeconds = 0 }: RunTime): readonly Group[] {
+  const primingPuts = Math.min(maxPrimingPuts, maxWarmUpSeconds * primingPutsPerSecond)
+  const groups: Group<Target>[] = [
+    { lifetime: 'measurement', open: openSingleMember, steps: [coldStartStep] },
+    {
+      lifetime: 'group',
+      open: openSingleMember,
+      steps: singleMemberLoads.map((load) => stepOf('1 member', load, primingPuts)),
+    },
+    ...listLoads.map(
+      (load): Group<Target> => ({
+        lifetime: 'group',
+        open: openSingleMember,
+        steps: [stepOf('1 member', load, 0)],
+      }),
+    ),
+    {
+      lifetime: 'group',
+      open: openTlsCluster,
+      steps: clusterLoads.map((load) => stepOf('3 members with TLS', load, primingPuts)),
+    },
+  ]
+  const obstacle = () =>
+    hasEtcdBenchmark() ? undefined : "etcd's benchmark program is not on the PATH"
+  return [standalone(bareLimitSteps), ...groups.map((group) => ({ ...group, obstacle }))]
+}
 
 function puts(valueBytes: number, keys: number): string[] {
   return ['put', '--sequential-keys', `--key-space-size=${keys}`, `--val-size=${valueBytes}`]
 }
 
-function stepOf(
-  servers: string,
-  load: Load,
-  onServers: (subject: BenchSubject, work: Work) => Promise<Outcome>,
-): Step<BenchSubject> {
-  const clients =
-    load.clients === 1 ? '1 client' : `${load.clients.toLocaleString('en-US')} clients`
+/** Sends `primingPuts` from many clients first, unless another step has already used the servers. */
+function stepOf(servers: string, load: Load, primingPuts: number): Step<Target> {
+  const { workload, clients } = load
+  const label = clients === 1 ? '1 client' : `${clients.toLocaleString('en-US')} clients`
   return {
-    rows: [{ name: `${servers}, ${load.workload.name}, ${clients}`, unit: 'requests/s' }],
-    measure: async (subject, time) => [await onServers(subject, (flags) => run(load, flags, time))],
+    rows: [{ name: `${servers}, ${workload.name}, ${label}`, unit: 'requests/s' }],
+    async measure(target, time) {
+      const { rates, flags } = target
+      if (rates.size === 0 && primingPuts > 0) await run(target, put, maxConnections, primingPuts)
+      if (!rates.has(load) && workload.fill !== undefined)
+        await etcdBenchmark([...flags, ...workload.fill])
+      const runFor = async ({ measureSeconds }: RunTime) => {
+        // Without a minimum, the time to connect would shrink each run further.
+        const rate = Math.max(rates.get(load) ?? 0, load.requestsPerSecond)
+        const requests = Math.ceil(rate * measureSeconds)
+        const measured = await run(target, workload, clients, requests)
+        rates.set(load, measured.figure)
+        return measured
+      }
+      return [await steadyRate(time, runFor)]
+    },
   }
 }
 
-async function run(
-  { workload, clients, requestsPerSecond }: Load,
-  flags: readonly string[],
-  { warmUpSeconds, measureSeconds }: RunTime,
-): Promise<Outcome> {
-  const runFor = (seconds: number) =>
-    etcdBenchmark([
-      ...flags,
-      ...workload.command,
-      `--clients=${clients}`,
-      `--conns=${Math.min(clients, maxConnections)}`,
-      `--total=${Math.ceil(requestsPerSecond * seconds)}`,
-    ])
-  if (workload.fill !== undefined) await etcdBenchmark([...flags, ...workload.fill])
-  if (warmUpSeconds > 0) await runFor(warmUpSeconds)
-  return await runFor(measureSeconds)
+function run(
+  { flags, pids }: Target,
+  { command }: Workload,
+  clients: number,
+  requests: number,
+): Promise<Measurement> {
+  const shape = [`--clients=${clients}`, `--conns=${Math.min(clients, maxConnections)}`]
+  return withCpuTime(pids, async () => ({
+    ...(await etcdBenchmark([...flags, ...command, ...shape, `--total=${requests}`])),
+    operations: requests,
+  }))
 }
 
-async function onSingleMember(subject: BenchSubject, work: Work): Promise<Outcome> {
-  await using folder = await temporaryFolder('bench')
-  const server = await subject.start(folder.path)
-  try {
-    return await work([`--endpoints=${server.endpoint}`])
-  } finally {
-    await server.stop()
+async function openSingleMember({ subject, folder }: Setup): Promise<Target> {
+  const { endpoint, pid, stop } = await subject.start(folder)
+  return {
+    flags: [`--endpoints=${endpoint}`],
+    pids: [pid],
+    rates: new Map(),
+    [Symbol.asyncDispose]: stop,
   }
 }
 
 /** Clients and peers use TLS, and the clients are given all three endpoints. */
-async function onTlsCluster(subject: BenchSubject, work: Work): Promise<Outcome> {
-  await using folder = await temporaryFolder('bench')
+async function openTlsCluster({ subject, folder }: Setup): Promise<Target> {
   const authority = new Authority()
-  const ca = writeIdentity(folder.path, 'ca', authority.identity).cert
-  const identity = writeIdentity(folder.path, 'member', authority.issue())
+  const ca = writeIdentity(folder, 'ca', authority.identity).cert
+  const identity = writeIdentity(folder, 'member', authority.issue())
   const flags = [
     `--peer-cert-file=${identity.cert}`,
     `--peer-key-file=${identity.key}`,
     `--peer-trusted-ca-file=${ca}`,
   ]
-  const specs = (await allocateMemberSpecs(folder.path)).map((spec) => ({
+  const specs = (await allocateMemberSpecs(folder)).map((spec) => ({
     ...spec,
     peerUrl: spec.peerUrl.replace('http:', 'https:'),
   }))
   const starts = await Promise.allSettled(
     specs.map((spec) => subject.startOneOf(specs, spec, { identity, flags })),
   )
-  try {
-    for (const start of starts) if (start.status === 'rejected') throw start.reason
-    const endpoints = specs.map(({ endpoint }) => `https://${endpoint}`)
-    return await work([`--endpoints=${endpoints.join(',')}`, `--cacert=${ca}`])
-  } finally {
-    for (const start of starts) if (start.status === 'fulfilled') await start.value.process.kill()
+  const started = starts.flatMap((start) =>
+    start.status === 'fulfilled' ? start.value.process : [],
+  )
+  const kill = async () => {
+    for (const member of started) await member.kill()
+  }
+  const failure = starts.find((start) => start.status === 'rejected')
+  if (failure !== undefined) {
+    await kill()
+    throw failure.reason
+  }
+  const endpoints = specs.map(({ endpoint }) => `https://${endpoint}`)
+  return {
+    flags: [`--endpoints=${endpoints.join(',')}`, `--cacert=${ca}`],
+    pids: started.map(({ pid }) => pid),
+    rates: new Map(),
+    [Symbol.asyncDispose]: kill,
   }
 }

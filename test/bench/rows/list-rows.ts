@@ -2,11 +2,10 @@ import { randomBytes } from 'node:crypto'
 import { KvService } from '../../../src/wire/generated/services.js'
 import { PutRequest, RangeRequest } from '../../../src/wire/index.js'
 import { RawClient } from '../../support/raw-client.js'
-import { temporaryFolder } from '../../support/temporary-folder.js'
 import type { RunningServer } from '../bench-subjects.js'
-import { durationMs, type Measurement, type Step } from '../measurement.js'
-import type { DataSet } from './data-set.js'
-import { cpuTimeMs } from './process-usage.js'
+import { timed } from '../cpu-time.js'
+import type { Setup } from '../group.js'
+import type { Step } from '../measurement.js'
 
 const maxValues = 100_000
 const valueBytes = 2048
@@ -20,18 +19,14 @@ const prefix = '/registry/pods/'
 const prefixEnd = Buffer.from('/registry/pods0')
 
 /** Lists a prefix as the Kubernetes API server does, on a separate server with up to `keys` values. */
-export function listStep(keys: number): Step<DataSet> {
+export function listStep(keys: number): Step<Setup> {
   const values = Math.min(keys, maxValues)
   const name = `list of ${values.toLocaleString('en-US')} x 2 KB in pages of ${pageKeys}`
   return {
-    rows: ['after a restart', 'repeated'].flatMap((when) => [
-      { name: `${name}, ${when}`, unit: 'ms' },
-      { name: `${name}, ${when}, server CPU time`, unit: 'ms' },
-    ]),
-    async measure({ subject }) {
-      await using folder = await temporaryFolder('bench')
+    rows: ['after a restart', 'repeated'].map((when) => ({ name: `${name}, ${when}`, unit: 'ms' })),
+    async measure({ subject, folder }) {
       const run = async <T>(work: (client: RawClient, server: RunningServer) => Promise<T>) => {
-        const server = await subject.start(folder.path)
+        const server = await subject.start(folder)
         const client = new RawClient(server.endpoint, channelOptions)
         try {
           return await work(client, server)
@@ -42,8 +37,8 @@ export function listStep(keys: number): Step<DataSet> {
       }
       await run((client) => load(client, values))
       return await run(async (client, { pid }) => [
-        ...(await measureList(client, pid, values)),
-        ...(await measureList(client, pid, values)),
+        await timed([pid], () => list(client, values)),
+        await timed([pid], () => list(client, values)),
       ])
     },
   }
@@ -61,12 +56,6 @@ async function load(client: RawClient, values: number): Promise<void> {
     }
   }
   await Promise.all(Array.from({ length: putsInFlight }, putRemaining))
-}
-
-async function measureList(client: RawClient, pid: number, values: number): Promise<Measurement[]> {
-  const usedMs = await cpuTimeMs(pid)
-  const figure = await durationMs(() => list(client, values))
-  return [{ figure }, { figure: (await cpuTimeMs(pid)) - usedMs }]
 }
 
 /** Reads all pages at the revision of the first. A put moves the store past that revision. */

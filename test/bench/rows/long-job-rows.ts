@@ -12,11 +12,12 @@ import {
 } from '../../../src/wire/index.js'
 import { RawClient } from '../../support/raw-client.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
+import { cpuTimeMs, timed, timedCommand } from '../cpu-time.js'
 import { closedLoopOf, durationOf, fillOf, openLoopOf } from '../load/jobs.js'
 import { distinctKey } from '../load/messages.js'
-import { durationMs, type Outcome, type RunTime, type Step } from '../measurement.js'
+import type { Measurement, Outcome, RunTime, Step } from '../measurement.js'
 import { bareDiskStep } from './bare-disk-row.js'
-import type { DataSet } from './data-set.js'
+import { type DataSet, timedStart } from './data-set.js'
 import { memoryGrowthMib } from './process-usage.js'
 
 const putsPerSecond = 500
@@ -32,7 +33,7 @@ interface LongJob {
   readonly timed: boolean
   prepare?(data: DataSet): Promise<unknown>
   /** Returns the duration in ms if the job is timed, or the reason it cannot run. */
-  run(data: DataSet, time: RunTime): Promise<number | { readonly omitted: string }>
+  run(data: DataSet, time: RunTime): Promise<Outcome>
   cleanUp?(data: DataSet): Promise<unknown>
 }
 
@@ -41,7 +42,11 @@ export function longJobSteps(keys: number): readonly Step<DataSet>[] {
   const all = keys.toLocaleString('en-US')
   const ranged = Math.min(10_000, keys)
   const jobs: LongJob[] = [
-    { name: 'idle time', timed: false, run: (_data, time) => pause(time.measureSeconds * 1000, 0) },
+    {
+      name: 'idle time',
+      timed: false,
+      run: (_data, time) => pause(time.measureSeconds * 1000, { figure: 0 }),
+    },
     { name: `counts of ${all} keys`, timed: false, run: rangesOf(keys, keys, true) },
     {
       name: `ranges of ${ranged.toLocaleString('en-US')} keys`,
@@ -79,12 +84,11 @@ function underLoadStep(job: LongJob, keys: number): Step<DataSet> {
         () => job.run(data, time),
       )
       await job.cleanUp?.(data)
-      const took: Outcome = typeof result === 'number' ? { figure: result } : result
       const waited: Outcome =
-        typeof result === 'number' && load.latency !== undefined
+        'figure' in result && load.latency !== undefined
           ? { figure: load.latency.maxMs, latency: load.latency }
-          : took
-      return [...(job.timed ? [took] : []), waited]
+          : result
+      return [...(job.timed ? [result] : []), waited]
     },
   }
 }
@@ -93,14 +97,15 @@ function rangesOf(keys: number, size: number, countOnly: boolean): LongJob['run'
   return async ({ generator, port }, time) => {
     const calls = { kind: 'ranges', keys, size, countOnly } as const
     const shape = { connections: 1, streams: 1 }
-    return (await generator.measure(port, closedLoopOf(calls, shape, time))).figure
+    return await generator.measure(port, closedLoopOf(calls, shape, time))
   }
 }
 
 /** Repeats HashKV for the measurement time and returns the mean duration. */
-async function hashes(data: DataSet, time: RunTime): Promise<number | { omitted: string }> {
+async function hashes(data: DataSet, time: RunTime): Promise<Outcome> {
   return withClient(data, async (client) => {
     const started = performance.now()
+    const beforeMs = cpuTimeMs(data.pid)
     for (let done = 1; ; done++) {
       const request = HashKVRequest.create()
       const answer = await client.unary(MaintenanceService.hashKv, request, longestJobMs)
@@ -109,14 +114,15 @@ async function hashes(data: DataSet, time: RunTime): Promise<number | { omitted:
         throw new Error(answer.failure.message)
       }
       const elapsedMs = performance.now() - started
-      if (elapsedMs >= time.measureSeconds * 1000) return elapsedMs / done
+      if (elapsedMs < time.measureSeconds * 1000) continue
+      return { figure: elapsedMs / done, cpuMs: (cpuTimeMs(data.pid) - beforeMs) / done }
     }
   })
 }
 
-async function timedSnapshot(data: DataSet): Promise<number> {
+async function timedSnapshot(data: DataSet): Promise<Measurement> {
   await using folder = await temporaryFolder('bench')
-  return await durationMs(() => saveSnapshot(data, join(folder.path, 'snapshot')))
+  return await timed(data.pids, () => saveSnapshot(data, join(folder.path, 'snapshot')))
 }
 
 async function saveSnapshot({ endpoint }: DataSet, path: string): Promise<void> {
@@ -139,11 +145,10 @@ function restoreStep(keys: string): Step<DataSet> {
       await using folder = await temporaryFolder('bench')
       const file = join(folder.path, 'snapshot')
       const memoryMib = await memoryGrowthMib(pid, () => saveSnapshot(data, file))
-      const restoreMs = await durationMs(() => subject.restore(file, join(folder.path, 'data')))
-      const starting = subject.start(folder.path)
-      const startMs = await durationMs(() => starting)
-      await (await starting).stop()
-      return [{ figure: memoryMib }, { figure: restoreMs }, { figure: startMs }]
+      const restore = await timedCommand(() => subject.restore(file, join(folder.path, 'data')))
+      const { server, startup } = await timedStart(subject, folder.path)
+      await server.stop()
+      return [{ figure: memoryMib }, restore, startup]
     },
   }
 }
@@ -160,10 +165,10 @@ function deletion(keys: number): LongJob {
           key: distinctKey(first),
           rangeEnd: distinctKey(keys),
         })
-        const started = performance.now()
-        const response = await client.call(KvService.deleteRange, request, longestJobMs)
-        if (response.deleted !== deleted) throw new Error(`${response.deleted} keys were deleted`)
-        return performance.now() - started
+        return timed(data.pids, async () => {
+          const response = await client.call(KvService.deleteRange, request, longestJobMs)
+          if (response.deleted !== deleted) throw new Error(`${response.deleted} keys were deleted`)
+        })
       }),
     cleanUp: ({ generator, port }) =>
       generator.measure(port, fillOf({ kind: 'ascending puts', first }, deleted)),
@@ -185,7 +190,7 @@ function compaction(keys: number): LongJob {
     run: (data) =>
       withClient(data, async (client) => {
         const revision = await revisionOf(client)
-        return durationMs(() => compactTo(client, revision))
+        return timed(data.pids, () => compactTo(client, revision))
       }),
   }
 }

@@ -2,9 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { KvService } from '../../../src/wire/generated/services.js'
 import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../../../src/wire/index.js'
 import { RawClient } from '../../support/raw-client.js'
-import { temporaryFolder } from '../../support/temporary-folder.js'
-import type { BenchSubject } from '../bench-subjects.js'
-import type { LoadGenerator } from '../load/generator.js'
+import type { Setup } from '../group.js'
 import { distinctKey } from '../load/messages.js'
 import type { Measurement, Step } from '../measurement.js'
 import { DataSet } from './data-set.js'
@@ -15,13 +13,8 @@ const mostKeys = 300_000
 const longestIdleMs = 25_000
 const timeoutMs = 120_000
 
-interface Servers {
-  readonly subject: BenchSubject
-  readonly generator: LoadGenerator
-}
-
 /** Resident memory of a new server while up to `dataSetKeys` keys are put, deleted and compacted. */
-export function memorySteps(dataSetKeys: number): readonly Step<Servers>[] {
+export function memorySteps(dataSetKeys: number): readonly Step<Setup>[] {
   const keys = Math.min(dataSetKeys, mostKeys)
   const states = ['empty', `${keys.toLocaleString('en-US')} keys`, 'keys deleted and compacted']
   return [
@@ -30,27 +23,19 @@ export function memorySteps(dataSetKeys: number): readonly Step<Servers>[] {
         name: `resident memory of a new server, ${state}`,
         unit: 'MiB',
       })),
-      measure: (servers) => measureMemory(servers, keys),
+      measure: (setup) => measureMemory(setup, keys),
     },
   ]
 }
 
-async function measureMemory(
-  { subject, generator }: Servers,
-  keys: number,
-): Promise<Measurement[]> {
-  await using folder = await temporaryFolder('bench')
-  const data = await DataSet.open(subject, folder.path, generator)
-  try {
-    const empty = await totalMemory(data)
-    await data.load(keys)
-    const full = await totalMemory(data)
-    await deleteAndCompact(data, keys)
-    await pause((longestIdleMs * keys) / mostKeys)
-    return [empty, full, await totalMemory(data)]
-  } finally {
-    await data.close()
-  }
+async function measureMemory(setup: Setup, keys: number): Promise<Measurement[]> {
+  await using data = await DataSet.open(setup)
+  const empty = await totalMemory(data)
+  await data.load(keys)
+  const full = await totalMemory(data)
+  await deleteAndCompact(data, keys)
+  await pause((longestIdleMs * keys) / mostKeys)
+  return [empty, full, await totalMemory(data)]
 }
 
 async function totalMemory({ pid }: DataSet): Promise<Measurement> {

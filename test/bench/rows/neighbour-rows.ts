@@ -1,10 +1,12 @@
 import { AuthService, KvService } from '../../../src/wire/generated/services.js'
 import { AuthenticateRequest, PutRequest } from '../../../src/wire/index.js'
+import { cpuTimeMs } from '../cpu-time.js'
+import type { Setup } from '../group.js'
 import { type Calls, messageAt } from '../load/calls.js'
 import type { Flood } from '../load/job.js'
 import { durationOf, fillOf, openLoopOf } from '../load/jobs.js'
 import type { Outcome, RunTime, Step } from '../measurement.js'
-import { type AccessBench, ann, onServer, turnOnAuth } from './access-rows.js'
+import { ann, onServer, turnOnAuth } from './access-rows.js'
 
 const callsPerSecond = 200
 const manyKeys = 20_000
@@ -75,7 +77,7 @@ const neighbours: readonly Neighbour[] = [
 ]
 
 /** A quiet client's latency beside a flood. Each step starts its own server. */
-export const neighbourSteps: readonly Step<AccessBench>[] = neighbours.map((neighbour) => ({
+export const neighbourSteps: readonly Step<Setup>[] = neighbours.map((neighbour) => ({
   rows: [
     ...Object.keys(quietCalls).map((call) => ({
       name: `beside ${neighbour.name}, ${call}, p99`,
@@ -88,7 +90,7 @@ export const neighbourSteps: readonly Step<AccessBench>[] = neighbours.map((neig
 
 function beside(
   { flood, inFlight, keys = fewKeys, auth = false }: Neighbour,
-  { subject, generator }: AccessBench,
+  { subject, generator }: Setup,
   time: RunTime,
 ): Promise<readonly Outcome[]> {
   const tls = flood.kind === 'handshakes'
@@ -109,9 +111,11 @@ function beside(
       return latency === undefined ? { omitted: 'no response' } : { figure: latency.p99Ms, latency }
     }
     const job = { kind: 'flood', flood, inFlight } as const
+    const beforeMs = cpuTimeMs(server.pid)
     const { result, load } = await generator.during(port, job, () =>
       Promise.all(Object.values(quietCalls).map(quiet)),
     )
-    return [...result, { figure: load.figure }]
+    const cpuMs = (cpuTimeMs(server.pid) - beforeMs) / (load.operations ?? 0)
+    return [...result, { figure: load.figure, cpuMs }]
   })
 }

@@ -22,14 +22,6 @@ function mib(status: string, field: string): number {
   return Number(kib) / 1024
 }
 
-/** Returns a process's total CPU time, with 10 ms resolution. Linux only. */
-export async function cpuTimeMs(pid: number): Promise<number> {
-  const stat = await readFile(`/proc/${pid}/stat`, 'latin1')
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  const [user, system] = [fields[11], fields[12]].map(Number)
-  return ((user ?? Number.NaN) + (system ?? Number.NaN)) * 10
-}
-
 /** Returns the peak growth of a process's anonymous memory during `work`, in MiB. */
 export async function memoryGrowthMib(pid: number, work: () => Promise<unknown>): Promise<number> {
   const before = (await residentMemory(pid)).anonymousMib

@@ -10,6 +10,7 @@ import type { ServerProcess } from '../../support/member-process.js'
 import { RawClient } from '../../support/raw-client.js'
 import { waitFor } from '../../support/wait-for.js'
 import type { BenchSubject } from '../bench-subjects.js'
+import type { Servers, Setup } from '../group.js'
 import type { LoadGenerator } from '../load/generator.js'
 import { distinctKey, putMessage } from '../load/messages.js'
 
@@ -21,7 +22,7 @@ interface Member {
 }
 
 /** A three-member cluster on the loopback interface, with one key. */
-export class ThreeMembers implements AsyncDisposable {
+export class ThreeMembers implements Servers {
   readonly generator: LoadGenerator
   readonly #subject: BenchSubject
   readonly #specs: readonly MemberSpec[]
@@ -42,11 +43,7 @@ export class ThreeMembers implements AsyncDisposable {
    * Starts all members concurrently. Resolves once each has served a linearizable range and there
    * is a leader.
    */
-  static async start(
-    subject: BenchSubject,
-    folder: string,
-    generator: LoadGenerator,
-  ): Promise<ThreeMembers> {
+  static async start({ subject, folder, generator }: Setup): Promise<ThreeMembers> {
     const specs = await allocateMemberSpecs(folder)
     const members = new ThreeMembers(subject, specs, generator)
     try {
@@ -62,6 +59,10 @@ export class ThreeMembers implements AsyncDisposable {
   /** The time in ms from launch until every member had served a linearizable range. */
   get startedMs(): number {
     return this.#startedMs
+  }
+
+  get pids(): readonly number[] {
+    return this.running.map((spec) => this.pidOf(spec))
   }
 
   get running(): readonly MemberSpec[] {

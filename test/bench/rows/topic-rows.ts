@@ -8,11 +8,13 @@ import {
 } from '../../../src/wire/index.js'
 import type { MemberSpec } from '../../support/cluster-processes.js'
 import { waitFor } from '../../support/wait-for.js'
+import { cpuTimeMs, timed, withCpuTime } from '../cpu-time.js'
+import type { Group } from '../group.js'
 import { h2load } from '../load/h2load.js'
 import { appendMessage } from '../load/messages.js'
-import { durationMs, repeated, type Step } from '../measurement.js'
-import { cpuTimeMs, residentMemory } from './process-usage.js'
-import { portOf, type ThreeMembers } from './three-members.js'
+import { repeated, type Step } from '../measurement.js'
+import { residentMemory } from './process-usage.js'
+import { portOf, ThreeMembers } from './three-members.js'
 
 type TopicStep = Step<ThreeMembers>
 
@@ -28,17 +30,21 @@ const createStep: TopicStep = {
   rows: [{ name: 'create, 12 partitions, until all have leaders', unit: 'ms' }],
   async measure(members, time) {
     let topics = 0
-    return [await repeated(() => create(members, `topic-${topics++}`, 12), time)]
+    const createNext = () => create(members, `topic-${topics++}`, 12)
+    return [await withCpuTime(members.pids, () => repeated(createNext, time))]
   },
 }
 
+/** There is no steady rate to wait for, because every topic adds a Raft group. */
 const createRateStep: TopicStep = {
   rows: [{ name: 'create, 1 partition, 10 at a time', unit: 'topics/s' }],
   async measure(members, time) {
     let topics = 0
     const creator = () => repeated(() => create(members, `topic-${topics++}`, 1), time)
-    const tookMs = await durationMs(() => Promise.all(Array.from({ length: 10 }, creator)))
-    return [{ figure: (topics * 1000) / tookMs }]
+    const { figure: tookMs, cpuMs = Number.NaN } = await timed(members.pids, () =>
+      Promise.all(Array.from({ length: 10 }, creator)),
+    )
+    return [{ figure: (topics * 1000) / tookMs, cpuMs: cpuMs / topics }]
   },
 }
 
@@ -49,7 +55,7 @@ const manyTopicsStep: TopicStep = {
   })),
   async measure(members) {
     const pid = members.pidOf(await members.leader())
-    const beforeMs = await cpuTimeMs(pid)
+    const beforeMs = cpuTimeMs(pid)
     const figures = []
     let topics = 0
     for (const count of [200, 2000]) {
@@ -57,7 +63,7 @@ const manyTopicsStep: TopicStep = {
         while (topics < count) await create(members, `topic-${topics++}`, 1)
       }
       await Promise.all(Array.from({ length: 10 }, creator))
-      figures.push({ figure: ((await cpuTimeMs(pid)) - beforeMs) / count })
+      figures.push({ figure: (cpuTimeMs(pid) - beforeMs) / count })
     }
     return figures
   },
@@ -72,14 +78,14 @@ const manyPartitionsStep: TopicStep = {
   ],
   async measure(members, { measureSeconds }) {
     const pid = members.pidOf(await members.leader())
-    const createMs = await durationMs(() => create(members, name, 1000))
+    const creation = await timed(members.pids, () => create(members, name, 1000))
     await pause(settlingMs)
-    const beforeMs = await cpuTimeMs(pid)
+    const beforeMs = cpuTimeMs(pid)
     await pause(measureSeconds * 1000)
-    const percent = ((await cpuTimeMs(pid)) - beforeMs) / (measureSeconds * 10)
+    const percent = (cpuTimeMs(pid) - beforeMs) / (measureSeconds * 10)
     const { anonymousMib, fileBackedMib } = await residentMemory(pid)
-    const deleteMs = await durationMs(() => deleteTopic(members))
-    return [createMs, percent, anonymousMib + fileBackedMib, deleteMs].map((figure) => ({ figure }))
+    const deletion = await timed(members.pids, () => deleteTopic(members))
+    return [creation, { figure: percent }, { figure: anonymousMib + fileBackedMib }, deletion]
   },
 }
 
@@ -99,7 +105,7 @@ const failoverStep: TopicStep = {
       return topic?.partitions.every(({ leaderId }) => ![0n, killedId].includes(leaderId)) === true
     }
     await members.kill(spec)
-    return [{ figure: await durationMs(() => waitFor('new leaders', haveLeaders, timeoutMs)) }]
+    return [await timed(members.pids, () => waitFor('new leaders', haveLeaders, timeoutMs))]
   },
 }
 
@@ -115,20 +121,32 @@ const appendSteps: TopicStep[] = [
     const spec = members.running.find((each) => each.name === leader?.name)
     if (spec === undefined) throw new Error('the partition has no leader')
     const call = { path: TopicsService.append.path, message: appendMessage(name, records) }
-    const measured = await h2load({ port: portOf(spec), ...call, ...shape, ...time })
-    return [{ ...measured, figure: measured.figure * records }]
+    const measured = await h2load({
+      port: portOf(spec),
+      pids: members.pids,
+      ...call,
+      ...shape,
+      ...time,
+    })
+    const { figure, cpuMs = Number.NaN } = measured
+    return [{ ...measured, figure: figure * records, cpuMs: cpuMs / records }]
   },
 }))
 
 /** Topic benchmarks with three replicas on three members, and 256-byte records. */
-export const topicSteps: readonly TopicStep[] = [
-  createStep,
-  createRateStep,
-  manyTopicsStep,
-  manyPartitionsStep,
-  failoverStep,
-  ...appendSteps,
-]
+export const topicGroup: Group<ThreeMembers> = {
+  lifetime: 'measurement',
+  open: ThreeMembers.start,
+  obstacle: ({ hasTopics }) => (hasTopics ? undefined : 'no topics'),
+  steps: [
+    createStep,
+    createRateStep,
+    manyTopicsStep,
+    manyPartitionsStep,
+    failoverStep,
+    ...appendSteps,
+  ],
+}
 
 async function create(
   members: ThreeMembers,

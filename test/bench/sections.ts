@@ -1,0 +1,40 @@
+import { type Group, standalone } from './group.js'
+import type { RunTime } from './measurement.js'
+import { accessGroups } from './rows/access-rows.js'
+import { backupGroup } from './rows/backup-rows.js'
+import { callGroups } from './rows/call-rows.js'
+import { clientGroup } from './rows/client-rows.js'
+import { type ClusterSizes, clusterGroups } from './rows/cluster-rows.js'
+import { configGroup } from './rows/config-rows.js'
+import { dataGroups } from './rows/data-rows.js'
+import { goClientGroups } from './rows/go-client-rows.js'
+import { growthGroup } from './rows/growth-rows.js'
+import { ioThreadGroup } from './rows/io-thread-rows.js'
+import { neighbourSteps } from './rows/neighbour-rows.js'
+import { topicGroup } from './rows/topic-rows.js'
+
+/** One table of the results. */
+export interface Section {
+  readonly name: string
+  readonly groups: readonly Group[]
+}
+
+/** Returns all benchmarks, in the order in which they run. Row names are unique across sections. */
+export function allSections(sizes: ClusterSizes, time: RunTime): readonly Section[] {
+  const { keys } = sizes
+  const largeStores = [
+    { name: `data set of ${keys.toLocaleString('en-US')} keys`, groups: dataGroups(keys) },
+    { name: 'growing store', groups: [growthGroup(keys)] },
+  ]
+  return [
+    { name: 'empty server', groups: [...callGroups, clientGroup, configGroup] },
+    { name: 'TLS and users', groups: accessGroups },
+    { name: 'I/O threads', groups: [ioThreadGroup] },
+    { name: 'noisy neighbour', groups: [standalone(neighbourSteps)] },
+    ...(keys === 0 ? [] : largeStores),
+    { name: 'three members', groups: clusterGroups(sizes) },
+    { name: 'Go clients', groups: goClientGroups(time) },
+    { name: 'topics', groups: [topicGroup] },
+    { name: 'continuous backup', groups: [backupGroup(time)] },
+  ]
+}
