@@ -102,7 +102,7 @@ export class LoadGenerator {
       throw new Error(`${failed} requests failed and ${latencies.count} succeeded`)
     }
     const busyShare = Math.max(...results.map((result) => result.busyShare))
-    if (busyShare > busyLimit) {
+    if (busyShare > busyLimit && operations > 1) {
       this.#warn(`the load generator was busy ${Math.round(busyShare * 100)}% of the time`)
     }
     return { figure: callsPerSecond, latency: latencies.summary(), operations }

@@ -7,12 +7,16 @@ export interface EmptyServer extends Servers, Setup {
   readonly port: number
 }
 
-export async function openEmptyServer(setup: Setup, { tls = false } = {}): Promise<EmptyServer> {
+/** Starts the server and writes its key `puts` times. */
+export async function openEmptyServer(
+  setup: Setup,
+  { tls = false, puts = 1 } = {},
+): Promise<EmptyServer> {
   const { subject, folder, generator } = setup
   const options = tls ? { identity: writeIdentity(folder, 'server', selfSigned()) } : {}
   const { port, pid, stop } = await subject.start(folder, options)
   try {
-    const firstKey = fillOf({ kind: 'ascending puts', first: 0 }, 1)
+    const firstKey = fillOf({ kind: 'scattered puts', keys: 1 }, puts)
     await generator.measure(port, { ...firstKey, connections: 1, tls })
     return { ...setup, port, pids: [pid], [Symbol.asyncDispose]: stop }
   } catch (error) {

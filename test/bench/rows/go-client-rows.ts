@@ -29,6 +29,8 @@ interface Target extends Servers {
   readonly rates: Map<Load, number>
 }
 
+/** With fewer requests, the program prints no p99 latency. */
+const minRequests = 100
 const coldPuts = 2000
 /** V8 optimizes for about this many requests. A single client's rate rises too slowly to show it. */
 const maxPrimingPuts = 70_000
@@ -133,7 +135,7 @@ function stepOf(servers: string, load: Load, primingPuts: number): Step<Target> 
       const runFor = async ({ measureSeconds }: RunTime) => {
         // Without a minimum, the time to connect would shrink each run further.
         const rate = Math.max(rates.get(load) ?? 0, load.requestsPerSecond)
-        const requests = Math.ceil(rate * measureSeconds)
+        const requests = Math.max(minRequests, Math.ceil(rate * measureSeconds))
         const measured = await run(target, workload, clients, requests)
         rates.set(load, measured.figure)
         return measured

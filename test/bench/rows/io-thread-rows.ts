@@ -7,13 +7,15 @@ import type { Step } from '../measurement.js'
 import { steadyRate } from '../steady-rate.js'
 import { type EmptyServer, openEmptyServer } from './empty-server.js'
 
+/** A cold server under load may not finish 100 handshakes within one warm-up slice. */
+const primingPuts = 30_000
 const put = { name: 'put', path: KvService.put.path, message: putMessage(0) }
 const get = { name: 'get', path: KvService.range.path, message: rangeMessage(false) }
 
 /** One member with TLS. The busier rows come first, because they warm it up faster. */
 export const ioThreadGroup: Group<EmptyServer> = {
   lifetime: 'group',
-  open: (setup) => openEmptyServer(setup, { tls: true }),
+  open: (setup) => openEmptyServer(setup, { tls: true, puts: primingPuts }),
   steps: [100, 1].flatMap((connections) => [put, get].map((call) => stepOf(call, connections))),
 }
 
