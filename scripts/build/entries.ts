@@ -9,3 +9,6 @@ export const libraryEntries: readonly string[] = ['index', 'client', 'jest', 'vi
 
 /** The source file of the `metastore` command, relative to `src`. */
 export const commandEntry = 'main'
+
+/** The source file that each I/O thread runs, relative to `src`. */
+export const ioThreadEntry = 'io-thread'

@@ -1,9 +1,10 @@
 import { readCanceledError, writeCanceledError } from '../base/cancel-signal.js'
 import { reasonHeader } from '../base/reason.js'
 import { type CallStatus, statusCodes } from '../net/rpc/call-context.js'
+import type { CallTransport } from '../net/rpc/call-transport.js'
 import type { CallStarter } from '../net/rpc/host.js'
 import { inProcessPeer } from '../net/rpc/in-process-peer.js'
-import type { CallTransport, ServerCall } from '../net/rpc/server-call.js'
+import type { ServerCall } from '../net/rpc/server-call.js'
 import { connectStore } from './connect.js'
 import {
   type CallReceiver,

@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { Authority, writeIdentity } from '../support/certificates.js'
+import { hostFlags } from '../support/hosts.js'
 import { type CertificateFiles, entryPoint } from '../support/member-process.js'
 import { StartedProcess } from '../support/started-process.js'
 import { waitFor } from '../support/wait-for.js'
@@ -59,6 +60,7 @@ export class KubeadmCluster implements AsyncDisposable {
       command: process.execPath,
       args: [
         entryPoint,
+        ...hostFlags(),
         ...this.#identityFlags(member),
         `--advertise-client-urls=${member.clientUrl}`,
         `--listen-client-urls=${member.clientUrl}`,

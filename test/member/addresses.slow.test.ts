@@ -8,7 +8,7 @@ import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
 import { ClusterService, KvService } from '../../src/wire/generated/services.js'
 import { MemberListRequest, RangeRequest } from '../../src/wire/index.js'
-import { testHost } from '../support/hosts.js'
+import { hostFlags } from '../support/hosts.js'
 import { startMember } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
@@ -28,7 +28,7 @@ interface StartedMember extends AsyncDisposable {
 
 /** Starts a member without --advertise-client-urls. */
 async function start(listenUrls: string, data = 'data'): Promise<StartedMember> {
-  const words = ['--engine=memory', `--grpc-server=${testHost}`, ...flagsOf(listenUrls)]
+  const words = ['--engine=memory', ...hostFlags(), ...flagsOf(listenUrls)]
   const invocation = invoke({ words: [...words, '--data-dir', join(folder.path, data)] })
   if (invocation.kind === 'print') throw new Error(invocation.text)
   const { configuration } = invocation

@@ -14,7 +14,7 @@ import { ClusterService, KvService } from '../../src/wire/generated/services.js'
 import { MemberAddRequest, PutRequest, RangeRequest } from '../../src/wire/index.js'
 import { ask, readAll } from '../api/http/http-member.js'
 import { Authority, writeIdentity } from '../support/certificates.js'
-import { testHost } from '../support/hosts.js'
+import { hostFlags } from '../support/hosts.js'
 import { RawClient } from '../support/raw-client.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { invoke } from './configuration/invoke.js'
@@ -44,7 +44,8 @@ function closeLater<T extends { close(): unknown }>(resource: T): T {
 
 async function start(name: string, ...flags: string[]): Promise<Member> {
   const words = [
-    ...`--name=${name} --engine=memory --grpc-server=${testHost}`.split(' '),
+    ...`--name=${name} --engine=memory`.split(' '),
+    ...hostFlags(),
     `--data-dir=${join(folder.path, name)}`,
     '--listen-client-urls=http://127.0.0.1:0',
     '--advertise-client-urls=',

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../src/embed/testing/free-ports.js'
-import { testHost } from './hosts.js'
+import { hostFlags } from './hosts.js'
 import { StartedProcess } from './started-process.js'
 
 const readyText = 'ready to serve client requests'
@@ -62,8 +62,7 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
       options.engine,
       '--data-dir',
       options.dataDirectory,
-      '--grpc-server',
-      testHost,
+      ...hostFlags(options.flags),
       '--listen-client-urls',
       url,
       '--advertise-client-urls',

@@ -1,7 +1,7 @@
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
-import { testHost } from './hosts.js'
+import { hostFlags } from './hosts.js'
 import { type Line, recordingLogger } from './recording-logger.js'
 
 export interface ServedMember extends AsyncDisposable {
@@ -15,7 +15,7 @@ export interface ServedMember extends AsyncDisposable {
  * Starts an in-process member from command-line flags. Without `--data-dir`, nothing is persisted.
  */
 export async function serveMember(...flags: readonly string[]): Promise<ServedMember> {
-  const words = ['--engine', 'memory', '--grpc-server', testHost, ...flags]
+  const words = ['--engine', 'memory', ...hostFlags(flags), ...flags]
   const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
   if (invocation.kind !== 'serve') throw new Error('nothing to serve')
   const lines: Line[] = []

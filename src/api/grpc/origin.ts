@@ -3,7 +3,7 @@ import { reasonOf } from '../../base/reason.js'
 import type { Peer } from '../../net/rpc/call-context.js'
 import { certificateNameOf } from '../../net/rpc/client-id.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
-import type { Sender } from '../../net/rpc/request-limits.js'
+import type { Sender } from '../../net/rpc/requests/request-limits.js'
 
 /** The anonymous caller of each connection, so that its requests allocate none. */
 const connectionCallers = new WeakMap<Peer, Caller>([[inProcessPeer, anonymous]])

@@ -2,11 +2,16 @@ import { MemoryBudget } from '../../base/budgets/memory-budget.js'
 import type { Codec } from '../../base/encoding/bytes.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
-import { BodyBudget } from '../../net/rpc/body-budget.js'
 import { clientOf } from '../../net/rpc/client-id.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { MethodDescriptor, Route } from '../../net/rpc/method.js'
-import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
+import { BodyBudget } from '../../net/rpc/requests/body-budget.js'
+import { RequestBody } from '../../net/rpc/requests/request-body.js'
+import {
+  type RequestLimits,
+  type Sender,
+  smallRequestBytes,
+} from '../../net/rpc/requests/request-limits.js'
 import { maxTxnElements, type Store } from '../../store/index.js'
 import { AuthService, KvService, TopicsService } from '../../wire/generated/services.js'
 import { BoundedReader, type MessageCodec, type ReadBounds } from '../../wire/index.js'
@@ -37,8 +42,13 @@ export function withRequestLimits(routes: readonly Route[], options: RequestLimi
   const budget = new BodyBudget({ memory, clock, maxUnreservedBytes })
   return routes.map((route) => {
     const { method } = route
-    const limits = {
-      budget,
+    const limits: RequestLimits = {
+      openBody: (sender, listener) =>
+        new RequestBody(budget, {
+          ...listener,
+          peer: sender.peer,
+          client: limits.clientOf(sender),
+        }),
       ...elementLimits(method, options),
       ...senderLimits(method, options.store),
     }

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { excerpt } from '../../base/encoding/quoting.js'
-import { statusNumbers } from '../grpc/index.js'
+import { statusNumbers } from '../grpc/error-mapping.js'
 import type { Exchange, Fields } from './exchange.js'
 
 export interface AccessRules {

@@ -32,8 +32,39 @@ export interface Handshake {
 
 const noListener: ExchangeListener = { onSent() {}, onLost() {} }
 
+/** A request whose response is sent whole. */
+export abstract class Responder {
+  abstract readonly method: string
+  /** Path and query, such as `/health?serializable=true`. */
+  abstract readonly target: string
+
+  /** Sends a complete response. Returns the size of its body. */
+  abstract respond(status: number, fields: Fields, text: string): number
+
+  respondJson(status: number, value: unknown, fields: Fields = {}): number {
+    const text = `${JSON.stringify(value)}\n`
+    return this.respond(status, { 'content-type': 'application/json', ...fields }, text)
+  }
+
+  /** Sends plain text with MIME sniffing disabled. */
+  respondText(status: number, text: string, fields: Fields = {}): void {
+    const type = {
+      'content-type': 'text/plain; charset=utf-8',
+      'x-content-type-options': 'nosniff',
+    }
+    this.respond(status, { ...fields, ...type }, text)
+  }
+
+  /** Responds with 405 and returns false unless the method is GET. */
+  requireGet(): boolean {
+    if (this.method === 'GET') return true
+    this.respondText(405, 'Method Not Allowed\n', { allow: 'GET' })
+    return false
+  }
+}
+
 /** A request and its response, independent of the HTTP version. */
-export abstract class Exchange {
+export abstract class Exchange extends Responder {
   listener: ExchangeListener = noListener
   /** Receives the errors passed to {@link fail}. */
   onInternalError: (error: unknown) => void = () => {}
@@ -41,14 +72,12 @@ export abstract class Exchange {
   readonly extraFields: Record<string, string> = {}
   /** Set if the client asks for a WebSocket. Sending a response declines it. */
   handshake: Handshake | undefined
-  abstract readonly method: string
-  /** Path and query, such as `/health?serializable=true`. */
-  abstract readonly target: string
   abstract readonly peer: SocketPeer
   abstract readonly body: Readable
 
   /** Returns a request header. `name` must be lowercase. */
   abstract header(name: string): string | undefined
+  abstract headerNames(): readonly string[]
   /** Sends the response headers. */
   abstract begin(status: number, fields: Fields): void
   /** Sends a chunk of the body. */
@@ -72,27 +101,12 @@ export abstract class Exchange {
     this.abort()
   }
 
-  /** Sends a complete response. Returns the size of its body. */
   respond(status: number, fields: Fields, text: string): number {
     const bytes = Buffer.from(text)
     this.begin(status, { ...fields, 'content-length': String(bytes.length) })
     if (bytes.length > 0 && this.method !== 'HEAD') this.write(bytes)
     this.end()
     return bytes.length
-  }
-
-  respondJson(status: number, value: unknown, fields: Fields = {}): number {
-    const text = `${JSON.stringify(value)}\n`
-    return this.respond(status, { 'content-type': 'application/json', ...fields }, text)
-  }
-
-  /** Sends plain text with MIME sniffing disabled. */
-  respondText(status: number, text: string, fields: Fields = {}): void {
-    const type = {
-      'content-type': 'text/plain; charset=utf-8',
-      'x-content-type-options': 'nosniff',
-    }
-    this.respond(status, { ...fields, ...type }, text)
   }
 }
 
@@ -125,6 +139,10 @@ export class Http2Exchange extends Exchange implements StreamListener {
 
   header(name: string): string | undefined {
     return (name === 'host' ? this.#request.authority : undefined) ?? this.#request.get(name)
+  }
+
+  headerNames(): readonly string[] {
+    return this.#request.fields.map(({ name }) => name)
   }
 
   begin(status: number, fields: Fields): void {

@@ -3,12 +3,11 @@ import { abridge, excerpt, maxQuotedBytes } from '../../base/encoding/quoting.js
 import { messageOf } from '../../base/errors/errors.js'
 import { clearTimeout, maxTimerMs, setTimeout } from '../../base/time/timers.js'
 import type { CallStatus } from '../../net/rpc/call-context.js'
-import { parseTimeoutMs } from '../../net/rpc/grpc-timeout.js'
-import type { CallStarter } from '../../net/rpc/host.js'
-import type { RequestLimits, Sender } from '../../net/rpc/request-limits.js'
-import type { CallTransport, ServerCall } from '../../net/rpc/server-call.js'
+import type { CallSink, CallTransport, TransportCall } from '../../net/rpc/call-transport.js'
+import { parseTimeoutMs } from '../../net/rpc/requests/grpc-timeout.js'
+import type { RequestLimits, Sender } from '../../net/rpc/requests/request-limits.js'
 import { methodRows } from '../../wire/methods.js'
-import { statusNumbers } from '../grpc/index.js'
+import { statusNumbers } from '../grpc/error-mapping.js'
 import type { Exchange } from './exchange.js'
 import { BodyError, JsonBody } from './json-body.js'
 import { JsonEncoder } from './json-encoder.js'
@@ -16,7 +15,7 @@ import { type BytesForm, JsonMessages } from './json-messages.js'
 import { JsonResponse } from './json-response.js'
 
 export interface GatewayOptions {
-  readonly calls: CallStarter
+  readonly calls: CallSink
   /** Maximum size of an encoded message. */
   readonly maxReceiveBytes: number
 }
@@ -196,15 +195,25 @@ function maxJsonBytes(maxReceiveBytes: number): number {
 }
 
 function senderOf(exchange: Exchange): Sender {
-  return { peer: exchange.peer, metadata: (key) => metadataOf(exchange, key) }
+  return {
+    peer: exchange.peer,
+    metadata: (key) => metadataOf(exchange, key),
+    metadataKeys: () => metadataKeysOf(exchange),
+  }
 }
 
-/** Metadata that HTTP clients send without the `grpc-metadata-` prefix. */
+const metadataPrefix = 'grpc-metadata-'
+/** Metadata that HTTP clients send without the prefix. */
 const plainHeaders = new Set(['authorization', 'traceparent', 'tracestate'])
 
 function metadataOf(exchange: Exchange, key: string): string | undefined {
-  const value = exchange.header(`grpc-metadata-${key}`)
+  const value = exchange.header(metadataPrefix + key)
   return value ?? (plainHeaders.has(key) ? exchange.header(key) : undefined)
+}
+
+function metadataKeysOf(exchange: Exchange): readonly string[] {
+  const prefixed = exchange.headerNames().filter((name) => name.startsWith(metadataPrefix))
+  return [...plainHeaders, ...prefixed.map((name) => name.slice(metadataPrefix.length))]
 }
 
 /** JSON transport for one call. Streamed responses are newline-delimited. */
@@ -216,7 +225,7 @@ class GatewayCall implements CallTransport {
   readonly #output: DescMessage
   readonly #form: BytesForm
   readonly #response: JsonResponse
-  #call: ServerCall | undefined
+  #call: TransportCall | undefined
 
   constructor(exchange: Exchange, method: DescMethod, requests: Requests, form: BytesForm) {
     this.#exchange = exchange
@@ -235,7 +244,7 @@ class GatewayCall implements CallTransport {
   }
 
   /** As in etcd, a timeout of 0 means none. */
-  start(call: ServerCall, timeoutMs: number): void {
+  start(call: TransportCall, timeoutMs: number): void {
     this.#call = call
     if (timeoutMs > 0 && timeoutMs <= maxTimerMs) {
       this.timeoutMs = timeoutMs
@@ -247,6 +256,10 @@ class GatewayCall implements CallTransport {
 
   metadata(key: string): string | undefined {
     return metadataOf(this.#exchange, key)
+  }
+
+  metadataKeys(): readonly string[] {
+    return metadataKeysOf(this.#exchange)
   }
 
   startRead(): void {

@@ -3,7 +3,7 @@ import type { Store } from '../../store/index.js'
 import { describeTotals } from '../../topics/controller/index.js'
 import { AlarmType } from '../../wire/index.js'
 import { alarmNames, lacksLeader } from '../grpc/index.js'
-import type { Exchange } from './exchange.js'
+import type { Responder } from './exchange.js'
 import type { WorkCounts } from './work-counts.js'
 
 /** Rejects with the reason if the check fails. */
@@ -37,7 +37,7 @@ export class HealthEndpoints {
   }
 
   /** Serves `/health`, etcd's combined member and cluster health check. */
-  async health(exchange: Exchange, query: URLSearchParams): Promise<void> {
+  async health(exchange: Responder, query: URLSearchParams): Promise<void> {
     const isSerializable = query.get('serializable') === 'true'
     const reason = await this.#problem(isSerializable, new Set(query.getAll('exclude')))
     const text = JSON.stringify({ health: String(reason === ''), reason })
@@ -55,7 +55,7 @@ export class HealthEndpoints {
    * check.
    */
   async checks(
-    exchange: Exchange,
+    exchange: Responder,
     page: 'livez' | 'readyz',
     name: string | undefined,
     query: URLSearchParams,

@@ -122,6 +122,10 @@ class Http1Exchange extends Exchange {
     return Array.isArray(value) ? value.join(', ') : value
   }
 
+  headerNames(): readonly string[] {
+    return Object.keys(this.#request.headers)
+  }
+
   begin(status: number, fields: Fields): void {
     // Close the connection, because the unread rest of the body would block the next request.
     const { complete, headers } = this.#request

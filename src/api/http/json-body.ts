@@ -2,9 +2,13 @@ import type { Readable } from 'node:stream'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import type { StatusName } from '../../base/errors/error-catalogue.js'
 import { clearTimeout, monotonicMs, setTimeout } from '../../base/time/timers.js'
-import { RequestBody } from '../../net/rpc/request-body.js'
-import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
-import { statusNumbers } from '../grpc/index.js'
+import type { BodyAccount } from '../../net/rpc/requests/request-body.js'
+import {
+  type RequestLimits,
+  type Sender,
+  smallRequestBytes,
+} from '../../net/rpc/requests/request-limits.js'
+import { statusNumbers } from '../grpc/error-mapping.js'
 
 /** A request rejected because of its body. */
 export class BodyError extends Error {
@@ -61,6 +65,8 @@ export class JsonBody {
         const end = text.failure === undefined ? this.#object.find(this.#bytes) : undefined
         const part = this.#bytes.subarray(0, end)
         this.#bytes = part.length === this.#bytes.length ? emptyBuffer : this.#bytes.subarray(end)
+        const identifying = text.identifySender(part)
+        if (identifying !== undefined) await identifying
         text.add(part)
         if (text.length > maxBytes) {
           throw new BodyError('ResourceExhausted', `request body exceeds ${maxBytes} bytes`)
@@ -113,7 +119,7 @@ class ObjectText {
   failure: BodyError | undefined
   readonly #options: JsonBodyOptions
   #parts: Buffer[] = []
-  #body: RequestBody | undefined
+  #body: BodyAccount | undefined
   #isAnonymous = false
   #isAdmitted = false
   #isReleased = false
@@ -121,6 +127,13 @@ class ObjectText {
 
   constructor(options: JsonBodyOptions) {
     this.#options = options
+  }
+
+  /** Returns a promise if the sender must be identified before `part` is added. */
+  identifySender(part: Buffer): Promise<void> | undefined {
+    if (this.#body !== undefined || this.failure !== undefined) return undefined
+    if (this.#heldBytes + part.length + partOverheadBytes <= smallRequestBytes) return undefined
+    return this.#options.limits.identify?.(this.#options.sender)
   }
 
   add(part: Buffer): void {
@@ -136,7 +149,7 @@ class ObjectText {
       }
     }
     this.#parts.push(part)
-    const heldBytes = this.length + this.#parts.length * partOverheadBytes
+    const heldBytes = this.#heldBytes
     if (heldBytes <= smallRequestBytes) return
     this.#body ??= this.#openBody()
     this.#body.setBuffered(heldBytes)
@@ -192,13 +205,14 @@ class ObjectText {
     this.#wake()
   }
 
-  #openBody(): RequestBody {
+  get #heldBytes(): number {
+    return this.length + this.#parts.length * partOverheadBytes
+  }
+
+  #openBody(): BodyAccount {
     const { limits, sender } = this.#options
-    const client = limits.clientOf(sender)
-    this.#isAnonymous = client === undefined
-    return new RequestBody(limits.budget, {
-      peer: sender.peer,
-      client,
+    this.#isAnonymous = limits.clientOf(sender) === undefined
+    return limits.openBody(sender, {
       onAdmitted: () => this.#wake(),
       onDropped: ({ code, message }) => {
         const isStopped = code === statusNumbers.Unavailable

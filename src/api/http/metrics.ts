@@ -7,7 +7,7 @@ import type { CallStarter, CountedMethod } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { ArchiveStatus } from '../../wire/index.js'
 import { reportedSizes, statusNumbers } from '../grpc/index.js'
-import type { Exchange } from './exchange.js'
+import type { Responder } from './exchange.js'
 import type { PeerCounts, WorkCounts } from './work-counts.js'
 
 export interface MetricsSources {
@@ -74,7 +74,7 @@ export class MetricsEndpoint {
     this.#addConnections()
   }
 
-  async serve(exchange: Exchange): Promise<void> {
+  async serve(exchange: Responder): Promise<void> {
     const registry = Registry.merge([this.#registry, processMetrics()])
     exchange.respond(200, { 'content-type': contentType }, await registry.metrics())
   }

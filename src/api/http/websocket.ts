@@ -2,9 +2,13 @@ import { Readable } from 'node:stream'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { containErrors } from '../../base/errors/contain-errors.js'
 import type { CallStatus, SocketPeer } from '../../net/rpc/call-context.js'
-import { RequestBody } from '../../net/rpc/request-body.js'
-import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
-import { statusNumbers } from '../grpc/index.js'
+import type { BodyAccount } from '../../net/rpc/requests/request-body.js'
+import {
+  type RequestLimits,
+  type Sender,
+  smallRequestBytes,
+} from '../../net/rpc/requests/request-limits.js'
+import { statusNumbers } from '../grpc/error-mapping.js'
 import { Exchange, type Handshake } from './exchange.js'
 import { partOverheadBytes } from './json-body.js'
 
@@ -95,6 +99,10 @@ class WebSocketExchange extends Exchange {
   header(name: string): string | undefined {
     const value = this.#request.header(name)
     return value ?? (name === 'authorization' ? browserToken(this.#request) : undefined)
+  }
+
+  headerNames(): readonly string[] {
+    return this.#request.headerNames()
   }
 
   /** A WebSocket has no place for a status or headers. Errors are in the body too. */
@@ -188,7 +196,9 @@ class PartialMessage {
   #controlBytes = 0
   #chunks = 0
   #isPermitted = false
-  #body: RequestBody | undefined
+  /** The progress of {@link RequestLimits.identify}. */
+  #senderState: 'unknown' | 'identifying' | 'known' = 'unknown'
+  #body: BodyAccount | undefined
 
   constructor({ limits, senderOf, maxBytes }: WebSocketOptions, exchange: WebSocketExchange) {
     this.#limits = limits
@@ -213,6 +223,7 @@ class PartialMessage {
     }
     const limits = this.#limits
     if (!this.#isPermitted && this.#bytes > limits.anonymousBytes) {
+      if (this.#waitsForSender()) return
       const rejection = limits.rejection(this.#sender)
       if (rejection !== undefined) {
         this.#exchange.reject({ code: statusNumbers[rejection.status], message: rejection.message })
@@ -222,9 +233,7 @@ class PartialMessage {
     }
     const heldBytes = this.#bytes + this.#chunks * partOverheadBytes
     if (heldBytes <= smallRequestBytes) return
-    this.#body ??= new RequestBody(limits.budget, {
-      peer: this.#sender.peer,
-      client: limits.clientOf(this.#sender),
+    this.#body ??= limits.openBody(this.#sender, {
       onAdmitted: () => this.#exchange.waitForMemory(false),
       onDropped: (status) => this.#exchange.reject(status),
     })
@@ -242,5 +251,21 @@ class PartialMessage {
     this.#controlBytes = 0
     this.#chunks = 0
     this.#isPermitted = false
+    this.#senderState = 'unknown'
+  }
+
+  #waitsForSender(): boolean {
+    const { identify } = this.#limits
+    if (identify !== undefined && this.#senderState === 'unknown') {
+      this.#senderState = 'identifying'
+      this.#exchange.waitForMemory(true)
+      void identify(this.#sender).then(() => {
+        if (this.#senderState !== 'identifying') return
+        this.#senderState = 'known'
+        this.#exchange.waitForMemory(false)
+        this.check()
+      })
+    }
+    return this.#senderState === 'identifying'
   }
 }

@@ -10,6 +10,7 @@ import { Member } from '../../member/member.js'
 import { replacingItself } from '../../member/self-replacement.js'
 import { chooseDefaultDirectory } from '../../member/system/default-directory.js'
 import { system } from '../../member/system/index.js'
+import { chooseIoThreads } from '../../member/system/io-thread-count.js'
 import { printProblem } from '../output/printing.js'
 import { stopSignals } from '../stop-signals.js'
 import { collectWhenIdle, v8Collector } from './idle-collection.js'
@@ -74,7 +75,8 @@ export async function serve(
       const dataDirectory = hasDefaultDataDirectory
         ? await chooseDefaultDirectory(configuration, logger)
         : configuration.dataDirectory
-      const chosen = { ...configuration, dataDirectory }
+      const ioThreads = chooseIoThreads(configuration, logger)
+      const chosen = { ...configuration, dataDirectory, ioThreads }
       outcome = await serveUntil(stopRequest, chosen, logger, { env: process.env, stderr })
       return outcome
     } finally {

@@ -136,6 +136,8 @@ export interface Configuration extends ListenerConfiguration {
   /** Host names accepted in HTTP requests without TLS; `*` allows all. */
   readonly allowedHosts: readonly string[]
   readonly grpcServer: GrpcServerKind
+  /** If undefined, the command chooses a number, and any other member has none. */
+  readonly ioThreads?: number | undefined
   readonly logLevel: LogLevel
   readonly logOutputs: readonly LogOutput[]
   readonly logRotation: LogRotation | undefined
@@ -214,6 +216,11 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
       ? 'requires --backup-directory'
       : undefined,
   )
+  checks.compare('io-threads', ['grpc-server'], () =>
+    values['io-threads'] && values['grpc-server'] === 'grpc-js'
+      ? 'must be 0 with --grpc-server grpc-js'
+      : undefined,
+  )
   const autoCompaction = checks.readRetention()
   const clusterSettings = clusterConfiguration(raw, checks)
   const clientTls = tlsConfiguration(checks, 'client')
@@ -258,6 +265,7 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     slowCallMs: values['warning-unary-request-duration'],
     slowApplyMs: values['warning-apply-duration'],
     grpcServer: values['grpc-server'],
+    ioThreads: values['io-threads'],
     logLevel: values['log-level'],
     logOutputs: values['log-outputs'],
     logRotation,

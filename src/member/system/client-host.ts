@@ -5,20 +5,35 @@ import {
   memberServices,
   withAudit,
 } from '../../api/grpc/index.js'
-import { type SiteOptions, WebServer } from '../../api/http/index.js'
+import {
+  type SiteSettings,
+  type StatusSources,
+  siteMember,
+  siteServices,
+  WebServer,
+} from '../../api/http/index.js'
+import { packagePath } from '../../base/disk/package-files.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import { systemClock } from '../../base/time/clock.js'
 import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
+import type { Http2Settings } from '../../net/rpc/http2-server.js'
 import { canReusePorts } from '../../net/rpc/listeners.js'
-import { requestWindowBytes } from '../../net/rpc/request-limits.js'
+import { requestWindowBytes } from '../../net/rpc/requests/request-limits.js'
+import type { IoThreadOptions } from '../../net/threads/main/io-thread.js'
+import type { IoThreads } from '../../net/threads/main/io-threads.js'
 import type { ListenUrl, MemberConfiguration } from '../configuration/index.js'
 import type { ClientListener, ClientListenerOptions } from '../environment.js'
 import { versions } from '../process-statuses.js'
 import { bindClientUrls, reachableUrl } from './addresses.js'
 import { limitConnections } from './connection-limits.js'
 
-type Served = Pick<HostOptions, 'routes' | 'interceptors' | 'responseMemory' | 'web' | 'admit'>
+type Served = Pick<
+  HostOptions,
+  'routes' | 'interceptors' | 'responseMemory' | 'web' | 'admit' | 'offload'
+>
+type ErrorReporting = Pick<IoThreadOptions, 'errorToStatus' | 'onWrongProtocol' | 'onInternalError'>
+type Pages = StatusSources['pages']
 
 /** Maximum message size: the largest request plus overhead. */
 export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): number {
@@ -30,15 +45,86 @@ export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): numbe
  * @throws MetastoreError `address-unusable`
  */
 export async function listenForClients(options: ClientListenerOptions): Promise<ClientListener> {
-  const { configuration, store, topics, statuses, audit } = options
+  const { configuration, store, work, audit } = options
   const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
-  const { electionTimeoutMs, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } =
-    configuration
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = configuration
   if (configuration.reusesPorts && !canReusePorts()) {
     logger.warn(
       'ignoring --socket-reuse-port: it requires Linux or FreeBSD, and Node.js 22.12 or later',
     )
   }
+  const services = await servicesOf(options, logger)
+  const site = siteSettings(configuration)
+  const reporting = errorReporting(logger)
+  const threads = await createThreads(configuration)
+  const hosts: Host[] = []
+  const addHost = async (served: Served) => {
+    const host = await makeHost(configuration, reporting, served)
+    hosts.push(host)
+    return host
+  }
+  const close = async (graceMs: number) => {
+    await Promise.all(hosts.map((host) => host.close({ graceMs })))
+    await threads?.close()
+  }
+  const destroy = async () => {
+    await Promise.all([threads?.close(), ...hosts.map((host) => host.destroy())])
+  }
+  const memberOf = (pages: Pages, calls: CallStarter) =>
+    siteMember({ store, work, versions, pages, calls }, audit)
+  const webServer = (pages: Pages, calls: CallStarter) => {
+    const hasGateway = site.hasGateway && pages === 'all'
+    return new WebServer({ ...site, hasGateway, member: memberOf(pages, calls), logger }, calls)
+  }
+  try {
+    const { admit } = limitConnections('client', options)
+    const isSplit = listenClientHttpUrls.length > 0
+    const host = await addHost({
+      ...services,
+      admit,
+      web: isSplit ? undefined : (calls) => webServer('all', calls),
+      offload: threads?.offload({ grpc: true, web: !isSplit }),
+    })
+    const { callStarter } = host
+    await threads?.start(configuration.ioThreads ?? 0, {
+      ...reporting,
+      script: packagePath('dist', 'io-thread.js'),
+      calls: callStarter,
+      http2: http2Settings(configuration),
+      webSettings: site,
+      webFunctions: siteServices(memberOf('all', callStarter)),
+      logger,
+    })
+    const urls = await bindClientUrls(host, listenClientUrls, options)
+    // The other listeners run the calls of the client listener and report its request metrics.
+    const openWeb = async (pages: Pages, urls: readonly ListenUrl[], served: Partial<Served>) => {
+      const web = () => webServer(pages, callStarter)
+      return bindClientUrls(await addHost({ ...served, routes: [], web }), urls, options)
+    }
+    if (isSplit) {
+      const offload = threads?.offload({ grpc: false, web: true })
+      logger.info('listening for HTTP clients', {
+        urls: await openWeb('all', listenClientHttpUrls, { admit, offload }),
+      })
+    }
+    const metricsUrls =
+      listenMetricsUrls.length === 0
+        ? []
+        : await openWeb('monitoring', listenMetricsUrls, {
+            admit: limitConnections('metrics', options).admit,
+          })
+    const { advertiseClientUrls } = configuration
+    const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
+    return { urls, advertisedUrls, metricsUrls, callStarter, close, destroy }
+  } catch (error) {
+    await close(0)
+    throw error
+  }
+}
+
+async function servicesOf(options: ClientListenerOptions, logger: Logger): Promise<Served> {
+  const { configuration, store, topics, statuses, audit } = options
+  const { electionTimeoutMs } = configuration
   const unaudited = memberServices({
     store,
     topics,
@@ -52,7 +138,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   const { routes, interceptors = [] } =
     audit === undefined ? unaudited : withAudit(unaudited, audit)
   const tracing = await loadTracing(systemClock)
-  const services = {
+  return {
     routes,
     responseMemory: store.budget.responses,
     interceptors: [
@@ -67,109 +153,66 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
       ...interceptors,
     ],
   }
-  const site = siteOf({ configuration, store, work: options.work, logger, audit })
-  const hosts: Host[] = []
-  const open = async (served: Served, urls: readonly ListenUrl[]) => {
-    const host = await makeHost(configuration, logger, served)
-    hosts.push(host)
-    return { host, bound: await bindClientUrls(host, urls, options) }
-  }
-  const webServer = (pages: SiteOptions['pages'], calls: CallStarter) =>
-    new WebServer({ ...site, pages }, calls)
-  const close = async (graceMs: number) => {
-    await Promise.all(hosts.map((host) => host.close({ graceMs })))
-  }
-  const destroy = async () => {
-    await Promise.all(hosts.map((host) => host.destroy()))
-  }
-  try {
-    const { admit } = limitConnections('client', options)
-    const isSplit = listenClientHttpUrls.length > 0
-    const web = isSplit ? undefined : (calls: CallStarter) => webServer('all', calls)
-    const { host, bound: urls } = await open({ ...services, web, admit }, listenClientUrls)
-    // The other listeners run the calls of the client listener and report its request metrics.
-    const openWeb = async (
-      pages: SiteOptions['pages'],
-      admit: Served['admit'],
-      urls: readonly ListenUrl[],
-    ) => {
-      const web = () => webServer(pages, host.callStarter)
-      return (await open({ routes: [], web, admit }, urls)).bound
-    }
-    if (isSplit) {
-      logger.info('listening for HTTP clients', {
-        urls: await openWeb('all', admit, listenClientHttpUrls),
-      })
-    }
-    const metricsUrls =
-      listenMetricsUrls.length === 0
-        ? []
-        : await openWeb('monitoring', limitConnections('metrics', options).admit, listenMetricsUrls)
-    const { advertiseClientUrls } = configuration
-    const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
-    return { urls, advertisedUrls, metricsUrls, callStarter: host.callStarter, close, destroy }
-  } catch (error) {
-    await close(0)
-    throw error
-  }
 }
 
-/** HTTP options shared by the client and metrics listeners. */
-function siteOf({
-  configuration,
-  store,
-  work,
-  logger,
-  audit,
-}: Pick<ClientListenerOptions, 'configuration' | 'store' | 'work' | 'logger' | 'audit'>): Omit<
-  SiteOptions,
-  'pages'
-> {
+function siteSettings(configuration: MemberConfiguration): SiteSettings {
   const { corsOrigins, allowedHosts, hasGateway, hasWebUi } = configuration
   return {
-    store,
-    work,
-    versions,
     access: { origins: new Set(corsOrigins), hosts: new Set(allowedHosts) },
     hasGateway,
     hasWebUi,
     maxReceiveBytes: maxMessageBytes(configuration),
-    logger,
-    audit,
   }
+}
+
+function http2Settings(configuration: MemberConfiguration): Http2Settings {
+  return {
+    maxReceiveBytes: maxMessageBytes(configuration),
+    maxConcurrentStreams: configuration.maxConcurrentStreams,
+    keepaliveIntervalMs: configuration.keepaliveIntervalMs,
+    keepaliveTimeoutMs: configuration.keepaliveTimeoutMs,
+    minPingIntervalMs: configuration.minPingIntervalMs,
+    initialWindowBytes: requestWindowBytes,
+    hasMemoryBudget: true,
+  }
+}
+
+function errorReporting(logger: Logger): ErrorReporting {
+  const warnings = new RateLimitedLogger(logger, systemClock)
+  return {
+    errorToStatus: errorMapping(logger),
+    onWrongProtocol: (client, reason) =>
+      warnings.warn(`rejected a connection: ${reason}`, { client }),
+    onInternalError: (error) =>
+      logger.error('closed a client connection after an internal error', { error }),
+  }
+}
+
+async function createThreads({
+  ioThreads = 0,
+}: MemberConfiguration): Promise<IoThreads | undefined> {
+  if (ioThreads === 0) return undefined
+  const threads = await import('../../net/threads/main/io-threads.js')
+  return new threads.IoThreads(systemClock)
 }
 
 /** grpc-js is imported lazily because loading it takes about 60 ms of CPU time. */
 async function makeHost(
   configuration: MemberConfiguration,
-  logger: Logger,
+  reporting: ErrorReporting,
   served: Served,
 ): Promise<Host> {
-  const { grpcServer, maxConcurrentStreams, timesCalls } = configuration
+  const { grpcServer, timesCalls, reusesPorts } = configuration
   const options = {
     ...served,
-    errorToStatus: errorMapping(logger),
-    maxReceiveBytes: maxMessageBytes(configuration),
-    maxConcurrentStreams,
+    ...reporting,
+    ...http2Settings(configuration),
     timesCalls,
-    keepaliveIntervalMs: configuration.keepaliveIntervalMs,
-    keepaliveTimeoutMs: configuration.keepaliveTimeoutMs,
-    reusesPorts: configuration.reusesPorts,
-    onInternalError: (error: unknown) =>
-      logger.error('closed a client connection after an internal error', { error }),
+    reusesPorts,
   }
   if (grpcServer === 'grpc-js') {
     const { GrpcJsHost } = await import('../../net/rpc/grpc-js-host.js')
     return new GrpcJsHost(options)
   }
-  const warnings = new RateLimitedLogger(logger, systemClock)
-  const onWrongProtocol = (client: string, reason: string) =>
-    warnings.warn(`rejected a connection: ${reason}`, { client })
-  return new Http2Host({
-    ...options,
-    clock: systemClock,
-    onWrongProtocol,
-    initialWindowBytes: requestWindowBytes,
-    minPingIntervalMs: configuration.minPingIntervalMs,
-  })
+  return new Http2Host({ ...options, clock: systemClock })
 }

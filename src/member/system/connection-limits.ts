@@ -17,9 +17,9 @@ interface ProcessBudget {
 /** Descriptors belong to the process, so all members in it share one budget for clients. */
 let processBudget: ProcessBudget | undefined
 
-function readProcessBudget(): ProcessBudget {
+function readProcessBudget(ioThreads: number | undefined): ProcessBudget {
   const descriptorLimit = readDescriptorLimit()
-  const budget = descriptorBudget(descriptorLimit)
+  const budget = descriptorBudget(descriptorLimit, ioThreads)
   return { descriptorLimit, budget, clientPool: { max: budget.client, open: 0 } }
 }
 
@@ -28,7 +28,7 @@ export function limitConnections(
   listener: keyof DescriptorBudget,
   options: ListenerOptions,
 ): ConnectionLimit {
-  processBudget ??= readProcessBudget()
+  processBudget ??= readProcessBudget(options.configuration.ioThreads)
   const { descriptorLimit, budget, clientPool } = processBudget
   const logger = options.logger.with({ caller: 'member/system/connection-limits.ts' })
   const requested = listener === 'client' ? options.configuration.maxClientConnections : 0

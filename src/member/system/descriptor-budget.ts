@@ -9,13 +9,15 @@ export interface DescriptorBudget {
 
 /** Node itself, listeners, logs, the WAL, snapshots, and the files that LevelDB writes. */
 const fixedDescriptors = 48
+/** An I/O thread's event loop, and the pipe on which it receives connections. */
+const threadDescriptors = 10
 /** Three databases of 1,000 tables: the store, its replacement during a snapshot install, and the topics backup. */
 const maxOpenTables = 3000
 /** Keeps a member usable under a limit that is too low for the reserves. */
 const minClientConnections = 8
 
 /** Divides the descriptor limit of the process, which may be infinite. */
-export function descriptorBudget(limit: number): DescriptorBudget {
+export function descriptorBudget(limit: number, ioThreads = 0): DescriptorBudget {
   const share = (divisor: number, min: number, max: number) =>
     Math.min(Math.max(Math.floor(limit / divisor), min), max)
   // LevelDB maps its first 1,000 tables without keeping a descriptor, and keeps at most a fifth of the limit for more.
@@ -25,7 +27,8 @@ export function descriptorBudget(limit: number): DescriptorBudget {
   const peer = share(16, 16, 256)
   const outgoing = share(32, 16, 64)
   const metrics = share(32, 4, 64)
-  const reserved = fixedDescriptors + tables + otherFiles + peer + outgoing + metrics
+  const fixed = fixedDescriptors + ioThreads * threadDescriptors
+  const reserved = fixed + tables + otherFiles + peer + outgoing + metrics
   return { client: Math.max(limit - reserved, minClientConnections), peer, metrics }
 }
 

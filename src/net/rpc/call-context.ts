@@ -6,6 +6,7 @@ import type { Caller } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import type { RequestTiming } from '../../base/time/request-timing.js'
+import { setImmediate } from '../../base/time/timers.js'
 
 /** The client side of a call's connection. */
 export interface Peer {
@@ -101,6 +102,12 @@ export class SocketPeer implements Peer {
     this.address = endpointOf({ host, port })
     this.isSecure = socket instanceof TLSSocket
     this.#socket = socket
+  }
+
+  /** Calls `listener` once the connection has closed, and never synchronously. */
+  onClose(listener: () => void): void {
+    if (this.#socket.destroyed) setImmediate(listener)
+    else this.#socket.once('close', listener)
   }
 
   /** Cached, because Node decodes the certificate on every read. */

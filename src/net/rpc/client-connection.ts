@@ -17,7 +17,7 @@ import type { Clock, Timer } from '../../base/time/clock.js'
 import { setImmediate } from '../../base/time/timers.js'
 import { closedReason, connectTls, describeTlsFailure } from '../tls/index.js'
 import { type CallStatus, statusCodes } from './call-context.js'
-import { MessageError, MessageReader, messagePrefixBytes } from './message-reader.js'
+import { MessageError, MessageReader, messagePrefixBytes } from './requests/message-reader.js'
 
 /** How to reach a host name, where Node's defaults do not fit. */
 export interface DialOptions {

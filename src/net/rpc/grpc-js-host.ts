@@ -15,8 +15,9 @@ import { abridge, maxQuotedBytes } from '../../base/encoding/quoting.js'
 import { containErrors } from '../../base/errors/contain-errors.js'
 import { maxTimerMs, setImmediate } from '../../base/time/timers.js'
 import { type CallStatus, errorCodeTrailer, type Peer } from './call-context.js'
+import type { CallTransport } from './call-transport.js'
 import { BaseHost, type HostOptions } from './host.js'
-import type { CallTransport, ServerCall } from './server-call.js'
+import type { ServerCall } from './server-call.js'
 
 /** The placeholder returned to grpc-js for each call. It never starts. */
 const neverStarts: Responder = { start: ignore }

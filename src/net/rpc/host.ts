@@ -1,31 +1,17 @@
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
 import type { ResponseMemory } from '../../base/budgets/response-memory.js'
 import { LinkedSet } from '../../base/collections.js'
-import { excerpt, quote } from '../../base/encoding/quoting.js'
-import { containErrors } from '../../base/errors/contain-errors.js'
-import { invariant, MetastoreError } from '../../base/errors/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { clearTimeout, setTimeout } from '../../base/time/timers.js'
-import type { Http2Stream, RequestHeaders } from '../http2/index.js'
-import { TlsServer, type TlsServerOptions } from '../tls/index.js'
-import {
-  type CallStatus,
-  type ErrorToStatus,
-  type SocketPeer,
-  statusCodes,
-} from './call-context.js'
+import type { ErrorToStatus } from './call-context.js'
 import { CallCounts } from './call-counts.js'
-import { detectHttp1, detectTls } from './first-bytes.js'
+import type { CallSink, CallTransport } from './call-transport.js'
+import { Connections, type ListenerTls, type WebHandler } from './connections.js'
 import type { InterceptedRoute, Interceptor } from './interceptor.js'
 import { Listeners } from './listeners.js'
 import type { MethodDescriptor, Route } from './method.js'
-import {
-  type CallRegistry,
-  type CallTransport,
-  type ServerCall,
-  StreamCall,
-  UnaryCall,
-} from './server-call.js'
+import { RouteTable } from './route-table.js'
+import { type CallRegistry, type ServerCall, StreamCall, UnaryCall } from './server-call.js'
 
 export interface HostOptions {
   readonly routes: readonly Route[]
@@ -51,24 +37,15 @@ export interface HostOptions {
    * disabled.
    */
   readonly web?: ((calls: CallStarter) => WebHandler) | undefined
+  readonly offload?: ConnectionOffload | undefined
   /** Decides whether to serve or close a new connection. By default, all are served. */
   readonly admit?: ((socket: Socket) => boolean) | undefined
   /** Receives unexpected errors that closed a connection. Must not throw. */
   readonly onInternalError?: (error: unknown) => void
 }
 
-/** Handles a host's non-gRPC requests. */
-export interface WebHandler {
-  /** Takes over an HTTP/1.1 connection. The socket is paused, with no data consumed. */
-  accept(socket: Socket): void
-  /** Handles an HTTP/2 request. Must set the stream's listener before returning. */
-  serve(stream: Http2Stream, headers: RequestHeaders, peer: SocketPeer): void
-  /** Closes each connection once its requests have completed. */
-  drain(): void
-}
-
 /** Runs a host's handlers for calls from other transports. */
-export interface CallStarter {
+export interface CallStarter extends CallSink {
   /** Registers a call for its transport to start. Returns undefined for an unknown method. */
   add(path: string, transport: CallTransport): ServerCall | undefined
   /** Returns the host's methods and their counters. */
@@ -80,9 +57,15 @@ export interface CountedMethod {
   readonly counts: CallCounts
 }
 
-export interface ListenerTls extends TlsServerOptions {
-  /** Whether the listener also serves clients that do not use TLS. Default: false. */
-  readonly alsoPlain?: boolean
+/** Serves a host's connections on other threads. Their calls arrive through its {@link CallStarter}. */
+export interface ConnectionOffload {
+  /**
+   * Returns the handler for one listener, which returns false if the host must serve the connection
+   * itself. Otherwise the socket only stands for the connection: closing either closes both.
+   */
+  acceptor(tls: ListenerTls | undefined): (socket: Socket) => boolean
+  /** Rejects new calls and closes each connection after its last call. */
+  drain(): void
 }
 
 export interface CloseOptions {
@@ -127,16 +110,14 @@ const statusGraceMs = 100
 /** Logic shared by all hosts: listeners, routes, running calls and the shutdown sequence. */
 export abstract class BaseHost implements Host {
   readonly callStarter: CallStarter
-  protected readonly routes: RouteTable
+  protected readonly routes: RouteTable<InterceptedRoute>
   protected readonly calls: RunningCalls
   /** Handles non-gRPC requests, if enabled. */
   protected readonly web: WebHandler | undefined
   protected readonly onInternalError: (error: unknown) => void
   readonly #listeners: Listeners
-  readonly #tlsServers: TlsServer[] = []
-  readonly #sockets = new Set<Socket>()
-  /** Connections that have not yet shown whether they use TLS. */
-  readonly #undecided = new Set<Socket>()
+  readonly #connections: Connections
+  readonly #offload: ConnectionOffload | undefined
   #closing: Promise<void> | undefined
   #idleListener: (() => void) | undefined
 
@@ -146,9 +127,10 @@ export abstract class BaseHost implements Host {
       accept: (socket) => this.accept(socket),
       admit: options.admit,
       reusesPorts: options.reusesPorts,
+      pausesSockets: options.offload !== undefined,
       onError: this.onInternalError,
     })
-    this.routes = new RouteTable(options)
+    this.routes = new RouteTable(interceptedRoutes(options))
     this.calls = new RunningCalls(
       options.errorToStatus,
       () => this.#checkIdle(),
@@ -162,6 +144,13 @@ export abstract class BaseHost implements Host {
       methods: () => this.routes.all(),
     }
     this.web = options.web?.(this.callStarter)
+    this.#offload = options.offload
+    this.#connections = new Connections({
+      serveHttp2: (socket) => this.serve(socket),
+      web: this.web,
+      onClose: () => this.#checkIdle(),
+      onInternalError: this.onInternalError,
+    })
   }
 
   bind(host: string, port: number, tls?: ListenerTls): Promise<number> {
@@ -175,25 +164,7 @@ export abstract class BaseHost implements Host {
   }
 
   accept(socket: Socket): void {
-    const { web } = this
-    if (this.#closing !== undefined || (web === undefined && !mayBeHttp2(socket))) {
-      socket.destroy()
-      return
-    }
-    containErrors(socket, (thrown) => {
-      socket.destroy()
-      this.onInternalError(thrown)
-    })
-    this.#sockets.add(socket)
-    socket.unref()
-    socket.once('close', () => {
-      this.#sockets.delete(socket)
-      this.#checkIdle()
-    })
-    if (web === undefined) this.serve(socket)
-    else if (!mayBeHttp2(socket)) web.accept(socket.pause())
-    else if (socket instanceof TLSSocket) this.serve(socket)
-    else detectHttp1(socket, (isHttp1) => (isHttp1 ? web.accept(socket) : this.serve(socket)))
+    this.#connections.accept(socket)
   }
 
   close(options: CloseOptions): Promise<void> {
@@ -202,7 +173,7 @@ export abstract class BaseHost implements Host {
   }
 
   destroy(): Promise<void> {
-    for (const socket of this.#sockets) socket.destroy()
+    this.#connections.destroy()
     return this.close({ graceMs: 0 })
   }
 
@@ -213,41 +184,25 @@ export abstract class BaseHost implements Host {
   /** Releases remaining resources. Called after all connections have been destroyed. */
   protected abstract release(): void
 
-  /** Returns the connection handler for one listener. */
   #acceptor(tls: ListenerTls | undefined): (socket: Socket) => void {
-    if (tls === undefined) return (socket) => this.accept(socket)
-    const options = { ...tls, alsoHttp1: this.web !== undefined }
-    const server = new TlsServer(options, (socket) => this.accept(socket))
-    this.#tlsServers.push(server)
-    if (tls.alsoPlain !== true) return (socket) => server.accept(socket)
-    return (socket) => {
-      this.#undecided.add(socket)
-      socket.unref().once('close', () => this.#undecided.delete(socket))
-      detectTls(socket, (isTls) => {
-        this.#undecided.delete(socket)
-        try {
-          if (isTls) server.accept(socket)
-          else this.accept(socket)
-        } catch (error) {
-          socket.destroy()
-          this.onInternalError(error)
-        }
-      })
-    }
+    const accept = this.#connections.acceptor(tls)
+    const offload = this.#offload?.acceptor(tls)
+    if (offload === undefined) return accept
+    return (socket) => (offload(socket) ? this.#connections.track(socket) : accept(socket))
   }
 
   async #close(graceMs: number): Promise<void> {
     const listenersClosed = this.#listeners.close()
-    for (const socket of this.#undecided) socket.destroy()
-    for (const server of this.#tlsServers) server.close()
+    this.#connections.stopAccepting()
     this.calls.abortStreams()
     this.drain()
     this.web?.drain()
+    this.#offload?.drain()
     if (!(await this.#becomesIdle(graceMs))) {
       this.calls.abortAll()
       await this.#becomesIdle(statusGraceMs)
     }
-    for (const socket of this.#sockets) socket.destroy()
+    this.#connections.destroy()
     this.release()
     await listenersClosed
   }
@@ -265,64 +220,20 @@ export abstract class BaseHost implements Host {
   }
 
   #checkIdle(): void {
-    if (this.calls.size === 0 && this.#sockets.size === 0) this.#idleListener?.()
+    if (this.calls.size === 0 && this.#connections.size === 0) this.#idleListener?.()
   }
 }
 
-/** Over TLS, ALPN determines whether a connection uses HTTP/2 (RFC 9113, section 3.2). */
-function mayBeHttp2(socket: Socket): boolean {
-  return !(socket instanceof TLSSocket) || socket.alpnProtocol === 'h2'
-}
-
-/** Looks up routes by path. */
-export class RouteTable {
-  readonly #routes = new Map<string, InterceptedRoute>()
-  readonly #services = new Set<string>()
-
-  constructor({
-    routes,
-    interceptors = [],
-    timesCalls = false,
-  }: Pick<HostOptions, 'routes' | 'interceptors' | 'timesCalls'>) {
-    for (const route of routes) {
-      const { path } = route.method
-      invariant(!this.#routes.has(path), `duplicate route for ${path}`)
-      this.#routes.set(path, {
-        ...route,
-        interceptors: interceptors.flatMap((interceptor) => interceptor(route.method) ?? []),
-        counts: new CallCounts(timesCalls),
-      })
-      this.#services.add(path.slice(1, path.lastIndexOf('/')))
-    }
-  }
-
-  get(path: string): InterceptedRoute | undefined {
-    return this.#routes.get(path)
-  }
-
-  all(): Iterable<InterceptedRoute> {
-    return this.#routes.values()
-  }
-
-  /**
-   * Returns the status for an unknown path. The messages match grpc-go, because clients compare
-   * them.
-   */
-  statusOfUnknown(path: string): CallStatus {
-    const slash = path.lastIndexOf('/')
-    if (slash < 1 || !path.startsWith('/')) {
-      return unimplemented(`malformed method name: ${quote(path)}`)
-    }
-    const service = path.slice(1, slash)
-    const method = path.slice(slash + 1)
-    return this.#services.has(service)
-      ? unimplemented(`unknown method ${excerpt(method)} for service ${service}`)
-      : unimplemented(`unknown service ${excerpt(service)}`)
-  }
-}
-
-function unimplemented(message: string): CallStatus {
-  return { code: statusCodes.unimplemented, message }
+function interceptedRoutes({
+  routes,
+  interceptors = [],
+  timesCalls = false,
+}: HostOptions): InterceptedRoute[] {
+  return routes.map((route) => ({
+    ...route,
+    interceptors: interceptors.flatMap((interceptor) => interceptor(route.method) ?? []),
+    counts: new CallCounts(timesCalls),
+  }))
 }
 
 /** Tracks the calls whose handlers are running. */

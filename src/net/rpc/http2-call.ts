@@ -10,19 +10,19 @@ import {
   type StreamListener,
 } from '../http2/index.js'
 import { type CallStatus, errorCodeTrailer, type Peer, statusCodes } from './call-context.js'
-import { parseTimeoutMs } from './grpc-timeout.js'
-import type { RouteTable } from './host.js'
-import type { InterceptedRoute } from './interceptor.js'
+import type { CallTransport, TransportCall } from './call-transport.js'
+import type { ServedMethod } from './method.js'
+import { parseTimeoutMs } from './requests/grpc-timeout.js'
 import {
   isSingleMessage,
   MessageError,
   MessageReader,
   messagePrefixBytes,
   supportedEncodings,
-} from './message-reader.js'
-import { RequestBody } from './request-body.js'
-import { type RequestLimits, smallRequestBytes } from './request-limits.js'
-import type { CallTransport, ServerCall } from './server-call.js'
+} from './requests/message-reader.js'
+import type { BodyAccount } from './requests/request-body.js'
+import { type RequestLimits, smallRequestBytes } from './requests/request-limits.js'
+import type { RouteTable } from './route-table.js'
 
 /** Settings shared by all calls of a host. */
 export interface Http2CallSettings {
@@ -42,14 +42,16 @@ export class Http2Call implements CallTransport, StreamListener {
   /** Created only if a message is not a single DATA frame or arrives before it is requested. */
   #reader: MessageReader | undefined
   /** Created when the reader first buffers more than a small request. */
-  #body: RequestBody | undefined
+  #body: BodyAccount | undefined
   /** The size of the message that is being received, once the client may send all of it. */
   #admittedBytes = 0
-  #call: ServerCall | undefined
+  #call: TransportCall | undefined
   /** Messages requested by the call but not yet delivered. */
   #pendingReads = 0
   /** Received bytes not yet reported to the stream as consumed. Negative if reported in advance. */
   #unconsumedBytes = 0
+  /** The progress of {@link RequestLimits.identify} for the next message. */
+  #sender: 'unknown' | 'identifying' | 'known' = 'unknown'
   #halfClosed = false
   #ended = false
   #headersSent = false
@@ -66,8 +68,16 @@ export class Http2Call implements CallTransport, StreamListener {
     return this.#headers.timeoutMs
   }
 
+  get prefixBytes(): number {
+    return messagePrefixBytes
+  }
+
+  get hasSmallMessage(): boolean {
+    return this.#reader?.hasPlainMessage(smallRequestBytes) === true
+  }
+
   /** Starts `call` and forwards stream events to it. */
-  start(call: ServerCall): void {
+  start(call: TransportCall): void {
     this.#call = call
     this.#stream.listener = this
     const { timeoutMs } = this.#headers
@@ -81,6 +91,14 @@ export class Http2Call implements CallTransport, StreamListener {
     const value = this.#headers.request.get(key)
     if (value === undefined || !key.endsWith('-bin')) return value
     return Buffer.from(value.split(',', 1)[0] ?? '', 'base64').toString('base64')
+  }
+
+  /** Leaves out the timeout, which has its own property and differs for every call. */
+  metadataKeys(): readonly string[] {
+    const keys: string[] = []
+    for (const { name } of this.#headers.request.fields)
+      if (name !== 'grpc-timeout') keys.push(name)
+    return keys
   }
 
   startRead(): void {
@@ -200,6 +218,7 @@ export class Http2Call implements CallTransport, StreamListener {
   }
 
   #nextMessage(reader: MessageReader): Buffer | undefined {
+    if (this.#waitsForSender(reader)) return undefined
     try {
       const bytes = reader.nextBytes()
       if (bytes === 0 || !this.#admit(reader, bytes)) return undefined
@@ -207,6 +226,7 @@ export class Http2Call implements CallTransport, StreamListener {
       const message = reader.next()
       if (message === undefined) return undefined
       this.#admittedBytes = 0
+      this.#sender = 'unknown'
       this.#body?.run(message.length)
       return message
     } catch (thrown) {
@@ -214,6 +234,20 @@ export class Http2Call implements CallTransport, StreamListener {
       this.#reject(thrown)
       return undefined
     }
+  }
+
+  /** Whether the next message is so large that the sender must be identified first. */
+  #waitsForSender(reader: MessageReader): boolean {
+    if (this.#sender !== 'unknown') return this.#sender === 'identifying'
+    const { limits } = this.#headers.route.method
+    if (limits?.identify === undefined || reader.bufferedBytes < messagePrefixBytes) return false
+    if (reader.maxNextBytes - messagePrefixBytes <= limits.anonymousBytes) return false
+    this.#sender = 'identifying'
+    void limits.identify(this).then(() => {
+      this.#sender = 'known'
+      this.#resume()
+    })
+    return true
   }
 
   /** Whether there is memory for the next message. A bare prefix claims none. */
@@ -230,7 +264,7 @@ export class Http2Call implements CallTransport, StreamListener {
     if (this.#bufferedBytes === 0) {
       this.#halfClosed = false
       this.#call?.onHalfClose()
-    } else if (this.#pendingReads > 0) {
+    } else if (this.#pendingReads > 0 && this.#sender !== 'identifying') {
       // The client ended the stream in the middle of a message.
       this.#reject(new MessageError('internal', 'unexpected EOF'))
     }
@@ -247,14 +281,13 @@ export class Http2Call implements CallTransport, StreamListener {
     this.#body?.close()
   }
 
-  #openBody(limits: RequestLimits): RequestBody {
-    this.#body ??= new RequestBody(limits.budget, {
-      peer: this.peer,
-      client: limits.clientOf(this),
+  #openBody(limits: RequestLimits): BodyAccount {
+    this.#body ??= limits.openBody(this, {
       onAdmitted: () => this.#resume(),
       onDropped: (status) => {
         // These bytes follow a unary request whose write may be in progress, so leave its status alone.
-        if ('unary' in this.#headers.route && this.#pendingReads === 0) this.#endReading()
+        if (this.#headers.route.method.kind === 'unary' && this.#pendingReads === 0)
+          this.#endReading()
         else this.#reject({ status })
       },
     })
@@ -292,7 +325,7 @@ export class Http2Call implements CallTransport, StreamListener {
 /** The parsed headers of a gRPC request. */
 export interface CallHeaders {
   readonly request: RequestHeaders
-  readonly route: InterceptedRoute
+  readonly route: ServedMethod
   /** Undefined if the call has no deadline. */
   readonly timeoutMs: number | undefined
   /** The compression algorithm for messages that are flagged as compressed. */

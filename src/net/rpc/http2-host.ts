@@ -1,128 +1,28 @@
 import type { Socket } from 'node:net'
-import type { Clock, Timer } from '../../base/time/clock.js'
-import {
-  FlushScheduler,
-  Http2Connection,
-  type Http2Stream,
-  keepaliveSchedule,
-  type RequestHeaders,
-} from '../http2/index.js'
-import { SocketPeer } from './call-context.js'
 import { BaseHost, type HostOptions } from './host.js'
-import {
-  type CallHeaders,
-  Http2Call,
-  type Http2CallSettings,
-  type RejectedRequest,
-  readCallHeaders,
-} from './http2-call.js'
-import { messagePrefixBytes } from './message-reader.js'
+import { Http2Server, type Http2ServerOptions } from './http2-server.js'
 
-export interface Http2HostOptions extends HostOptions {
-  readonly clock: Clock
-  /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
-  readonly minPingIntervalMs?: number
-  /** What a client may send on a stream before its message is admitted. Default: two messages. */
-  readonly initialWindowBytes?: number
-  /** Called when a client is disconnected for not using HTTP/2. */
-  readonly onWrongProtocol?: ((client: string, reason: string) => void) | undefined
-  /** Receives internal errors that close a connection. */
-  readonly onInternalError: (error: unknown) => void
-}
-
-/** Maximum header size per request. grpc-go allows 16 MiB by default. */
-const maxHeaderListBytes = 64 * 1024
-
-/** How often connections are checked for stalled clients. */
-const progressTickMs = 20_000
-
-const minWindowBytes = 64 * 1024
+export type Http2HostOptions = HostOptions & Omit<Http2ServerOptions, 'hasMemoryBudget'>
 
 /** A host built on the built-in HTTP/2 server. */
 export class Http2Host extends BaseHost {
-  readonly #options: Http2HostOptions
-  readonly #connections = new Set<Http2Connection>()
-  readonly #flushScheduler = new FlushScheduler()
-  readonly #callSettings: Http2CallSettings
-  readonly #stopTicking: readonly (() => void)[]
+  readonly #server: Http2Server
 
   constructor(options: Http2HostOptions) {
     super(options)
-    this.#options = options
-    const { maxReceiveBytes, clock, onInternalError } = options
-    const prefixBuffer = Buffer.alloc(messagePrefixBytes)
-    this.#callSettings = { maxReceiveBytes, clock, onInternalError, prefixBuffer }
-    const { keepaliveIntervalMs = 7_200_000, keepaliveTimeoutMs = 20_000 } = options
-    const keepalive = keepaliveSchedule(keepaliveIntervalMs, keepaliveTimeoutMs)
-    this.#stopTicking = [
-      this.#repeat(progressTickMs, (connection) => connection.checkProgress()),
-      this.#repeat(keepalive.tickMs, (connection) => connection.checkKeepalive(keepalive)),
-    ]
+    const hasMemoryBudget = options.responseMemory !== undefined
+    this.#server = new Http2Server({ ...options, hasMemoryBudget }, this.callStarter, this.web)
   }
 
   protected override serve(socket: Socket): void {
-    const { maxReceiveBytes, maxConcurrentStreams, clock, onInternalError, onWrongProtocol } =
-      this.#options
-    const peer = new SocketPeer(socket)
-    // Fits two maximum-size messages, so that one can arrive while the other is being read.
-    const maxUnreadBytes = Math.max(minWindowBytes, 2 * (maxReceiveBytes + messagePrefixBytes))
-    const connection = new Http2Connection(socket, {
-      settings: {
-        maxConcurrentStreams,
-        initialWindowBytes: this.#options.initialWindowBytes ?? maxUnreadBytes,
-        maxUnreadBytes,
-        maxHeaderListBytes,
-      },
-      hasMemoryBudget: this.#options.responseMemory !== undefined,
-      flushScheduler: this.#flushScheduler,
-      minPingIntervalMs: this.#options.minPingIntervalMs,
-      nowMs: () => clock.nowMs(),
-      onStream: this.#callStarter(peer),
-      onClose: (closed) => this.#connections.delete(closed),
-      onInternalError,
-      onWrongProtocol: (reason) => onWrongProtocol?.(peer.address, reason),
-    })
-    this.#connections.add(connection)
-    socket.resume()
+    this.#server.serve(socket)
   }
 
   protected override drain(): void {
-    for (const connection of this.#connections) connection.drain()
+    this.#server.drain()
   }
 
   protected override release(): void {
-    for (const stop of this.#stopTicking) stop()
-  }
-
-  /** Returns the function that starts a call for each request on one connection. */
-  #callStarter(peer: SocketPeer): (stream: Http2Stream, request: RequestHeaders) => void {
-    // Caches the last parsed headers. Most clients repeat the same call, in which case the
-    // connection supplies the same headers object.
-    let lastRequest: RequestHeaders | undefined
-    let headers: CallHeaders | RejectedRequest | undefined
-    return (stream, request) => {
-      if (request !== lastRequest || headers === undefined) {
-        headers = readCallHeaders(request, this.routes)
-        lastRequest = request
-      }
-      if (headers.route === undefined) {
-        if (headers.isGrpc || this.web === undefined) stream.respond(headers.response, true)
-        else this.web.serve(stream, request, peer)
-        return
-      }
-      const call = new Http2Call(stream, headers, peer, this.#callSettings)
-      call.start(this.calls.add(headers.route, call))
-    }
-  }
-
-  /** Checks every connection periodically. Returns the function that stops it. */
-  #repeat(intervalMs: number, check: (connection: Http2Connection) => void): () => void {
-    const schedule = (): Timer =>
-      this.#options.clock.schedule(intervalMs, () => {
-        for (const connection of this.#connections) check(connection)
-        timer = schedule()
-      })
-    let timer = schedule()
-    return () => timer.cancel()
+    this.#server.release()
   }
 }

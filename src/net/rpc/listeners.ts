@@ -42,6 +42,8 @@ const noIpv6Codes = [
 export interface ListenerOptions {
   /** Whether to set SO_REUSEPORT, if {@link canReusePorts}. Default: false. */
   readonly reusesPorts?: boolean | undefined
+  /** Whether nothing is read from a new connection until it is resumed. Default: false. */
+  readonly pausesSockets?: boolean
   /** Receives each new connection. */
   readonly accept: (socket: Socket) => void
   /** Called before `accept`. If it returns false, the connection is closed. */
@@ -110,7 +112,8 @@ export class Listeners {
   }
 
   #listen(address: ListenOptions, accept: (socket: Socket) => void): Promise<Server> {
-    const server = createServer({ noDelay: true }, (socket) => this.#onConnection(socket, accept))
+    const options = { noDelay: true, pauseOnConnect: this.#options.pausesSockets }
+    const server = createServer(options, (socket) => this.#onConnection(socket, accept))
     this.#servers.add(server)
     server.unref()
     return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 import type { Codec } from '../../base/encoding/bytes.js'
 import type { CallContext } from './call-context.js'
-import type { RequestLimits } from './request-limits.js'
+import type { RequestLimits } from './requests/request-limits.js'
 
 /** Which sides of a call stream their messages. */
 export type CallKind = 'unary' | 'server-stream' | 'client-stream' | 'bidi-stream'
@@ -14,6 +14,11 @@ export interface MethodDescriptor<Request, Response> {
   readonly response: Codec<Response>
   /** If unset, only the host's message size limit applies. */
   readonly limits?: RequestLimits
+}
+
+/** What a transport needs to know of a route. */
+export interface ServedMethod {
+  readonly method: Pick<MethodDescriptor<unknown, unknown>, 'path' | 'kind' | 'limits'>
 }
 
 /** Handles a unary call. A thrown error becomes the call's status. */

@@ -16,47 +16,12 @@ import {
   statusCodes,
 } from './call-context.js'
 import type { CallCounts } from './call-counts.js'
+import type { CallTransport, TransportCall } from './call-transport.js'
 import { clientOf } from './client-id.js'
 import { inProcessPeer } from './in-process-peer.js'
 import type { Intercepted, MethodInterceptor, StreamObserver } from './interceptor.js'
 import type { ResponseSink, StreamRoute, UnaryRoute } from './method.js'
-import type { RequestLimits } from './request-limits.js'
-
-/** Reads and writes the messages of one call. */
-export interface CallTransport {
-  readonly timeoutMs: number | undefined
-  readonly peer: Peer
-  metadata(key: string): string | undefined
-  /**
-   * Requests one message. The listener's `onMessage` or `onHalfClose` follows, possibly
-   * synchronously.
-   */
-  startRead(): void
-  /**
-   * Returns the number of bytes that `onSent` will report for the message, possibly synchronously.
-   */
-  sendMessage(bytes: Buffer): number
-  /** Like {@link sendMessage}, but avoids concatenating a large message. */
-  sendMessageParts(parts: readonly Buffer[]): number
-  /** Ends the call. Called once, after all messages. */
-  sendStatus(status: CallStatus): void
-  /** Resets the call and frees its unsent messages, even after the status. */
-  reset(): void
-}
-
-/** Receives a call's events from its transport. */
-export interface CallListener {
-  onMessage(bytes: Buffer): void
-  /** The client has sent its last message. */
-  onHalfClose(): void
-  onDeadline(): void
-  /** The client has cancelled the call, or its connection is lost. */
-  onCancel(): void
-  /** The transport rejected a message, for example because it is too large. */
-  onRejected(status: CallStatus): void
-  /** Called when message bytes have been written to the connection. */
-  onSent(bytes: number): void
-}
+import type { RequestLimits } from './requests/request-limits.js'
 
 /** The host's registry of running calls. */
 export interface CallRegistry {
@@ -71,7 +36,10 @@ export interface CallRegistry {
  * An incoming call, independent of the host. It serves as its own context, listener and signal to
  * avoid per-call allocations.
  */
-export abstract class ServerCall extends CancelSource implements CallContext, CallListener, Linked {
+export abstract class ServerCall
+  extends CancelSource
+  implements CallContext, TransportCall, Linked
+{
   linkedBefore: Linked | undefined = undefined
   linkedAfter: Linked | undefined = undefined
   timing: RequestTiming | undefined = undefined
@@ -165,7 +133,6 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     if (!this.#isLost) this.#unsent?.set(this.unsentBytes)
   }
 
-  /** Returns an error status if the client is not allowed to send a large message. */
   senderRejection(limits: RequestLimits): CallStatus | undefined {
     const error = limits.rejection(this)
     return error && this.registry.errorToStatus(error)
@@ -181,7 +148,6 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     return status !== undefined
   }
 
-  /** Starts reading requests and running the handler. Called once, when the transport is ready. */
   abstract start(): void
   abstract onMessage(bytes: Buffer): void
   abstract onHalfClose(): void
@@ -199,6 +165,11 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   protected sent(bytes: number): void {
     this.sentBytes += bytes
     this.counts.sent(bytes)
+    this.addUnsent(bytes)
+  }
+
+  /** Also for a transport that has reported bytes as sent, and then finds that they have to wait. */
+  addUnsent(bytes: number): void {
     this.unsentBytes += bytes
     if (this.#isLost) return
     if (this.unsentBytes > 0) this.#unsent ??= this.#countUnsent(bytes)

@@ -2,6 +2,7 @@ export {
   type CredentialFile,
   type CredentialFiles,
   Credentials,
+  type LoadedCredentials,
   type TlsProtocol,
 } from './credentials.js'
 export {

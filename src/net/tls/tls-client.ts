@@ -33,7 +33,7 @@ export function connectTls({ host, port }: Address, options: ConnectionOptions):
 
 /** Returns connection options for the current credentials. */
 export function connectionOptions(
-  credentials: Credentials,
+  credentials: Pick<Credentials, 'current'>,
   check: CertificateCheck,
 ): ConnectionOptions {
   const { clientContext, revokedSerialNumbers } = credentials.current

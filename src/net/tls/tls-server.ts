@@ -19,10 +19,10 @@ export interface ClientCheck extends CertificateCheck {
 }
 
 export interface TlsServerOptions {
-  readonly credentials: Credentials
+  readonly credentials: Pick<Credentials, 'current'>
   readonly clients: ClientCheck
   /** Logs rejected connections. */
-  readonly warnings: RateLimitedLogger
+  readonly warnings: Pick<RateLimitedLogger, 'warn'>
   /** Clients that take longer to complete the handshake are disconnected. Default: 10 s. */
   readonly handshakeTimeoutMs?: number
   /** Whether to offer HTTP/1.1 in addition to HTTP/2. Default: false. */

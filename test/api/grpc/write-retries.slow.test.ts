@@ -1,7 +1,7 @@
 import { castGrpcError, isRecoverableError } from 'etcd3'
 import { describe, expect, test, vi } from 'vitest'
 import { errorMapping, memberServices, statusNumbers } from '../../../src/api/grpc/index.js'
-import { WebServer, WorkCounts } from '../../../src/api/http/index.js'
+import { WebServer } from '../../../src/api/http/index.js'
 import { abortable, writeCanceledError } from '../../../src/base/cancel-signal.js'
 import type { ErrorCode } from '../../../src/base/errors/error-catalogue.js'
 import { hasCode, MetastoreError } from '../../../src/base/errors/errors.js'
@@ -131,10 +131,7 @@ async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
   const versions = { api: '3.7.1', storage: '3.7.0' }
   const shared = { store, versions, maxReceiveBytes: 1024 * 1024 }
   const site = {
-    ...shared,
-    work: new WorkCounts(),
-    logger: silentLogger,
-    pages: 'all' as const,
+    maxReceiveBytes: shared.maxReceiveBytes,
     access: { origins: new Set(['*']), hosts: new Set(['*']) },
     hasGateway: true,
     hasWebUi: false,
@@ -144,7 +141,8 @@ async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
     ...memberServices({ ...shared, clock: systemClock, electionTimeoutMs: 100 }),
     errorToStatus: toStatus,
     maxConcurrentStreams: 100,
-    web: (calls: CallStarter) => new WebServer(site, calls),
+    web: (calls: CallStarter) => new WebServer({ ...site, logger: silentLogger }, calls),
+    webSettings: site,
   }
   const host = newHost(kind, options, () => {})
   return {

@@ -2,8 +2,8 @@ import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
 import { JsonBody } from '../../../src/api/http/json-body.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import type { BodyBudget } from '../../../src/net/rpc/body-budget.js'
-import { tinyBodyBudget } from '../../support/tiny-body-budget.js'
+import type { BodyBudget } from '../../../src/net/rpc/requests/body-budget.js'
+import { bodyOpener, tinyBodyBudget } from '../../support/tiny-body-budget.js'
 import { waitFor } from '../../support/wait-for.js'
 
 const start = `{"key":"${'a'.repeat(60_000)}`
@@ -15,7 +15,7 @@ function openBody(budget: BodyBudget, rejection?: MetastoreError) {
     timeoutMs: 600_000,
     sender: { metadata: () => undefined, peer: { address: '', certificate: undefined } },
     limits: {
-      budget,
+      openBody: bodyOpener(budget, rejection === undefined ? 'a' : undefined),
       anonymousBytes: 4096,
       maxElements: 10,
       tooManyElements: () => new MetastoreError('request-too-large'),

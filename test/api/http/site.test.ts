@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import type { Exchange } from '../../../src/api/http/exchange.js'
-import { WorkCounts } from '../../../src/api/http/index.js'
 import { Site, type SiteOptions } from '../../../src/api/http/site.js'
 import { type Line, recordingLogger } from '../../support/recording-logger.js'
 
@@ -8,8 +7,7 @@ test('an error after the response has started is logged and aborts only that exc
   const lines: Line[] = []
   const options = {
     access: { origins: new Set(), hosts: new Set(['*']) },
-    pages: 'all',
-    work: new WorkCounts(),
+    member: { serveStatus: async () => false },
     logger: recordingLogger(lines),
   } as unknown as SiteOptions
   let aborted = 0

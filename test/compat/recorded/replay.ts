@@ -4,7 +4,7 @@ import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { Member } from '../../../src/member/member.js'
 import { system } from '../../../src/member/system/index.js'
-import { testHost } from '../../support/hosts.js'
+import { hostFlags } from '../../support/hosts.js'
 import { startEtcd } from '../../support/member-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { differences } from '../differential/compare.js'
@@ -93,7 +93,7 @@ async function startRecorded(
   ]
   const invocation = readInvocation({
     // Disable the web UI, which serves paths that etcd does not.
-    words: [...words, '--ui=false', '--grpc-server', testHost, ...flags],
+    words: [...words, '--ui=false', ...hostFlags(flags), ...flags],
     environment: {},
     readFile: () => '',
   })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { RequestBody } from '../../../src/net/rpc/request-body.js'
+import { RequestBody } from '../../../src/net/rpc/requests/request-body.js'
 import { tinyBodyBudget } from '../../support/tiny-body-budget.js'
 
 function setUp() {

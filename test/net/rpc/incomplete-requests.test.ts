@@ -6,7 +6,7 @@ import { unary } from '../../../src/net/rpc/method.js'
 import { data, resetStream } from '../../support/frames.js'
 import { newHost } from '../../support/hosts.js'
 import { framed, textMethod } from '../../support/test-service.js'
-import { tinyBodyBudget } from '../../support/tiny-body-budget.js'
+import { bodyOpener, tinyBodyBudget } from '../../support/tiny-body-budget.js'
 import { FrameCaller } from './frame-caller.js'
 
 const ask = '/test.Text/Ask'
@@ -16,7 +16,7 @@ const [head, tail] = [message.subarray(0, 12_000), message.subarray(12_000)]
 async function setUp() {
   const { budget, clock } = tinyBodyBudget(20_000)
   const limits = {
-    budget,
+    openBody: bodyOpener(budget, 'a'),
     anonymousBytes: 4096,
     maxElements: 10,
     tooManyElements: () => new MetastoreError('request-too-large'),
@@ -45,8 +45,7 @@ async function setUp() {
   })
   const id = first.begin(ask)
   first.client.send(data(id, head))
-  await first.client.settled()
-  expect(budget.usedBytes).toBe(message.length)
+  await expect.poll(() => budget.usedBytes).toBe(message.length)
   return { budget, clock, first, second, id, port }
 }
 
@@ -57,12 +56,12 @@ test('a large request waits for a stalled one, a small one does not, and all suc
   const small = second.begin(ask)
   second.client.send(data(small, framed('x'), true))
   expect(await second.ending(small)).toMatchObject({ code: 0, messages: ['1'] })
-  expect(budget.waitingCount).toBe(1)
+  await expect.poll(() => budget.waitingCount).toBe(1)
   await clock.advance(600)
   expect(await second.ending(large)).toMatchObject({ code: 0, messages: ['15000'] })
   first.client.send(data(id, tail, true))
   expect(await first.ending(id)).toMatchObject({ code: 0, messages: ['15000'] })
-  expect(budget.usedBytes).toBe(0)
+  await expect.poll(() => budget.usedBytes).toBe(0)
 })
 
 test('messages larger than the window and the budget pass one by one', async () => {
@@ -75,12 +74,11 @@ test('messages larger than the window and the budget pass one by one', async () 
     return buffer(session.request(headers).end(framed('x'.repeat(90_000))))
   }
   expect(await Promise.all(Array.from({ length: 8 }, call))).toEqual(Array(8).fill(framed('90000')))
-  expect(budget.usedBytes).toBe(0)
+  await expect.poll(() => budget.usedBytes).toBe(0)
 })
 
 test('a cancelled request returns its bytes to the budget', async () => {
   const { budget, first, id } = await setUp()
   first.client.send(resetStream(id))
-  await first.client.settled()
-  expect(budget.usedBytes).toBe(0)
+  await expect.poll(() => budget.usedBytes).toBe(0)
 })

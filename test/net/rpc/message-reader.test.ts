@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { MessageReader } from '../../../src/net/rpc/message-reader.js'
+import { MessageReader } from '../../../src/net/rpc/requests/message-reader.js'
 import { framed } from '../../support/test-service.js'
 
 describe('MessageReader', () => {

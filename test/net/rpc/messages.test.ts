@@ -244,7 +244,11 @@ test.each(hostKinds)('the %s host limits unread response data', async (kind) => 
   for (let count = 0; count < calls; count++) {
     const id = caller.begin('/test.Text/Ask')
     caller.client.send(data(id, framed('x'), true))
-    await caller.client.settled()
+    const arrived = (type) => caller.client.unread(type, id).length > 0
+    await waitFor(
+      'a response or a reset',
+      () => arrived(frameTypes.headers) || arrived(frameTypes.resetStream),
+    )
   }
   expect(answered).toBe(Math.min(calls, hostDifferences.unreadAnswersMiB[kind]))
   caller.client.close()

@@ -357,6 +357,14 @@ export const settings = {
     defaultText: 'own',
     schema: oneOf(['own', 'grpc-js']),
   }),
+  'io-threads': serving.setting<number | undefined>({
+    placeholder: '<count>',
+    description:
+      'Number of threads for the TLS, HTTP/2 and JSON of client connections (Linux only); 0 uses the main thread',
+    defaultText: '',
+    defaultNote: '0 below four cores, otherwise half of them, up to 8',
+    schema: emptyOr(integer(0, 64)),
+  }),
   'feature-gates': features.setting<ReadonlySet<FeatureGate>>({
     placeholder: '<gate=bool,...>',
     description:

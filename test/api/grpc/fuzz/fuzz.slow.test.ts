@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import type protobuf from 'protobufjs'
 import { expect, test } from 'vitest'
-import { smallRequestBytes } from '../../../../src/net/rpc/request-limits.js'
+import { smallRequestBytes } from '../../../../src/net/rpc/requests/request-limits.js'
 import {
   AuthService,
   ServerReflectionV1alphaService,

@@ -1,6 +1,7 @@
-import type { ClientId } from '../../base/budgets/fair-queue.js'
-import { CancelSource } from '../../base/cancel-signal.js'
-import { hasCode } from '../../base/errors/errors.js'
+import type { ClientId } from '../../../base/budgets/fair-queue.js'
+import { CancelSource } from '../../../base/cancel-signal.js'
+import { hasCode } from '../../../base/errors/errors.js'
+import { type CallStatus, type Peer, statusCodes } from '../call-context.js'
 import {
   type BodyBudget,
   type BodyState,
@@ -8,7 +9,6 @@ import {
   type Connection,
   droppedStatus,
 } from './body-budget.js'
-import { type CallStatus, type Peer, statusCodes } from './call-context.js'
 
 const stoppedStatus: CallStatus = {
   code: statusCodes.unavailable,
@@ -31,15 +31,21 @@ const patience = { silentChecks: 8, slowChecks: 40 }
 const maxRunningMs = 10_000
 
 /** The transport's side of a {@link RequestBody}. */
-export interface BodyOwner {
-  readonly peer: Peer
-  /** Undefined if the sender is not authenticated. */
-  readonly client: ClientId | undefined
+export interface BodyListener {
   /** The wait is over: call {@link RequestBody.admit} again. Must not throw. */
   onAdmitted(): void
   /** The owner must drop its bytes and fail its request. The body is already closed. */
   onDropped(status: CallStatus): void
 }
+
+export interface BodyOwner extends BodyListener {
+  readonly peer: Peer
+  /** Undefined if the sender is not authenticated. */
+  readonly client: ClientId | undefined
+}
+
+/** A {@link RequestBody}, which may be on another thread. */
+export type BodyAccount = Pick<RequestBody, 'setBuffered' | 'admit' | 'run' | 'finish' | 'close'>
 
 /** One request's use of a {@link BodyBudget}, a message at a time. Must be closed. */
 export class RequestBody implements BudgetedBody {

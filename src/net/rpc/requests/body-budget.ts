@@ -1,6 +1,6 @@
-import { FairBudget } from '../../base/budgets/fair-budget.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
-import { type CallStatus, type Peer, statusCodes } from './call-context.js'
+import { FairBudget } from '../../../base/budgets/fair-budget.js'
+import type { Clock, Timer } from '../../../base/time/clock.js'
+import { type CallStatus, type Peer, statusCodes } from '../call-context.js'
 
 /** The handler of a dropped request has not seen it, so a retry is safe. */
 export const droppedStatus: CallStatus = {

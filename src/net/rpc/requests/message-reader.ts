@@ -1,8 +1,8 @@
 import { gunzipSync, inflateSync } from 'node:zlib'
-import { emptyBuffer } from '../../base/encoding/bytes.js'
-import { messageOf } from '../../base/errors/errors.js'
-import { isError } from '../../base/realm.js'
-import { type CallStatus, statusCodes } from './call-context.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
+import { messageOf } from '../../../base/errors/errors.js'
+import { isError } from '../../../base/realm.js'
+import { type CallStatus, statusCodes } from '../call-context.js'
 
 /** Each message is prefixed with a one-byte compression flag and a four-byte length. */
 export const messagePrefixBytes = 5
@@ -63,6 +63,12 @@ export class MessageReader {
     if (this.bufferedBytes < messagePrefixBytes) return false
     const length = this.#messageLength()
     return length > this.#maxBytes || this.bufferedBytes >= messagePrefixBytes + length
+  }
+
+  /** Whether the next message is complete, uncompressed, and takes at most `maxBytes`. */
+  hasPlainMessage(maxBytes: number): boolean {
+    if (!this.hasMessage || this.#buffer[this.#start] !== 0) return false
+    return this.maxNextBytes <= Math.min(maxBytes, this.#maxBytes)
   }
 
   /** Appends `chunk` from `start` to `end`. Call {@link releaseChunk} afterwards. */

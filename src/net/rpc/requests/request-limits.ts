@@ -1,10 +1,13 @@
-import type { ClientId } from '../../base/budgets/fair-queue.js'
-import type { MetastoreError } from '../../base/errors/errors.js'
-import type { BodyBudget } from './body-budget.js'
-import type { CallContext } from './call-context.js'
+import type { ClientId } from '../../../base/budgets/fair-queue.js'
+import type { MetastoreError } from '../../../base/errors/errors.js'
+import type { CallContext } from '../call-context.js'
+import type { BodyAccount, BodyListener } from './request-body.js'
 
 /** The request information available before the body is read. */
-export type Sender = Pick<CallContext, 'metadata' | 'peer'>
+export interface Sender extends Pick<CallContext, 'metadata' | 'peer'> {
+  /** The keys that may have a value. A transport needs this to run on an I/O thread. */
+  metadataKeys?(): readonly string[]
+}
 
 /** Requests up to this size skip all limits: they cost little more than their stream or connection. */
 export const smallRequestBytes = 4 * 1024
@@ -16,8 +19,13 @@ export const requestWindowBytes = 16 * 1024
  * Per-method limits that a transport checks before buffering, decompressing or decoding a request.
  */
 export interface RequestLimits {
-  /** Shared by all methods and transports of a server. */
-  readonly budget: BodyBudget
+  /** Charges a request to the budget that all methods and transports of a server share. */
+  openBody(sender: Sender, listener: BodyListener): BodyAccount
+  /**
+   * Set on an I/O thread, which must wait for it before each message that needs {@link rejection} or
+   * {@link clientOf}. Never rejects.
+   */
+  readonly identify?: (sender: Sender) => Promise<void>
   /** Maximum message size for unauthenticated senders. At least {@link smallRequestBytes}. */
   readonly anonymousBytes: number
   /** Maximum number of list elements in a message, across all nesting levels. */

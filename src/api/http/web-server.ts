@@ -1,0 +1,78 @@
+import type { Socket } from 'node:net'
+import type { Http2Stream, RequestHeaders } from '../../net/http2/index.js'
+import type { SocketPeer } from '../../net/rpc/call-context.js'
+import type { CallSink } from '../../net/rpc/call-transport.js'
+import type { WebHandler } from '../../net/rpc/connections.js'
+import { Http2Exchange } from './exchange.js'
+import type { Http1Server } from './http1.js'
+import type { Site, SiteOptions } from './site.js'
+
+interface Loaded {
+  readonly site: Site
+  readonly http1: Http1Server
+}
+
+/** Serves a host's non-gRPC requests. The implementation is loaded on the first request. */
+export class WebServer implements WebHandler {
+  readonly #options: SiteOptions
+  readonly #calls: CallSink
+  #loading: Promise<Loaded> | undefined
+  #isDraining = false
+
+  constructor(options: SiteOptions, calls: CallSink) {
+    this.#options = options
+    this.#calls = calls
+  }
+
+  accept(socket: Socket): void {
+    this.#use(
+      ({ http1 }) => http1.accept(socket),
+      () => socket.destroy(),
+    )
+  }
+
+  serve(stream: Http2Stream, headers: RequestHeaders, peer: SocketPeer): void {
+    const exchange = new Http2Exchange(stream, headers, peer)
+    exchange.onInternalError = this.#onInternalError
+    this.#use(
+      ({ site }) => site.serve(exchange),
+      () => exchange.abort(),
+    )
+  }
+
+  drain(): void {
+    this.#isDraining = true
+    if (this.#loading !== undefined) this.#use(({ http1 }) => http1.drain())
+  }
+
+  /** `abort` frees the connection or stream if it cannot be served. */
+  #use(answer: (loaded: Loaded) => unknown, abort?: () => void): void {
+    this.#loading ??= this.#load().catch((error: unknown) => {
+      // The cause may be temporary, so the next request tries again.
+      this.#loading = undefined
+      throw error
+    })
+    this.#loading
+      .then(answer)
+      .catch((error: unknown) => {
+        this.#onInternalError(error)
+        abort?.()
+      })
+      .catch(this.#onInternalError)
+  }
+
+  readonly #onInternalError = (error: unknown): void => {
+    this.#options.logger.error('failed to serve HTTP', { error })
+  }
+
+  async #load(): Promise<Loaded> {
+    const [{ Site }, { Http1Server }] = await Promise.all([
+      import('./site.js'),
+      import('./http1.js'),
+    ])
+    const site = new Site(this.#options, this.#calls)
+    const http1 = new Http1Server((exchange) => site.serve(exchange), this.#onInternalError)
+    if (this.#isDraining) http1.drain()
+    return { site, http1 }
+  }
+}
