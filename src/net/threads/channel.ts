@@ -68,6 +68,7 @@ export interface ChannelOptions {
 /** A header holds kind, id, a, b and length. They are doubles, so that no ID or size overflows. */
 const headerWords = 5
 const wordBytes = 8
+const minTransferBytes = 16 * 1024
 /** A record's bytes keep their whole batch in memory, so a batch is no larger than a socket read. */
 export const maxBatchBytes = 64 * 1024
 
@@ -79,18 +80,15 @@ export class Channel {
   readonly #port: Port
   readonly #options: ChannelOptions
   readonly #batch = new Batch(maxBatchBytes)
-  #received: ArrayBuffer[] = []
+  /** Set once a batch has been read in this event loop turn. */
+  #deferred: ArrayBuffer[] | undefined
   #isScheduled = false
   #isClosed = false
 
   constructor(port: Port, options: ChannelOptions) {
     this.#port = port
     this.#options = options
-    // Node delivers up to 1,000 messages in a row, including those that arrive meanwhile. Reading
-    // them here would let a busy client hold off timers and Raft.
-    port.on('message', (batch) => {
-      if (this.#received.push(batch) === 1) setImmediate(this.#readAll)
-    })
+    port.on('message', (batch) => this.#onBatch(batch))
   }
 
   /** Copies `bytes`. */
@@ -153,16 +151,31 @@ export class Channel {
   #send(buffer: ArrayBuffer): void {
     if (this.#isClosed) return
     this.#options.beforeSend?.(buffer.byteLength)
-    this.#port.postMessage(buffer, [buffer])
+    // Transferring costs more than copying a few bytes.
+    if (buffer.byteLength < minTransferBytes) this.#port.postMessage(buffer)
+    else this.#port.postMessage(buffer, [buffer])
   }
 
-  readonly #readAll = (): void => {
-    const batches = this.#received
-    this.#received = []
-    for (const batch of batches) if (!this.#isClosed) this.#read(batch)
+  /**
+   * Node delivers up to 1,000 messages in a row, including those that arrive meanwhile. Reading more
+   * than the first at once would let a busy client hold off timers and Raft.
+   */
+  #onBatch(batch: ArrayBuffer): void {
+    if (this.#deferred !== undefined) this.#deferred.push(batch)
+    else {
+      this.#deferred = []
+      setImmediate(this.#readDeferred)
+      this.#read(batch)
+    }
+  }
+
+  readonly #readDeferred = (): void => {
+    for (const batch of this.#deferred ?? []) this.#read(batch)
+    this.#deferred = undefined
   }
 
   #read(batch: ArrayBuffer): void {
+    if (this.#isClosed) return
     const { onRecord, afterRead } = this.#options
     const words = new Float64Array(batch)
     for (let at = 0; at < words.length; ) {

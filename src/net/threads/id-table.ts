@@ -1,5 +1,7 @@
 /** More than a thread has memory for at one time. */
 const maxSlots = 2 ** 24
+/** V8 would allocate larger integers on the heap. A record is late by one generation at most. */
+const maxIds = 2 ** 30
 
 /**
  * Finds short-lived items by ID, where a `Map` would lengthen GC pauses (see `LinkedSet`). An ID is a
@@ -36,8 +38,7 @@ export class IdSource {
   }
 
   release(id: number): void {
-    const next = id + maxSlots
-    this.#free.push(Number.isSafeInteger(next) ? next : slotOf(id))
+    this.#free.push((id + maxSlots) % maxIds)
   }
 }
 

@@ -96,12 +96,14 @@ export class ForwardedCalls implements CallSink {
   }
 }
 
-/** Stands for a `ServerCall`. The main thread ignores its records once it has been released. */
+/** Stands for a `ServerCall`. */
 class ForwardedCall implements TransportCall {
   readonly id: number
   readonly #method: IndexedMethod
   readonly #transport: CallTransport
   readonly #calls: ForwardedCalls
+  /** Undefined once the call is released, because another call gets its ID. */
+  #channel: Channel | undefined
   #endListeners: CallEndListener[] | undefined
   #receivedMessages = 0
   #receivedBytes = 0
@@ -121,6 +123,7 @@ class ForwardedCall implements TransportCall {
     this.#method = method
     this.#transport = transport
     this.#calls = calls
+    this.#channel = calls.channel
   }
 
   start(): void {
@@ -143,26 +146,26 @@ class ForwardedCall implements TransportCall {
   onMessage(bytes: Buffer): void {
     this.#receivedMessages++
     this.#receivedBytes += bytes.length
-    this.#calls.channel.write(records.request, this.id, 0, 0, bytes)
+    this.#channel?.write(records.request, this.id, 0, 0, bytes)
   }
 
   onHalfClose(): void {
     if (this.#isUnary && this.#receivedMessages > 0) return
-    this.#calls.channel.write(records.halfClose, this.id)
+    this.#channel?.write(records.halfClose, this.id)
   }
 
   onDeadline(): void {
-    this.#calls.channel.write(records.deadline, this.id)
+    this.#channel?.write(records.deadline, this.id)
   }
 
   onCancel(): void {
     this.#isLost = true
-    this.#calls.channel.write(records.cancel, this.id)
+    this.#channel?.write(records.cancel, this.id)
     this.#onProgress()
   }
 
   onRejected(status: CallStatus): void {
-    this.#calls.channel.writeJson(records.rejected, this.id, status)
+    this.#channel?.writeJson(records.rejected, this.id, status)
   }
 
   onSent(bytes: number): void {
@@ -210,6 +213,7 @@ class ForwardedCall implements TransportCall {
     const { channel } = this.#calls
     if (this.#hasEnded && (this.#isLost || this.#unsentBytes === 0)) {
       channel.write(records.release, this.id)
+      this.#channel = undefined
       return true
     }
     channel.write(records.progress, this.id, this.#givenBytes, this.#sentBytes)
@@ -227,6 +231,6 @@ class ForwardedCall implements TransportCall {
   #onProgress(): void {
     if (!this.#isReportDue) this.#calls.reportLater(this)
     this.#isReportDue = true
-    if (this.#isAwaited) this.#calls.channel.schedule()
+    if (this.#isAwaited) this.#channel?.schedule()
   }
 }
