@@ -66,6 +66,8 @@ export abstract class Responder {
 /** A request and its response, independent of the HTTP version. */
 export abstract class Exchange extends Responder {
   listener: ExchangeListener = noListener
+  /** Whether the client has gone, which a listener that is set later is not told. */
+  isLost = false
   /** Receives the errors passed to {@link fail}. */
   onInternalError: (error: unknown) => void = () => {}
   /** Headers added to every response on this exchange. */
@@ -94,6 +96,11 @@ export abstract class Exchange extends Responder {
 
   /** Lets the client send this much of the body without waiting for it to be read. */
   allowBody(_bytes: number): void {}
+
+  protected lose(): void {
+    this.isLost = true
+    this.listener.onLost()
+  }
 
   /** For unexpected exceptions in callbacks: reports the error and aborts this exchange only. */
   fail(thrown: unknown): void {
@@ -176,7 +183,7 @@ export class Http2Exchange extends Exchange implements StreamListener {
 
   onReset(): void {
     this.body.destroy()
-    this.listener.onLost()
+    this.lose()
   }
 
   onSent(bytes: number): void {

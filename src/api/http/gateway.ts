@@ -97,6 +97,10 @@ export class Gateway {
       respondStatus(exchange, problem)
       return
     }
+    if (exchange.isLost) {
+      requests.close()
+      return
+    }
     const transport = new GatewayCall(exchange, method, requests, form)
     const call = calls.add(`/${method.parent.typeName}/${method.name}`, transport)
     if (call === undefined) {

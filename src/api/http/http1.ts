@@ -99,7 +99,7 @@ class Http1Exchange extends Exchange {
     this.peer = peer
     const onClose = () => {
       // Node drops a write to a destroyed socket without calling back.
-      if (!response.writableFinished || this.#unsentBytes > 0) this.listener.onLost()
+      if (!response.writableFinished || this.#unsentBytes > 0) this.lose()
     }
     response.once('close', onClose)
     if (response.socket === null) watchWhileQueued(request.socket, response, onClose)

@@ -165,7 +165,7 @@ class WebSocketExchange extends Exchange {
   #lose(): void {
     if (this.body.destroyed) return
     this.body.destroy()
-    if (!this.#hasEnded || this.#unsentFrames > 0) this.listener.onLost()
+    if (!this.#hasEnded || this.#unsentFrames > 0) this.lose()
   }
 }
 

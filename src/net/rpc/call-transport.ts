@@ -44,6 +44,11 @@ export interface CallListener {
 export interface TransportCall extends CallListener {
   /** Starts reading requests and running the handler. Called once, when the transport is ready. */
   start(): void
+  /**
+   * Set on an I/O thread. Takes the message of a unary call before its limits are checked, because
+   * later requests would overtake it while the transport asks the main thread.
+   */
+  onUncheckedMessage?(bytes: Buffer): void
   onEnd(listener: CallEndListener): void
   /** Returns an error status if the client is not allowed to send a large message. */
   senderRejection(limits: RequestLimits): CallStatus | undefined

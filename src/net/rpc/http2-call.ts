@@ -21,7 +21,11 @@ import {
   supportedEncodings,
 } from './requests/message-reader.js'
 import type { BodyAccount } from './requests/request-body.js'
-import { type RequestLimits, smallRequestBytes } from './requests/request-limits.js'
+import {
+  type RequestLimits,
+  requestWindowBytes,
+  smallRequestBytes,
+} from './requests/request-limits.js'
 import type { RouteTable } from './route-table.js'
 
 /** Settings shared by all calls of a host. */
@@ -206,6 +210,7 @@ export class Http2Call implements CallTransport, StreamListener {
   }
 
   #deliverFrom(reader: MessageReader): void {
+    this.#deliverUnchecked(reader)
     while (this.#pendingReads > 0 && !this.#ended) {
       const message = this.#nextMessage(reader)
       if (message === undefined) break
@@ -215,6 +220,21 @@ export class Http2Call implements CallTransport, StreamListener {
     reader.releaseChunk()
     this.#reportConsumed()
     this.#chargeBudget()
+  }
+
+  /** Only a message that fits the stream's window can be complete before it has been admitted. */
+  #deliverUnchecked(reader: MessageReader): void {
+    const call = this.#call
+    if (call?.onUncheckedMessage === undefined || this.#pendingReads === 0) return
+    if (this.#headers.route.method.kind !== 'unary') return
+    if (!reader.hasPlainMessage(requestWindowBytes)) return
+    const message = reader.next()
+    if (message === undefined) return
+    this.#pendingReads--
+    this.#admittedBytes = 0
+    this.#body?.close()
+    this.#body = undefined
+    call.onUncheckedMessage(message)
   }
 
   #nextMessage(reader: MessageReader): Buffer | undefined {

@@ -11,7 +11,7 @@ export const records = {
   sender: 1,
   /** `a`: method index, `b`: timeout or -1. */
   open: 2,
-  /** Bytes: the message. */
+  /** `a`: 1 if it has not been charged to the memory budget. Bytes: the message. */
   request: 3,
   halfClose: 4,
   deadline: 5,

@@ -48,7 +48,8 @@ export class Remote<Theirs> {
 
   /** Handles a `control` record. */
   onRecord(id: number, bytes: Buffer): void {
-    const message: Message = deserialize(bytes)
+    // Deserialized buffers are views of the input, and would keep its whole batch in memory.
+    const message: Message = deserialize(new Uint8Array(bytes))
     if ('name' in message) {
       const method: Method = Reflect.get(this.#ours, message.name)
       if (id === oneWay) method(...message.parameters)

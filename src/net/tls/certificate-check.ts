@@ -38,7 +38,7 @@ export function problemOf(
 /** Also true if an intermediate CA has been revoked. */
 function isRevoked(certificate: X509Certificate, serialNumbers: RevokedSerialNumbers): boolean {
   if (serialNumbers.size === 0) return false
-  return chainOf(certificate).some((each) => serialNumbers.has(serialNumberOf(each)))
+  return chainOf(certificate).some((each) => serialNumbers.has(serialNumberOf(each).toString(16)))
 }
 
 function isFor(certificate: X509Certificate, host: string): boolean {

@@ -38,7 +38,7 @@ export interface TlsProtocol {
   readonly ciphers: string | undefined
 }
 
-/** The contents of the files. Each reload creates a new object. */
+/** The contents of the files, as plain data for I/O threads. Each reload creates a new object. */
 export interface LoadedCredentials {
   /** For incoming connections. */
   readonly context: SecureContextOptions

@@ -4,7 +4,8 @@
 export const maxRevocationListBytes = 32 * 1024 * 1024
 export const maxRevokedCertificates = 500_000
 
-export type RevokedSerialNumbers = Pick<ReadonlySet<bigint>, 'has' | 'size'>
+/** In hex, because V8 hashes only the low 64 bits of a bigint, which some CAs keep constant. */
+export type RevokedSerialNumbers = ReadonlySet<string>
 
 export class TooManyRevocationsError extends Error {}
 
@@ -22,7 +23,6 @@ const pemEnd = '-----END X509 CRL-----'
  * @throws TooManyRevocationsError, or Error if the file is not a CRL
  */
 export function readRevocationList(file: Buffer): RevokedSerialNumbers {
-  // Hex keys, because V8 hashes only the low 64 bits of a bigint, which some CAs keep constant.
   const keys = new Set<string>()
   let size = 0
   for (const list of pemBlocks(file) ?? [file]) {
@@ -38,7 +38,7 @@ export function readRevocationList(file: Buffer): RevokedSerialNumbers {
       if (signed < 0n) keys.add(signed.toString(16))
     }
   }
-  return { size, has: (serialNumber) => keys.has(serialNumber.toString(16)) }
+  return keys
 }
 
 /** Returns undefined if the file is not PEM. */

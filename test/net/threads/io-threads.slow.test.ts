@@ -31,13 +31,17 @@ async function start(count, options = {}) {
   }
   const waiting = []
   const sinks = []
+  const lengths = []
   const cancelled = ({ signal }) => {
     waiting.push(signal)
     return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)))
   }
   const bytesCodec = { name: 'bytes', encode: (bytes) => bytes }
   const routes = [
-    unary({ ...textMethod('Ask', 'unary'), limits }, (text) => text),
+    unary({ ...textMethod('Ask', 'unary'), limits }, (text) => {
+      lengths.push(text.length)
+      return text
+    }),
     unary(textMethod('Token', 'unary'), (_, context) => context.metadata('token') ?? 'none'),
     unary(textMethod('Wait', 'unary'), (_, context) => cancelled(context)),
     stream(textMethod('Echo', 'bidi-stream'), async (requests, sink) => {
@@ -86,7 +90,19 @@ async function start(count, options = {}) {
     return caller
   }
   const logged = () => lines.map(({ message }) => message)
-  return { port, open, workers, budget, responseMemory, connections, clock, waiting, sinks, logged }
+  return {
+    port,
+    open,
+    workers,
+    budget,
+    responseMemory,
+    connections,
+    clock,
+    waiting,
+    sinks,
+    lengths,
+    logged,
+  }
 }
 
 async function ask(caller) {
@@ -160,6 +176,16 @@ test('a large request waits for memory that a request on another thread holds', 
   first.client.send(data(id, large.subarray(12_000), true))
   expect([(await first.ending(id)).code, (await second.ending(blocked)).code]).toEqual([0, 0])
   await expect.poll(() => budget.usedBytes).toBe(0)
+})
+
+test('requests that fit their window run in the order of their arrival', async () => {
+  const { open, lengths, budget } = await start(1)
+  const caller = await open()
+  const sent = [5000, 1, 15_000, 2]
+  const ids = sent.map(() => caller.begin(path('Ask')))
+  caller.client.send(...ids.map((id, at) => data(id, framed('x'.repeat(sent[at])), true)))
+  for (const id of ids) await caller.ending(id)
+  expect([lengths, budget.usedBytes]).toEqual([sent, 0])
 })
 
 test('small responses count against the budget for as long as they are unread', async () => {

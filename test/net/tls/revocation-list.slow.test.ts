@@ -31,7 +31,9 @@ test('reads 100,000 entries that share their low 64 bits, as DER and PEM', () =>
   const list = listOf(Array.from({ length: 100_000 }, (_, i) => entry(serialNumber(i))).join(''))
   for (const file of [list, Buffer.from(revocationPem(list))]) {
     const revoked = readRevocationList(file)
-    const found = [0, 99_999, 100_000].map((i) => revoked.has(BigInt(`0x${serialNumber(i)}`)))
+    const found = [0, 99_999, 100_000].map((i) =>
+      revoked.has(BigInt(`0x${serialNumber(i)}`).toString(16)),
+    )
     expect([revoked.size, found]).toEqual([100_000, [true, true, false]])
   }
 })
@@ -45,7 +47,12 @@ test.each([
   ['a list without nextUpdate', listOf(entry('01') + entry('0080'), '')],
 ])('reads %s', (_, file) => {
   const revoked = readRevocationList(file)
-  expect([1n, 128n, -128n, 2n].map((each) => revoked.has(each))).toEqual([true, true, false, false])
+  expect([1n, 128n, -128n, 2n].map((each) => revoked.has(each.toString(16)))).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ])
 })
 
 test('reads an empty list', () => {

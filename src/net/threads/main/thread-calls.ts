@@ -3,6 +3,7 @@ import { type CallStatus, type Peer, statusCodes } from '../../rpc/call-context.
 import type { CallTransport } from '../../rpc/call-transport.js'
 import type { CallStarter } from '../../rpc/host.js'
 import type { ServedMethod } from '../../rpc/method.js'
+import { type RequestLimits, smallRequestBytes } from '../../rpc/requests/request-limits.js'
 import type { ServerCall } from '../../rpc/server-call.js'
 import { type Channel, records } from '../channel.js'
 import { IdTable } from '../id-table.js'
@@ -58,7 +59,8 @@ export class ThreadCalls {
     if (transport === undefined) return
     const { call } = transport
     try {
-      if (kind === records.request) transport.onRequest(bytes)
+      if (kind === records.request && a === 1) transport.onUncheckedRequest(bytes)
+      else if (kind === records.request) transport.onRequest(bytes)
       else if (kind === records.release) {
         this.#transports.delete(transport)
         transport.onRelease()
@@ -90,10 +92,12 @@ class ThreadTransport implements CallTransport {
   readonly call: ServerCall
   readonly #sender: ThreadSender
   readonly #outbox: Outbox
+  readonly #limits: RequestLimits | undefined
   /** Messages that were read ahead. Undefined for a unary call, whose message comes unasked. */
   readonly #requests: Buffer[] | undefined
   #isReading = false
   #isHalfClosed = false
+  #hasEnded = false
   /** Bytes that the call counts as sent, and that the I/O thread has not reported on. */
   #presumedBytes = 0
   /** Bytes that the call counts as unsent. */
@@ -101,7 +105,7 @@ class ThreadTransport implements CallTransport {
 
   constructor(
     id: number,
-    { path, kind }: ServedMethod['method'],
+    { path, kind, limits }: ServedMethod['method'],
     sender: ThreadSender,
     timeoutMs: number,
     outbox: Outbox,
@@ -112,6 +116,7 @@ class ThreadTransport implements CallTransport {
     this.timeoutMs = timeoutMs < 0 ? undefined : timeoutMs
     this.#sender = sender
     this.#outbox = outbox
+    this.#limits = limits
     this.#requests = kind === 'unary' ? undefined : []
     const call = starter.add(path, this)
     invariant(call !== undefined, 'a listed method has a route')
@@ -156,6 +161,7 @@ class ThreadTransport implements CallTransport {
   }
 
   sendStatus(status: CallStatus): void {
+    this.#hasEnded = true
     const { channel } = this.#outbox
     if (status.code === statusCodes.ok) channel.write(records.status, this.id)
     else channel.writeJson(records.status, this.id, status)
@@ -170,6 +176,25 @@ class ThreadTransport implements CallTransport {
       this.#isReading = false
       this.call.onMessage(bytes)
     } else this.#requests?.push(bytes)
+  }
+
+  /** Waits for memory. The call itself checks whether the sender may send this much. */
+  onUncheckedRequest(bytes: Buffer): void {
+    const size = this.#sender.prefixBytes + bytes.length
+    if (this.#limits === undefined || size <= smallRequestBytes || this.#hasEnded) {
+      this.onRequest(bytes)
+      return
+    }
+    const run = () => {
+      body.setBuffered(0)
+      body.run(bytes.length)
+      this.onRequest(bytes)
+    }
+    const onDropped = (status: CallStatus) => this.call.onRejected(status)
+    const body = this.#limits.openBody(this, { onAdmitted: run, onDropped })
+    this.call.onEnd(() => body.close())
+    if (body.admit(size, true)) run()
+    else body.setBuffered(size)
   }
 
   onHalfClose(): void {

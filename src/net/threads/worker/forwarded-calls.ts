@@ -143,10 +143,14 @@ class ForwardedCall implements TransportCall {
     return this.#calls.limits.rejectionOf(this.#transport)?.status
   }
 
-  onMessage(bytes: Buffer): void {
+  onUncheckedMessage(bytes: Buffer): void {
+    this.onMessage(bytes, true)
+  }
+
+  onMessage(bytes: Buffer, isUnchecked = false): void {
     this.#receivedMessages++
     this.#receivedBytes += bytes.length
-    this.#channel?.write(records.request, this.id, 0, 0, bytes)
+    this.#channel?.write(records.request, this.id, Number(isUnchecked), 0, bytes)
   }
 
   onHalfClose(): void {

@@ -25,8 +25,11 @@ interface Listener {
   drain(): void
 }
 
-/** With more unread, the thread stops reading its sockets, as a busy main thread would. */
-const maxBacklogBytes = 4 * 1024 * 1024
+/**
+ * With more unread, the thread stops reading its sockets, as a busy main thread would. This also
+ * bounds what the main thread reads in one event loop turn.
+ */
+const maxBacklogBytes = 256 * 1024
 
 const noCalls: CallSink = { add: () => undefined, methods: () => [] }
 
