@@ -120,7 +120,10 @@ describe('with --client-cert-auth', () => {
     ],
   ])('rejects a client that presents %s, and logs the reason', async (_, identity, reason) => {
     expect(await server.connect(identity)).toBe('closed')
-    const line = rejections(server.lines).find(({ message }) => message.endsWith(`: ${reason}`))
+    const logged = () =>
+      rejections(server.lines).find(({ message }) => message.endsWith(`: ${reason}`))
+    await expect.poll(logged).toBeDefined()
+    const line = logged()
     expect(line?.fields?.client).toMatch(/^127\.0\.0\.1:\d+$/)
     const subject = identity && /^CN=(expired|early|self|strange|revoked|elsewhere)$/
     if (subject !== undefined) expect(line?.fields?.certificate).toMatch(subject)
@@ -137,17 +140,19 @@ test.each([
   const closed = new Promise((resolve) => socket.once('close', resolve))
   socket.resume().write(text)
   await closed
-  expect(rejections(server.lines).map(({ message }) => message)).toEqual([
-    'rejected TLS connection: the remote side is not using TLS; its URL must start with https://',
-  ])
+  await expect
+    .poll(() => rejections(server.lines).map(({ message }) => message))
+    .toEqual([
+      'rejected TLS connection: the remote side is not using TLS; its URL must start with https://',
+    ])
 })
 
 test('rejects a TLS client at an http URL, and the built-in server logs it', async () => {
   await using server = await serve('--listen-client-urls', 'http://127.0.0.1:0')
   expect(await server.connect()).toBe('closed')
   const rejection = 'rejected a connection: the client sent a TLS handshake to a plaintext port'
-  const logged = server.lines.some(({ message }) => message === rejection)
-  expect(logged).toBe(testHost === 'own')
+  const logged = () => server.lines.some(({ message }) => message === rejection)
+  await expect.poll(logged).toBe(testHost === 'own')
 })
 
 test('reloaded files apply to new connections without breaking existing ones', async () => {

@@ -11,7 +11,10 @@ export class ThreadedHost extends Http2Host {
   #closed: Promise<void> | undefined
 
   constructor(options, count: number) {
-    const threads = new IoThreads(options.restartClock ?? systemClock)
+    const threads = new IoThreads(
+      options.restartClock ?? systemClock,
+      options.isAlwaysActive ?? true,
+    )
     const offload = threads.offload({ grpc: true, web: options.webSettings !== undefined })
     super({ ...options, clock: systemClock, offload })
     const numbers = Object.entries(options).filter(([, value]) => typeof value === 'number')

@@ -138,6 +138,7 @@ export interface Configuration extends ListenerConfiguration {
   readonly grpcServer: GrpcServerKind
   /** If undefined, the command chooses a number, and any other member has none. */
   readonly ioThreads?: number | undefined
+  readonly ioThreadsAlwaysActive?: boolean
   readonly logLevel: LogLevel
   readonly logOutputs: readonly LogOutput[]
   readonly logRotation: LogRotation | undefined
@@ -266,6 +267,7 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     slowApplyMs: values['warning-apply-duration'],
     grpcServer: values['grpc-server'],
     ioThreads: values['io-threads'],
+    ioThreadsAlwaysActive: values['io-threads-always-active'],
     logLevel: values['log-level'],
     logOutputs: values['log-outputs'],
     logRotation,

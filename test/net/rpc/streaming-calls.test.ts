@@ -3,6 +3,7 @@ import { connect, constants } from 'node:http2'
 import { status } from '@grpc/grpc-js'
 import { afterEach, describe, expect, test } from 'vitest'
 import { type ResponseSink, type StreamHandler, stream } from '../../../src/net/rpc/method.js'
+import { data, resetStream } from '../../support/frames.js'
 import { hostKinds, runningCalls } from '../../support/hosts.js'
 import {
   collect,
@@ -17,6 +18,7 @@ import {
   textMethod,
 } from '../../support/test-service.js'
 import { waitFor } from '../../support/wait-for.js'
+import { FrameCaller } from './frame-caller.js'
 
 describe.each(hostKinds)('the %s host', (kind) => {
   const path = '/test.Text/Talk'
@@ -145,11 +147,14 @@ describe.each(hostKinds)('the %s host', (kind) => {
           ended.resolve(context.signal.reason)
         }
       })
-      const call = running.client.stream(path)
-      call.write('hello')
+      // grpc-js would half-close before it resets, and the handler could see either first.
+      const caller = await FrameCaller.connect(running.port)
+      const id = caller.begin(path)
+      caller.client.send(data(id, framed('hello')))
       await first.promise
-      call.cancel()
+      caller.client.send(resetStream(id))
       expect(await ended.promise).toMatchObject({ code: 'context-canceled' })
+      caller.client.close()
       await waitFor('no call runs', () => runningCalls(running.host) === 0)
     })
 

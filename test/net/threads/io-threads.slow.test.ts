@@ -146,6 +146,19 @@ test('the main thread serves until the replacement has started, and no descripto
   await expect.poll(descriptors).toBeLessThanOrEqual(before)
 })
 
+test('a connection stays on the main thread only if it opens alone', async () => {
+  const { open, workers, connections } = await start(1, { isAlwaysActive: false })
+  const earlier = await open()
+  await ask(earlier)
+  earlier.client.close()
+  await expect.poll(() => connections.open).toBe(0)
+  const [alone, second] = [await open(), await open()]
+  await ask(second)
+  await workers[0].terminate()
+  await second.client.closed()
+  await ask(alone)
+})
+
 test('if the threads cannot start, the main thread serves', async () => {
   const { open, logged } = await start(2, { script: '/nonexistent/io-thread.js' })
   expect(logged()).toEqual(['cannot start I/O threads; the main thread serves all clients'])

@@ -365,6 +365,10 @@ export const settings = {
     defaultNote: '0 below four cores, otherwise half of them, up to 8',
     schema: emptyOr(integer(0, 64)),
   }),
+  'io-threads-always-active': serving.boolean(
+    false,
+    'Use an I/O thread even for a connection that opens while there is no other',
+  ),
   'feature-gates': features.setting<ReadonlySet<FeatureGate>>({
     placeholder: '<gate=bool,...>',
     description:

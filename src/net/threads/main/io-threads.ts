@@ -16,10 +16,18 @@ const startTimeoutMs = 30_000
 export class IoThreads {
   readonly #clock: Clock
   readonly #threads = new Set<IoThread>()
+  readonly #isAlwaysActive: boolean
+  /** Includes those on the main thread. */
+  #openConnections = 0
   #lastListenerId = 0
   #isClosing = false
 
-  constructor(clock: Clock) {
+  /**
+   * Unless `isAlwaysActive`, a connection that opens while there is no other stays on the main
+   * thread. Its requests already share socket reads and writes, so a thread would only delay them.
+   */
+  constructor(clock: Clock, isAlwaysActive: boolean) {
+    this.#isAlwaysActive = isAlwaysActive
     this.#clock = clock
   }
 
@@ -58,6 +66,8 @@ export class IoThreads {
 
   /** Picks the thread with the fewest connections. */
   #accept(socket: Socket, listener: ThreadListener): boolean {
+    socket.once('close', () => this.#openConnections--)
+    if (++this.#openConnections === 1 && !this.#isAlwaysActive) return false
     let chosen: IoThread | undefined
     for (const thread of this.#threads) {
       if (!thread.isServing) continue
