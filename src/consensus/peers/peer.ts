@@ -3,6 +3,7 @@ import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
+import { backoffMs } from '../../base/time/backoff.js'
 import type { Timer } from '../../base/time/clock.js'
 import type { ClientCall, ClientCallListener } from '../../net/rpc/client-connection.js'
 import type { Route } from '../../net/rpc/method.js'
@@ -316,10 +317,8 @@ export class Peer {
     const count = Math.max(this.#addresses.length, 1)
     if (!longest && (this.#exitDetector.isUrgent || this.#failedAttempts % count !== 0)) return 0
     const doublings = Math.min(Math.ceil(this.#failedAttempts / count) - 1, 30)
-    const delayMs = longest
-      ? maxReconnectDelayMs
-      : Math.min(minReconnectDelayMs * 2 ** doublings, maxReconnectDelayMs)
-    return delayMs / 2 + random.below(Math.ceil(delayMs / 2) + 1)
+    const firstMs = longest ? maxReconnectDelayMs : minReconnectDelayMs
+    return backoffMs({ firstMs, maxMs: maxReconnectDelayMs }, longest ? 0 : doublings, random)
   }
 
   #disconnect(): void {
