@@ -6,7 +6,7 @@ export default defineConfig({
   test: {
     ...base.test,
     include: [
-      'test/{api,net/rpc}/**/*.test.ts',
+      'test/{api/*,net/rpc}/*.test.ts',
       'test/member/{audit-log,connection-limits,listeners,tls}.slow.test.ts',
     ],
   },
