@@ -69,7 +69,8 @@ export interface RaftOptions {
   readonly validateChanges?: boolean
   /**
    * Followers learn a new commit index with the next entries or heartbeat, or when the driver calls
-   * `sendCommitUpdate`. By default they are sent an append for it immediately.
+   * `sendCommitUpdate`, and do not respond to an empty append that only commits their entries. By
+   * default they are sent an append for it immediately, and respond.
    */
   readonly deferCommitUpdates?: boolean
   /**

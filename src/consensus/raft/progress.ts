@@ -33,6 +33,9 @@ export class Progress {
   /** Index of the snapshot in flight, or 0. */
   snapshotIndex = 0
   readonly inflights: Inflights
+  /** Index range that contains the member's forwarded proposals whose commit was not sent yet. */
+  #firstForwarded = 0
+  #lastForwarded = 0
 
   constructor(next: number, limits: InflightLimits) {
     this.next = next
@@ -45,6 +48,17 @@ export class Progress {
     if (this.state === 'probe') return !this.probeSent
     if (this.inflights.isFull) return this.mustSendAppend
     return this.next <= lastIndex || this.sentCommit < commit || this.mustSendAppend
+  }
+
+  /** Records that the entries from `first` to `last` are proposals that the member forwarded. */
+  forwarded(first: number, last: number): void {
+    if (this.sentCommit >= this.#lastForwarded) this.#firstForwarded = first
+    this.#lastForwarded = last
+  }
+
+  /** Whether a request on the member may be waiting to learn of `commit`. */
+  awaitsCommit(commit: number): boolean {
+    return commit >= this.#firstForwarded && this.sentCommit < this.#lastForwarded
   }
 
   /** When the in-flight limit is reached, appends are sent empty. */

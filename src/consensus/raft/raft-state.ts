@@ -25,10 +25,10 @@ export class RaftState {
   readonly preVote: boolean
   readonly checkQuorum: boolean
   readonly validateChanges: boolean
+  readonly deferCommitUpdates: boolean
   readonly log: RaftLog
   readonly outbox = new Outbox()
   readonly #random: Random
-  readonly #deferCommitUpdates: boolean
   #configuration: Configuration
   /** Index of the entry or snapshot that established the configuration. */
   #configurationIndex: number
@@ -57,7 +57,7 @@ export class RaftState {
     this.preVote = options.preVote ?? false
     this.checkQuorum = options.checkQuorum ?? false
     this.validateChanges = options.validateChanges ?? true
-    this.#deferCommitUpdates = options.deferCommitUpdates ?? false
+    this.deferCommitUpdates = options.deferCommitUpdates ?? false
     this.#random = options.random
     this.#configuration = options.configuration
     this.#configurationIndex = Math.max(options.applied, options.configurationIndex ?? 0)
@@ -164,7 +164,7 @@ export class RaftState {
     this.#changeRole('leader', this.id)
     const { configuration, id, log, limits } = this
     const tracker = new ProgressTracker(configuration, id, log.lastIndex, limits)
-    this.#leaderState = new LeaderState(tracker, log.lastIndex, this.#deferCommitUpdates)
+    this.#leaderState = new LeaderState(tracker, log.lastIndex, this.deferCommitUpdates)
     return this.#leaderState
   }
 
@@ -284,8 +284,8 @@ export class LeaderState {
 
 /**
  * Decides when the leader sends empty appends just to propagate the commit index. With
- * `deferCommitUpdates`, it does so only for urgent entries, which a request on another member may
- * be waiting for.
+ * `deferCommitUpdates`, it does so only for urgent entries, which any member may be waiting for.
+ * A member's `Progress` tracks the entries that only it waits for.
  */
 class CommitUpdates {
   readonly #deferred: boolean

@@ -87,11 +87,11 @@ export class Raft {
 
   /**
    * Appends all proposals to the leader's log, or none. Proposal n gets index `firstIndex` + n, and
-   * is lost if an entry of another term is committed there. `forwarded` marks proposals from
-   * another member, whose commit is propagated immediately despite `deferCommitUpdates`.
+   * is lost if an entry of another term is committed there. If another member forwarded them,
+   * that `forwarder` learns of their commit immediately despite `deferCommitUpdates`.
    */
-  propose(proposals: readonly Proposal[], forwarded = false): ProposeResult {
-    return propose(this.#member, proposals, forwarded)
+  propose(proposals: readonly Proposal[], forwarder?: MemberId): ProposeResult {
+    return propose(this.#member, proposals, forwarder)
   }
 
   /**

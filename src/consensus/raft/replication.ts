@@ -17,13 +17,11 @@ type HeartbeatRequest = Extract<Message, { type: 'heartbeat-request' }>
 type HeartbeatResponse = Extract<Message, { type: 'heartbeat-response' }>
 type SnapshotRequest = Extract<Message, { type: 'snapshot-request' }>
 
-/**
- * `forwarded` marks proposals from another member, which must learn of their commit immediately.
- */
+/** `forwarder` is the member that forwarded the proposals, if any. */
 export function propose(
   member: RaftState,
   proposals: readonly Proposal[],
-  forwarded: boolean,
+  forwarder: MemberId | undefined,
 ): ProposeResult {
   let sizeBytes = 0
   for (const proposal of proposals) sizeBytes += proposal.data.byteLength
@@ -36,7 +34,8 @@ export function propose(
     log.append({ index, term, kind: 'normal', data, attachment })
     index += 1
   }
-  if (forwarded) leaderState?.commitUpdates.markUrgent(firstIndex, log.lastIndex)
+  if (forwarder !== undefined)
+    leaderState?.tracker.get(forwarder)?.forwarded(firstIndex, log.lastIndex)
   return { outcome: 'accepted', firstIndex, term }
 }
 
@@ -67,20 +66,23 @@ export function isCommitUpdateDeferred(member: RaftState, leaderState: LeaderSta
 
 /** Whether any member needs an append, given that all should learn of `commit`. */
 function lacksAppend(member: RaftState, leaderState: LeaderState, commit: number): boolean {
-  const { lastIndex } = member.log
   for (const [, progress] of leaderState.tracker.others()) {
-    if (progress.shouldSendAppend(lastIndex, commit)) return true
+    if (needsAppend(member, progress, commit)) return true
   }
   return false
 }
 
+function needsAppend({ log }: RaftState, progress: Progress, commit: number): boolean {
+  const wanted = progress.awaitsCommit(log.commit) ? log.commit : commit
+  return progress.shouldSendAppend(log.lastIndex, wanted)
+}
+
 /** Sends each member at most one append. Remaining entries follow in a later Ready. */
 export function sendAppends(member: RaftState, leaderState: LeaderState): void {
-  const { lastIndex } = member.log
   const commit = leaderState.commitUpdates.indexToSend(member.log.commit)
   leaderState.commitUpdates.sent(commit)
   for (const [id, progress] of leaderState.tracker.others()) {
-    if (progress.shouldSendAppend(lastIndex, commit)) sendAppend(member, id, progress)
+    if (needsAppend(member, progress, commit)) sendAppend(member, id, progress)
   }
 }
 
@@ -125,6 +127,10 @@ export function handleAppendRequest(member: RaftState, message: AppendRequest): 
   }
   log.merge(uncommittedEntries(message, log.commit))
   log.commitTo(Math.min(message.commit, last))
+  // The entries up to `last` were acknowledged when they arrived. If that response was lost, the
+  // leader repeats this append after a heartbeat, and gets a response because `last` is committed.
+  const isCommitUpdate = message.entries.length === 0 && log.commit === last
+  if (isCommitUpdate && member.deferCommitUpdates) return
   acceptAppend(member, message.from, last)
 }
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { configurationOf, type Message, type Raft } from '../../../src/consensus/raft/index.js'
-import { leader, work } from '../../support/single-raft-member.js'
+import { configurationOf, type Message, Raft } from '../../../src/consensus/raft/index.js'
+import { leader, raftOptions, work } from '../../support/single-raft-member.js'
+
+type Append = Extract<Message, { type: 'append-request' }>
 
 describe('a leader with deferred commit updates', () => {
-  type Append = Extract<Message, { type: 'append-request' }>
-
   /**
    * Processes all pending work and returns each append sent as receiver, entry count and commit
    * index.
@@ -60,18 +60,28 @@ describe('a leader with deferred commit updates', () => {
     expect(commitOne(raft)).toEqual([])
   })
 
-  it('sends the commit index immediately for forwarded proposals, even if partly committed', () => {
+  it('sends the commit index immediately to the forwarder only, even for a part of its proposals', () => {
     const raft = leaderOfThree()
-    for (let index = 2; index <= 4; index++) raft.propose([{ data: Buffer.from('x') }], true)
+    for (let index = 2; index <= 4; index++) raft.propose([{ data: Buffer.from('x') }], 2n)
     work(raft)
     for (let index = 2; index <= 4; index++) {
       acceptAppend(raft, 3n, index)
-      expect(appends(raft)).toEqual([
-        `2: 0 entries, commit ${index}`,
-        `3: 0 entries, commit ${index}`,
-      ])
+      expect(appends(raft)).toEqual([`2: 0 entries, commit ${index}`])
     }
+    expect(raft.commitUpdateDeferred).toBe(true)
+    raft.sendCommitUpdate()
+    expect(appends(raft)).toEqual(['3: 0 entries, commit 4'])
     expect(commitOne(raft)).toEqual([])
+  })
+
+  it('sends each forwarder the commit index once its own proposal is committed', () => {
+    const raft = leaderOfThree()
+    for (const from of [2n, 3n]) raft.propose([{ data: Buffer.from('x') }], from)
+    work(raft)
+    acceptAppend(raft, 3n, 2)
+    expect(appends(raft)).toEqual(['2: 0 entries, commit 2'])
+    acceptAppend(raft, 3n, 3)
+    expect(appends(raft)).toEqual(['3: 0 entries, commit 3'])
   })
 
   it('sends the commit index immediately for a configuration change', () => {
@@ -81,5 +91,50 @@ describe('a leader with deferred commit updates', () => {
     work(raft)
     acceptAppend(raft, 2n, 2)
     expect(appends(raft)).toEqual(['2: 0 entries, commit 2', '3: 0 entries, commit 2'])
+  })
+})
+
+describe('a follower with deferred commit updates', () => {
+  const entries = [1, 2].map((index) => ({
+    index,
+    term: 1,
+    kind: 'normal' as const,
+    data: Buffer.from('x'),
+  }))
+
+  /** Returns the responses to an append, which by default is empty and follows `entries`. */
+  function respond(raft: Raft, changes: Partial<Append>): Message[] {
+    const sent: Message[] = []
+    const empty = { previousIndex: 2, previousTerm: 1, entries: [], commit: 0 }
+    raft.step({ type: 'append-request', from: 2n, to: 1n, term: 1, ...empty, ...changes })
+    work(raft, sent)
+    return sent
+  }
+
+  function follower(commit = 0): Raft {
+    const configuration = configurationOf([1n, 2n, 3n])
+    const raft = new Raft(raftOptions({ configuration, deferCommitUpdates: true }))
+    const responses = respond(raft, { previousIndex: 0, previousTerm: 0, entries, commit })
+    expect(responses).toMatchObject([{ index: 2, reject: false }])
+    return raft
+  }
+
+  it('responds to a commit update only when the leader repeats it', () => {
+    const raft = follower()
+    expect(respond(raft, { commit: 2 })).toEqual([])
+    expect(raft.status().applied).toBe(2)
+    expect(respond(raft, { commit: 2 })).toMatchObject([{ index: 2, reject: false }])
+  })
+
+  it('responds while the leader may need it for a quorum', () => {
+    expect(respond(follower(), { commit: 1 })).toMatchObject([{ index: 2, reject: false }])
+  })
+
+  it('acknowledges entries that arrive committed', () => {
+    expect(follower(2).status().applied).toBe(2)
+  })
+
+  it('rejects a commit update for entries that it lacks', () => {
+    expect(respond(follower(), { previousIndex: 3, commit: 3 })).toMatchObject([{ reject: true }])
   })
 })

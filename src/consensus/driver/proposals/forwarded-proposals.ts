@@ -68,12 +68,12 @@ export class ForwardedProposals {
     return this.#duplicates.isFirst(`${from}/${run}`, counters[0] ?? 0)
   }
 
-  #propose({ payloads }: ProposalsMessage): RejectionReason | undefined {
+  #propose({ from, payloads }: ProposalsMessage): RejectionReason | undefined {
     const { raft, limits } = this.#options
     if (isOverloaded(raft.logStatus, limits)) return 'too-many-requests'
     const { outcome } = raft.propose(
       payloads.map((data) => ({ data })),
-      true,
+      from,
     )
     if (outcome === 'accepted') return undefined
     return outcome === 'too-much-uncommitted' ? 'too-many-requests' : 'no-leader'
