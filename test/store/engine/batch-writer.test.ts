@@ -70,6 +70,7 @@ describe('a batch writer', () => {
     batches = 0
     for (let position = 1; position <= 20; position++) {
       engine.commit(rows({ counter: `${position}` }), position)
+      await clock.advance(4)
       await new Promise((resolve) => setImmediate(resolve))
     }
     expect(batches).toBe(0)

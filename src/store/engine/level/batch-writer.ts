@@ -25,7 +25,7 @@ interface Waiter {
  * Batching delay. No request waits for it, since the rows are already in the log, and fewer batches
  * leave more disk bandwidth for the log.
  */
-const batchDelayMs = 20
+const batchDelayMs = 100
 /** A batch larger than this is written immediately. */
 const fullBatchBytes = 1024 * 1024
 /** A larger batch is not reused, because it would keep its memory. */
