@@ -1,0 +1,36 @@
+import { spawnSync } from 'node:child_process'
+import { expect, test } from 'vitest'
+import { type Runtime, v8FlagsFor } from '../../src/cli/serve/v8-tuning.js'
+
+const node24: Runtime = {
+  versions: { v8: '13.6.233.17-node.49' },
+  execArgv: [],
+  heapLimitBytes: 4 * 1024 ** 3,
+}
+
+test('the running Node accepts its flags', () => {
+  const flags = v8FlagsFor({ ...node24, versions: process.versions })
+  expect(spawnSync(process.execPath, [...flags, '-e', '0']).status).toBe(0)
+})
+
+test.each([
+  { v8: '99.1.0' },
+  {},
+  { ...node24.versions, bun: '1' },
+  { ...node24.versions, deno: '2' },
+])('an untested runtime gets no flags: %o', (versions) => {
+  expect(v8FlagsFor({ ...node24, versions })).toEqual([])
+})
+
+test('a small heap keeps its default growth', () => {
+  expect(v8FlagsFor(node24).join()).toContain('heap-growing')
+  expect(v8FlagsFor({ ...node24, heapLimitBytes: 256 * 1024 ** 2 }).join()).not.toContain(
+    'heap-growing',
+  )
+})
+
+test('a flag that was passed to node takes precedence', () => {
+  const flags = v8FlagsFor({ ...node24, execArgv: ['--invocation_count_for_turbofan=5'] }).join()
+  expect(flags).not.toContain('turbofan')
+  expect(flags).toContain('maglev')
+})
