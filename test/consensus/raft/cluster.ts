@@ -331,7 +331,8 @@ export class SafetyChecks {
     }
     this.#checkMatching()
     this.#checkConfiguration(member)
-    member.recentConfigurations = member.recentConfigurations.slice(-1)
+    // A snapshot changes the configuration too, without an entry.
+    member.recentConfigurations = [member.raft.configuration]
   }
 
   sent(message: Message): void {

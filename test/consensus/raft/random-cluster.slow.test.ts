@@ -44,7 +44,8 @@ describe('a cluster with random faults', () => {
         seen.committed += cluster.seen.committed
         cluster.heal()
       }),
-      { numRuns: runs },
+      // Shrinking thousands of events takes so long that a failure looks like a hang.
+      { endOnFailure: true, numRuns: runs },
     )
     // An idle cluster would pass the safety checks trivially.
     expect(seen.elections).toBeGreaterThan(100)
