@@ -15,30 +15,46 @@ export interface Collector {
 const checkMs = 5000
 /** The process is idle if it was busy for less than this since the last check. */
 const idleBusyMs = 100
+/** A shorter pause is taken to lie between two bursts of the same load. */
+const longIdleMs = 5 * 60_000
 /** Work between two collections. This bounds their share of the CPU time. */
 const leastWorkMs = 1000
 /** Collecting a larger heap could block the event loop for long enough to cause an election. */
 const maxOldBytes = 128 * 1024 * 1024
 
 /**
- * Collects garbage once when the process falls idle after a burst of work. V8 collects as a program
+ * Collects garbage in a process that has fallen idle after a burst of work. V8 collects as a program
  * allocates, so an idle server would keep the burst's garbage, and the buffers that it refers to.
+ *
+ * A forced collection also discards optimized code, and the next burst takes about twice the CPU time
+ * while V8 compiles it again. So it waits for a long pause, unless a compaction has just freed data.
  * Only for a process that the server owns.
  */
-export function collectWhenIdle(clock: Clock, collector: Collector): Timer {
-  let busyMs = collector.busyMs()
+export function collectWhenIdle(
+  clock: Clock,
+  collector: Collector,
+  store?: { readonly compactedRevision: number },
+): Timer {
+  let busyMs = 0
   let workMs = 0
+  let idleMs = 0
+  let compactedRevision = store?.compactedRevision
   const check = () => {
     timer = clock.schedule(checkMs, check)
     const before = busyMs
     busyMs = collector.busyMs()
     if (busyMs - before >= idleBusyMs) {
       workMs += busyMs - before
-    } else if (workMs >= leastWorkMs && collector.oldBytes() <= maxOldBytes) {
-      workMs = 0
-      // Node can be built without the inspector.
-      collector.collect().catch(() => timer.cancel())
+      idleMs = 0
+      return
     }
+    idleMs += checkMs
+    const isDue = idleMs >= longIdleMs || store?.compactedRevision !== compactedRevision
+    compactedRevision = store?.compactedRevision
+    if (!isDue || workMs < leastWorkMs || collector.oldBytes() > maxOldBytes) return
+    workMs = 0
+    // Node can be built without the inspector.
+    collector.collect().catch(() => timer.cancel())
   }
   let timer = clock.schedule(checkMs, check)
   return { cancel: () => timer.cancel() }

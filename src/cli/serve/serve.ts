@@ -70,7 +70,6 @@ export async function serve(
   const stderr = process.stderr === globalThis.process.stderr ? log.stderr : process.stderr
   const serveAndFlush = async () => {
     let outcome: Outcome = 'failed'
-    const collection = collectWhenIdle(system.clock, v8Collector)
     try {
       const dataDirectory = hasDefaultDataDirectory
         ? await chooseDefaultDirectory(configuration, logger)
@@ -80,7 +79,6 @@ export async function serve(
       outcome = await serveUntil(stopRequest, chosen, logger, { env: process.env, stderr })
       return outcome
     } finally {
-      collection.cancel()
       await log.flush(outcome === 'ok' ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
     }
   }
@@ -120,7 +118,9 @@ async function serveUntil(
     const { notifySystemd } = await import('./systemd.js')
     void notifySystemd(process.env, logger)
   }
+  const collection = collectWhenIdle(system.clock, v8Collector, member.store)
   const failure = await stopRequest.received
+  collection.cancel()
   if (failure !== undefined) logger.fatal('stopping after a fatal error', { error: failure })
   await closeInTime(member, configuration, logger)
   const replacing = replacingItself(configuration, failure)
