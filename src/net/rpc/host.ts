@@ -60,10 +60,10 @@ export interface CountedMethod {
 /** Serves a host's connections on other threads. Their calls arrive through its {@link CallStarter}. */
 export interface ConnectionOffload {
   /**
-   * Returns the handler for one listener, which returns false if the host must serve the connection
+   * Returns the handler for one listener, which resolves to false if the host must serve the connection
    * itself. Otherwise the socket only stands for the connection: closing either closes both.
    */
-  acceptor(tls: ListenerTls | undefined): (socket: Socket) => boolean
+  acceptor(tls: ListenerTls | undefined): (socket: Socket) => Promise<boolean>
   /** Rejects new calls and closes each connection after its last call. */
   drain(): void
 }
@@ -188,7 +188,15 @@ export abstract class BaseHost implements Host {
     const accept = this.#connections.acceptor(tls)
     const offload = this.#offload?.acceptor(tls)
     if (offload === undefined) return accept
-    return (socket) => (offload(socket) ? this.#connections.track(socket) : accept(socket))
+    return (socket) => {
+      this.#connections.track(socket)
+      offload(socket)
+        .then((isTaken) => isTaken || accept(socket))
+        .catch((error: unknown) => {
+          socket.destroy()
+          this.onInternalError(error)
+        })
+    }
   }
 
   async #close(graceMs: number): Promise<void> {

@@ -6,6 +6,7 @@ import { ResponseMemory } from '../../../src/base/budgets/response-memory.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { ConnectionLimit } from '../../../src/net/rpc/connection-limit.js'
 import { stream, unary } from '../../../src/net/rpc/method.js'
+import { RequestBody } from '../../../src/net/rpc/requests/request-body.js'
 import { SocketReceiver, SocketSender } from '../../../src/net/threads/socket-transfer.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { data, settingIds, settings, times, windowUpdate } from '../../support/frames.js'
@@ -91,6 +92,8 @@ async function start(count, options = {}) {
   }
   const logged = () => lines.map(({ message }) => message)
   return {
+    host,
+    errors,
     port,
     open,
     workers,
@@ -147,16 +150,35 @@ test('the main thread serves until the replacement has started, and no descripto
 })
 
 test('a connection stays on the main thread only if it opens alone', async () => {
-  const { open, workers, connections } = await start(1, { isAlwaysActive: false })
-  const earlier = await open()
-  await ask(earlier)
-  earlier.client.close()
-  await expect.poll(() => connections.open).toBe(0)
-  const [alone, second] = [await open(), await open()]
-  await ask(second)
+  const { open, workers, connections, clock, logged } = await start(1, { isAlwaysActive: false })
+  const openTogether = async (count) => {
+    await expect.poll(() => connections.open).toBe(0)
+    const opening = Array.from({ length: count }, open)
+    await expect.poll(() => connections.open).toBe(count)
+    await clock.advance(5)
+    return Promise.all(opening)
+  }
+  const pool = await openTogether(3)
+  await Promise.all(pool.map(ask))
   await workers[0].terminate()
+  await Promise.all(pool.map(({ client }) => client.closed()))
+  await clock.advance(1000)
+  await waitFor('the replacement', () => logged().at(-1) === 'replaced an I/O thread')
+
+  const [alone] = await openTogether(1)
+  const second = await open()
+  await ask(second)
+  await workers[1].terminate()
   await second.client.closed()
   await ask(alone)
+})
+
+test('a shutdown closes a lone connection that has not been placed yet', async () => {
+  const { host, port, connections, clock } = await start(1, { isAlwaysActive: false })
+  const socket = connect(port, '127.0.0.1').resume()
+  await expect.poll(() => connections.open).toBe(1)
+  await Promise.all([host.close({ graceMs: 600_000 }), once(socket, 'close'), clock.advance(5)])
+  expect(socket.bytesRead).toBe(0)
 })
 
 test('if the threads cannot start, the main thread serves', async () => {
@@ -189,6 +211,24 @@ test('a large request waits for memory that a request on another thread holds', 
   first.client.send(data(id, large.subarray(12_000), true))
   expect([(await first.ending(id)).code, (await second.ending(blocked)).code]).toEqual([0, 0])
   await expect.poll(() => budget.usedBytes).toBe(0)
+})
+
+test('an unexpected error in a request that waited for memory resets only that request', async () => {
+  const { open, budget, errors } = await start(1)
+  const [holder, waiter] = [await open(), await open()]
+  holder.client.send(data(holder.begin(path('Ask')), large.subarray(0, 12_000)))
+  await expect.poll(() => budget.usedBytes).toBe(large.length)
+  waiter.client.send(data(waiter.begin(path('Ask')), large, true))
+  await expect.poll(() => budget.waitingCount).toBe(1)
+  const bug = new Error('bug')
+  const run = vi.spyOn(RequestBody.prototype, 'run').mockImplementationOnce(() => {
+    throw bug
+  })
+  onTestFinished(() => run.mockRestore())
+  holder.client.close()
+  await expect.poll(() => budget.usedBytes + budget.waitingCount).toBe(0)
+  expect(errors.splice(0)).toEqual([bug])
+  await ask(waiter)
 })
 
 test('requests that fit their window run in the order of their arrival', async () => {

@@ -85,7 +85,7 @@ export class IoThread {
       },
     })
     this.#remote = new Remote(channel, { ...options.webFunctions, ...this.#functions() })
-    this.#calls = new ThreadCalls(channel, options.calls)
+    this.#calls = new ThreadCalls(channel, options.calls, options.onInternalError)
     this.#bodies = new ThreadBodies(channel)
     this.#worker.on('error', (error) => this.stop(error))
     this.exited = new Promise((resolve) => {

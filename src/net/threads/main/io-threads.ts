@@ -8,6 +8,8 @@ import { IoThread, type IoThreadOptions, type ThreadListener } from './io-thread
 const restartDelayMs = 1000
 /** Far above a slow start. It catches a runtime in which passing a socket silently does nothing. */
 const startTimeoutMs = 30_000
+/** How long a lone connection waits for others, because it may be the first of a client's pool. */
+const loneConnectionWaitMs = 5
 
 /**
  * Serves the connections of one or more hosts on worker threads, and replaces a thread that exits.
@@ -64,10 +66,19 @@ export class IoThreads {
     await Promise.all([...this.#threads].map(({ exited }) => exited))
   }
 
-  /** Picks the thread with the fewest connections. */
-  #accept(socket: Socket, listener: ThreadListener): boolean {
+  async #accept(socket: Socket, listener: ThreadListener): Promise<boolean> {
     socket.once('close', () => this.#openConnections--)
-    if (++this.#openConnections === 1 && !this.#isAlwaysActive) return false
+    if (++this.#openConnections === 1 && !this.#isAlwaysActive) {
+      await new Promise<void>((resolve) => this.#clock.schedule(loneConnectionWaitMs, resolve))
+      if (this.#isClosing) socket.destroy()
+      if (socket.destroyed) return true
+      if (this.#openConnections === 1) return false
+    }
+    return this.#moveToThread(socket, listener)
+  }
+
+  /** Picks the thread with the fewest connections. Returns false if none is running. */
+  #moveToThread(socket: Socket, listener: ThreadListener): boolean {
     let chosen: IoThread | undefined
     for (const thread of this.#threads) {
       if (!thread.isServing) continue

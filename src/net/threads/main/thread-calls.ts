@@ -20,6 +20,7 @@ const maxKeptBytes = 2 * 1024 * 1024
 /** The state that a thread's calls share. */
 interface Outbox {
   readonly channel: Channel
+  readonly onInternalError: (error: unknown) => void
   presumedBytes: number
   keptResponse: Buffer | undefined
 }
@@ -32,9 +33,9 @@ export class ThreadCalls {
   readonly #outbox: Outbox
   readonly #transports = new IdTable<ThreadTransport>()
 
-  constructor(channel: Channel, starter: CallStarter) {
+  constructor(channel: Channel, starter: CallStarter, onInternalError: (error: unknown) => void) {
     this.#starter = starter
-    this.#outbox = { channel, presumedBytes: 0, keptResponse: undefined }
+    this.#outbox = { channel, onInternalError, presumedBytes: 0, keptResponse: undefined }
   }
 
   open(id: number, { method }: ServedMethod, sender: ThreadSender, timeoutMs: number): void {
@@ -53,7 +54,6 @@ export class ThreadCalls {
     }
   }
 
-  /** @throws an unexpected error of the call, after resetting it */
   onRecord(kind: number, id: number, a: number, b: number, bytes: Buffer): void {
     const transport = this.#transports.get(id)
     if (transport === undefined) return
@@ -70,8 +70,7 @@ export class ThreadCalls {
       else if (kind === records.cancel) call.onCancel()
       else call.onRejected(JSON.parse(bytes.toString()))
     } catch (thrown) {
-      call.discard()
-      throw thrown
+      transport.fail(thrown)
     }
   }
 
@@ -185,16 +184,31 @@ class ThreadTransport implements CallTransport {
       this.onRequest(bytes)
       return
     }
+    let message = bytes
     const run = () => {
-      body.setBuffered(0)
-      body.run(bytes.length)
-      this.onRequest(bytes)
+      try {
+        body.setBuffered(0)
+        body.run(message.length)
+        this.onRequest(message)
+      } catch (thrown) {
+        this.fail(thrown)
+      }
     }
     const onDropped = (status: CallStatus) => this.call.onRejected(status)
     const body = this.#limits.openBody(this, { onAdmitted: run, onDropped })
     this.call.onEnd(() => body.close())
     if (body.admit(size, true)) run()
-    else body.setBuffered(size)
+    else {
+      // The budget counts only the message, so it must not keep its whole batch in memory.
+      message = Buffer.from(bytes)
+      body.setBuffered(size)
+    }
+  }
+
+  /** Resets the call after an unexpected error. */
+  fail(thrown: unknown): void {
+    this.#outbox.onInternalError(thrown)
+    this.call.discard()
   }
 
   onHalfClose(): void {
