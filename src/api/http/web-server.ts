@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { lazy } from '../../base/lazy.js'
 import type { Http2Stream, RequestHeaders } from '../../net/http2/index.js'
 import type { SocketPeer } from '../../net/rpc/call-context.js'
 import type { CallSink } from '../../net/rpc/call-transport.js'
@@ -16,7 +17,8 @@ interface Loaded {
 export class WebServer implements WebHandler {
   readonly #options: SiteOptions
   readonly #calls: CallSink
-  #loading: Promise<Loaded> | undefined
+  readonly #loaded = lazy(() => this.#load())
+  #isUsed = false
   #isDraining = false
 
   constructor(options: SiteOptions, calls: CallSink) {
@@ -42,17 +44,13 @@ export class WebServer implements WebHandler {
 
   drain(): void {
     this.#isDraining = true
-    if (this.#loading !== undefined) this.#use(({ http1 }) => http1.drain())
+    if (this.#isUsed) this.#use(({ http1 }) => http1.drain())
   }
 
   /** `abort` frees the connection or stream if it cannot be served. */
   #use(answer: (loaded: Loaded) => unknown, abort?: () => void): void {
-    this.#loading ??= this.#load().catch((error: unknown) => {
-      // The cause may be temporary, so the next request tries again.
-      this.#loading = undefined
-      throw error
-    })
-    this.#loading
+    this.#isUsed = true
+    this.#loaded()
       .then(answer)
       .catch((error: unknown) => {
         this.#onInternalError(error)

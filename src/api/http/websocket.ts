@@ -8,6 +8,7 @@ import {
   type Sender,
   smallRequestBytes,
 } from '../../net/rpc/requests/request-limits.js'
+import { SenderLookup } from '../../net/rpc/requests/sender-lookup.js'
 import { statusNumbers } from '../grpc/error-mapping.js'
 import { Exchange, type Handshake } from './exchange.js'
 import { partOverheadBytes } from './json-body.js'
@@ -196,8 +197,7 @@ class PartialMessage {
   #controlBytes = 0
   #chunks = 0
   #isPermitted = false
-  /** The progress of {@link RequestLimits.identify}. */
-  #senderState: 'unknown' | 'identifying' | 'known' = 'unknown'
+  #senderLookup: SenderLookup | undefined
   #body: BodyAccount | undefined
 
   constructor({ limits, senderOf, maxBytes }: WebSocketOptions, exchange: WebSocketExchange) {
@@ -251,21 +251,23 @@ class PartialMessage {
     this.#controlBytes = 0
     this.#chunks = 0
     this.#isPermitted = false
-    this.#senderState = 'unknown'
+    this.#senderLookup?.cancel()
+    this.#senderLookup = undefined
   }
 
   #waitsForSender(): boolean {
     const { identify } = this.#limits
-    if (identify !== undefined && this.#senderState === 'unknown') {
-      this.#senderState = 'identifying'
-      this.#exchange.waitForMemory(true)
-      void identify(this.#sender).then(() => {
-        if (this.#senderState !== 'identifying') return
-        this.#senderState = 'known'
-        this.#exchange.waitForMemory(false)
-        this.check()
-      })
+    if (identify === undefined) return false
+    this.#senderLookup ??= new SenderLookup(identify(this.#sender), () => this.#resume())
+    this.#exchange.waitForMemory(this.#senderLookup.isPending)
+    return this.#senderLookup.isPending
+  }
+
+  #resume(): void {
+    try {
+      this.check()
+    } catch (thrown) {
+      this.#exchange.fail(thrown)
     }
-    return this.#senderState === 'identifying'
   }
 }

@@ -89,6 +89,8 @@ export const statusCodes = {
   unavailable: 14,
 } as const
 
+export const okStatus: CallStatus = { code: statusCodes.ok, message: '' }
+
 /** The remote side of a socket. */
 export class SocketPeer implements Peer {
   readonly address: string

@@ -26,6 +26,7 @@ import {
   requestWindowBytes,
   smallRequestBytes,
 } from './requests/request-limits.js'
+import { SenderLookup } from './requests/sender-lookup.js'
 import type { RouteTable } from './route-table.js'
 
 /** Settings shared by all calls of a host. */
@@ -54,8 +55,7 @@ export class Http2Call implements CallTransport, StreamListener {
   #pendingReads = 0
   /** Received bytes not yet reported to the stream as consumed. Negative if reported in advance. */
   #unconsumedBytes = 0
-  /** The progress of {@link RequestLimits.identify} for the next message. */
-  #sender: 'unknown' | 'identifying' | 'known' = 'unknown'
+  #senderLookup: SenderLookup | undefined
   #halfClosed = false
   #ended = false
   #headersSent = false
@@ -246,7 +246,7 @@ export class Http2Call implements CallTransport, StreamListener {
       const message = reader.next()
       if (message === undefined) return undefined
       this.#admittedBytes = 0
-      this.#sender = 'unknown'
+      this.#senderLookup = undefined
       this.#body?.run(message.length)
       return message
     } catch (thrown) {
@@ -258,15 +258,11 @@ export class Http2Call implements CallTransport, StreamListener {
 
   /** Whether the next message is so large that the sender must be identified first. */
   #waitsForSender(reader: MessageReader): boolean {
-    if (this.#sender !== 'unknown') return this.#sender === 'identifying'
+    if (this.#senderLookup !== undefined) return this.#senderLookup.isPending
     const { limits } = this.#headers.route.method
     if (limits?.identify === undefined || reader.bufferedBytes < messagePrefixBytes) return false
     if (reader.maxNextBytes - messagePrefixBytes <= limits.anonymousBytes) return false
-    this.#sender = 'identifying'
-    void limits.identify(this).then(() => {
-      this.#sender = 'known'
-      this.#resume()
-    })
+    this.#senderLookup = new SenderLookup(limits.identify(this), () => this.#resume())
     return true
   }
 
@@ -284,7 +280,7 @@ export class Http2Call implements CallTransport, StreamListener {
     if (this.#bufferedBytes === 0) {
       this.#halfClosed = false
       this.#call?.onHalfClose()
-    } else if (this.#pendingReads > 0 && this.#sender !== 'identifying') {
+    } else if (this.#pendingReads > 0 && !this.#senderLookup?.isPending) {
       // The client ended the stream in the middle of a message.
       this.#reject(new MessageError('internal', 'unexpected EOF'))
     }

@@ -12,6 +12,7 @@ import {
   type CallEndListener,
   type CallStatus,
   type ErrorToStatus,
+  okStatus,
   type Peer,
   statusCodes,
 } from './call-context.js'
@@ -205,8 +206,6 @@ function exceedsLimit(thrown: unknown): boolean {
   return hasCode(thrown, 'too-many-operations', 'request-too-large')
 }
 
-const success: CallStatus = { code: statusCodes.ok, message: '' }
-
 export class UnaryCall extends ServerCall {
   readonly #route: UnaryRoute & Intercepted
   #handlerStarted = false
@@ -295,7 +294,7 @@ export class UnaryCall extends ServerCall {
 
   #respond(response: unknown): void {
     if (!this.statusSent) this.#sendMessage(response)
-    this.#end(success, response)
+    this.#end(okStatus, response)
   }
 
   #sendMessage(response: unknown): void {
@@ -419,7 +418,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
       }
       for (const each of interceptors) this.#observer ??= each.observeStream?.(this)
       await stream(this.#requests, this, this)
-      this.sendStatus(this.aborted ? this.registry.errorToStatus(this.reason) : success)
+      this.sendStatus(this.aborted ? this.registry.errorToStatus(this.reason) : okStatus)
     } catch (thrown) {
       const call = { path: this.#route.method.path, reason: this.reason }
       this.sendStatus(this.registry.errorToStatus(thrown, call))

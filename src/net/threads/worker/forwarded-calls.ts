@@ -1,6 +1,6 @@
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { setTimeout } from '../../../base/time/timers.js'
-import { type CallEndListener, type CallStatus, statusCodes } from '../../rpc/call-context.js'
+import { type CallEndListener, type CallStatus, okStatus } from '../../rpc/call-context.js'
 import type { CallSink, CallTransport, TransportCall } from '../../rpc/call-transport.js'
 import type { ServedMethod } from '../../rpc/method.js'
 import { smallRequestBytes } from '../../rpc/requests/request-limits.js'
@@ -18,7 +18,6 @@ interface IndexedMethod extends ServedMethod {
 const maxReportDelayMs = 50
 /** Reading a stream's messages one by one would cost a round trip each. */
 const maxReadAhead = { messages: 64, bytes: smallRequestBytes }
-const success: CallStatus = { code: statusCodes.ok, message: '' }
 
 /** Forwards the calls of an I/O thread's transports to the handlers on the main thread. */
 export class ForwardedCalls implements CallSink {
@@ -67,7 +66,7 @@ export class ForwardedCalls implements CallSink {
       if (kind === records.read) call.read()
       else if (kind === records.reset) call.reset()
       else if (kind !== records.status) call.send(response, a === 1)
-      else call.end(bytes.length === 0 ? success : JSON.parse(bytes.toString()))
+      else call.end(bytes.length === 0 ? okStatus : JSON.parse(bytes.toString()))
     } catch (thrown) {
       call.reset()
       throw thrown
