@@ -10,4 +10,19 @@ if [ ! -f "$metastore_root/runtime/bin/node" ]; then
     "$metastore_root/runtime/bin/node" >&2
   exit 1
 fi
-exec "$metastore_root/runtime/bin/node" "$metastore_root/dist/main.js" "$@"
+set -- "$metastore_root/dist/main.js" "$@"
+
+# In a container of up to 512 MiB, Node makes the young generation so small that requests in flight outlive it.
+# From 500 MB, there is room for a larger one. The second flag keeps it from raising the heap size that limits are derived from.
+metastore_memory=
+{ read -r metastore_memory </sys/fs/cgroup/memory.max || read -r metastore_memory </sys/fs/cgroup/memory/memory.limit_in_bytes; } 2>/dev/null
+case ${NODE_OPTIONS-} in
+  *space[-_]size* | *heap[-_]size*) ;;
+  *)
+    # The kernel rounds the limit down to a page, and reports "max" if there is none.
+    if [ "$metastore_memory" -ge 499000000 ] 2>/dev/null && [ "$metastore_memory" -le 536870912 ]; then
+      set -- --max-semi-space-size=8 --max-old-space-size=259 "$@"
+    fi
+    ;;
+esac
+exec "$metastore_root/runtime/bin/node" "$@"

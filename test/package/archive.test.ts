@@ -1,6 +1,15 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, readFileSync, readlinkSync, realpathSync, symlinkSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { s3Variables } from '../support/s3-variables.js'
@@ -89,6 +98,39 @@ test('the launcher needs no PATH, and passes on NODE_OPTIONS and the exit code',
   const env = { PATH: '/nowhere', NODE_OPTIONS: '--import=data:text/javascript,console.log(42)' }
   expect(run('bin/etcd', ['--no-such-flag'], env)).toMatchObject({ status: 2, stdout: '42\n' })
 })
+
+test.each([
+  { file: 'memory.max', limit: 2 ** 29, options: '', isSized: true },
+  { file: 'memory/memory.limit_in_bytes', limit: 499_998_720, options: '', isSized: true },
+  { file: 'memory.max', limit: 2 ** 29, options: '--max-old-space-size=300', isSized: false },
+  { file: 'memory.max', limit: 2 ** 28, options: '', isSized: false },
+  { file: 'memory.max', limit: 2 ** 30, options: '', isSized: false },
+  { file: 'memory.max', limit: 'max', options: '', isSized: false },
+  {
+    file: 'memory/memory.limit_in_bytes',
+    limit: '9223372036854771712',
+    options: '',
+    isSized: false,
+  },
+  { file: 'another-file', limit: 2 ** 29, options: '', isSized: false },
+])(
+  'the launcher sizes the heap only in a small container: $file, $limit, $options',
+  ({ file, limit, options, isSized }) => {
+    const root = mkdtempSync(join(project.path, 'container-'))
+    const write = (path: string, text: string) => {
+      mkdirSync(dirname(join(root, path)), { recursive: true })
+      writeFileSync(join(root, path), text, { mode: 0o755 })
+    }
+    write(file, `${limit}\n`)
+    write('bin/metastore', readFileSync(etcd, 'utf8').replaceAll('/sys/fs/cgroup', `'${root}'`))
+    write('dist/main.js', 'console.log(process.execArgv.join())')
+    symlinkSync(join(unpacked, 'runtime'), join(root, 'runtime'))
+    expect(run(join(root, 'bin/metastore'), [], { NODE_OPTIONS: options })).toMatchObject({
+      stdout: isSized ? '--max-semi-space-size=8,--max-old-space-size=259\n' : '\n',
+      stderr: '',
+    })
+  },
+)
 
 test('a copy of the launcher says what is missing', () => {
   cpSync(join(unpacked, 'bin/metastore'), join(project.path, 'links/copy'))
