@@ -33,7 +33,7 @@ const usage = `Usage: npm run bench -- [options]
   --node-flags=FLAGS  start every metastore server with these Node or V8 flags
   --output FILE       also write the tables to FILE, after every measurement
   --memory            add a column for the memory engine
-  --baseline COMMIT   add a column for an earlier commit, which is built on first use
+  --baseline COMMIT   add a column for an earlier commit, which is built on first use; repeatable
   --no-etcd           omit the column for the etcd on the PATH
   --patience N        total minutes to spend waiting out CPU steal on a virtual machine and
                       repeating affected rows (default 0)
@@ -58,7 +58,7 @@ const { values } = parseArgs({
     'node-flags': { type: 'string', default: '' },
     output: { type: 'string' },
     memory: { type: 'boolean', default: false },
-    baseline: { type: 'string' },
+    baseline: { type: 'string', multiple: true, default: [] },
     etcd: { type: 'boolean', default: true },
     patience: { type: 'string', default: '0' },
     processes: { type: 'string', default: '2' },
@@ -83,7 +83,7 @@ async function bench(): Promise<void> {
       ...(values.memory
         ? [member('metastore (memory)', ['--engine', 'memory'], { nodeFlags })]
         : []),
-      ...(values.baseline === undefined ? [] : [await baseline(values.baseline)]),
+      ...(await Promise.all(values.baseline.map(baseline))),
       ...(values.etcd && etcdVersion() !== undefined ? [etcdSubject()] : []),
     ],
     time: {

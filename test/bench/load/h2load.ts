@@ -56,7 +56,11 @@ export async function h2loadOnce(options: H2loadOptions): Promise<Measurement> {
 
 /** Like {@link h2load}, for JSON over HTTP/1.1, where the HTTP status indicates failure. */
 export function h2loadJson(options: H2loadOptions): Promise<Measurement> {
-  return steadyRate(options, (time) => drive({ ...options, ...time }, options.message, ['--h1'], 0))
+  return steadyRate(options, (time) => h2loadJsonOnce({ ...options, ...time }))
+}
+
+export function h2loadJsonOnce(options: H2loadOptions): Promise<Measurement> {
+  return drive(options, options.message, ['--h1'], 0)
 }
 
 async function drive(
