@@ -191,7 +191,11 @@ export abstract class BaseHost implements Host {
     return (socket) => {
       this.#connections.track(socket)
       offload(socket)
-        .then((isTaken) => isTaken || accept(socket))
+        .then((isTaken) => {
+          if (isTaken) return
+          if (this.#closing === undefined) accept(socket)
+          else socket.destroy()
+        })
         .catch((error: unknown) => {
           socket.destroy()
           this.onInternalError(error)

@@ -181,11 +181,14 @@ test('a shutdown closes a lone connection that has not been placed yet', async (
   expect(socket.bytesRead).toBe(0)
 })
 
-test('if the threads cannot start, the main thread serves', async () => {
-  const { open, logged } = await start(2, { script: '/nonexistent/io-thread.js' })
-  expect(logged()).toEqual(['cannot start I/O threads; the main thread serves all clients'])
-  await ask(await open())
-})
+test.each([false, true])(
+  'if the threads cannot start, the main thread serves (always active: %s)',
+  async (isAlwaysActive) => {
+    const { open, logged } = await start(2, { script: '/nonexistent/io-thread.js', isAlwaysActive })
+    expect(logged()).toEqual(['cannot start I/O threads; the main thread serves all clients'])
+    await ask(await open())
+  },
+)
 
 test('one connection limit covers all threads, and a burst is spread evenly', async () => {
   const { open, port, connections, workers } = await start(2)

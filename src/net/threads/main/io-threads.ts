@@ -68,9 +68,8 @@ export class IoThreads {
 
   async #accept(socket: Socket, listener: ThreadListener): Promise<boolean> {
     socket.once('close', () => this.#openConnections--)
-    if (++this.#openConnections === 1 && !this.#isAlwaysActive) {
+    if (++this.#openConnections === 1 && !this.#isAlwaysActive && this.#threads.size > 0) {
       await new Promise<void>((resolve) => this.#clock.schedule(loneConnectionWaitMs, resolve))
-      if (this.#isClosing) socket.destroy()
       if (socket.destroyed) return true
       if (this.#openConnections === 1) return false
     }
