@@ -72,6 +72,8 @@ export abstract class Exchange extends Responder {
   onInternalError: (error: unknown) => void = () => {}
   /** Headers added to every response on this exchange. */
   readonly extraFields: Record<string, string> = {}
+  /** Whether the connection's requests must start in the order in which they were sent. */
+  readonly isOrdered: boolean = false
   /** Set if the client asks for a WebSocket. Sending a response declines it. */
   handshake: Handshake | undefined
   abstract readonly peer: SocketPeer

@@ -2,7 +2,7 @@ import type { DescMessage, DescMethod } from '@bufbuild/protobuf'
 import { abridge, excerpt, maxQuotedBytes } from '../../base/encoding/quoting.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { clearTimeout, maxTimerMs, setTimeout } from '../../base/time/timers.js'
-import type { CallStatus } from '../../net/rpc/call-context.js'
+import type { CallStatus, Peer } from '../../net/rpc/call-context.js'
 import type { CallSink, CallTransport, TransportCall } from '../../net/rpc/call-transport.js'
 import { parseTimeoutMs } from '../../net/rpc/requests/grpc-timeout.js'
 import type { RequestLimits, Sender } from '../../net/rpc/requests/request-limits.js'
@@ -41,6 +41,8 @@ export class Gateway {
   readonly #options: GatewayOptions
   readonly #messages = new JsonMessages()
   readonly #methods = new Map<string, GatewayMethod>()
+  /** Resolves once all of a connection's requests so far have started or failed. */
+  readonly #started = new WeakMap<Peer, Promise<void>>()
 
   constructor(options: GatewayOptions) {
     this.#options = options
@@ -69,7 +71,7 @@ export class Gateway {
       return
     }
     const form = query.get('utf8') === '1' ? 'text' : 'base64'
-    if (exchange.handshake === undefined) return this.#call(exchange, found, form)
+    if (exchange.handshake === undefined) return this.#callInOrder(exchange, found, form)
     const { acceptWebSocket } = await import('./websocket.js')
     const options = {
       maxBytes: maxJsonBytes(this.#options.maxReceiveBytes),
@@ -81,7 +83,23 @@ export class Gateway {
     })
   }
 
-  async #call(exchange: Exchange, found: GatewayMethod, form: BytesForm): Promise<void> {
+  /** A pipelined request must not overtake a larger one that waits for memory or the main thread. */
+  #callInOrder(exchange: Exchange, found: GatewayMethod, form: BytesForm): Promise<void> {
+    const earlier = this.#started.get(exchange.peer)
+    const started = this.#call(exchange, found, form, earlier)
+    if (exchange.isOrdered) {
+      const afterEarlier = () => earlier
+      this.#started.set(exchange.peer, started.then(afterEarlier, afterEarlier))
+    }
+    return started
+  }
+
+  async #call(
+    exchange: Exchange,
+    found: GatewayMethod,
+    form: BytesForm,
+    earlier?: Promise<void>,
+  ): Promise<void> {
     const { calls, maxReceiveBytes } = this.#options
     const { method } = found
     const timeout = exchange.header('grpc-timeout') || '0S'
@@ -97,6 +115,7 @@ export class Gateway {
       respondStatus(exchange, problem)
       return
     }
+    await earlier
     if (exchange.isLost) {
       requests.close()
       return

@@ -87,6 +87,7 @@ export class Http1Server {
 }
 
 class Http1Exchange extends Exchange {
+  override readonly isOrdered = true
   readonly peer: SocketPeer
   readonly #request: IncomingMessage
   readonly #response: ServerResponse

@@ -84,6 +84,22 @@ describe('a client', () => {
     expect(statuses).toEqual([...paths.map((path) => (path === '/livez' ? '200' : '404')), '200'])
   })
 
+  test('that pipelines writes of different sizes has them applied in order', async () => {
+    const socket = await server.open()
+    const answer = readAll(socket)
+    const put = (value, more = '') => {
+      const body = JSON.stringify({ key, value })
+      return `POST /v3/kv/put HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${body.length}\r\n${more}\r\n${body}`
+    }
+    const invalid = put(5)
+    const puts = [8000, 4, 20_000, 4, 200_000].map((length) => put('a'.repeat(length)))
+    socket.write(puts.join(invalid) + put('', 'connection: close\r\n'))
+    const revisions = [...(await answer).matchAll(/"revision":"(\d+)"/g)].map(([, at]) =>
+      Number(at),
+    )
+    expect(revisions.map((revision) => revision - revisions[0])).toEqual([0, 1, 2, 3, 4, 5])
+  })
+
   test.each(['websocket', 'h2c'])(
     'that requests an upgrade to %s stays on HTTP/1.1',
     async (to) => {
