@@ -1,5 +1,5 @@
 // Builds a data directory with every kind of file, and reads its contents back.
-import { cpSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { freePort } from '../../src/embed/testing/free-ports.js'
@@ -14,7 +14,7 @@ import { recordingLogger } from '../support/recording-logger.js'
 import { bytes } from '../support/requests.js'
 import { waitFor } from '../support/wait-for.js'
 import { FixtureClient } from '../upgrade/fixture-client.js'
-import { filesIn } from './file-kinds.js'
+import { fileKinds, filesIn } from './file-kinds.js'
 
 /** Small sizes, so that a little data yields several segments, a snapshot and a saved index. */
 const tuning = {
@@ -65,6 +65,14 @@ export async function fillDirectory(engine: EngineName, directory: string): Prom
     for (let i = 0; i < 9; i++) await append(client, 0, String(i).repeat(1024 * 1024))
     await appears(/\.records$/)
     await write(client, 24)
+    if (engine !== 'level') return
+    // Damage to LevelDB's last batch looks like a truncation, so keep that batch out of the log's middle.
+    const lastKey = keys.at(-1).split('=')[0]
+    const hasLastKey = (file) =>
+      fileKinds['LevelDB log'].pattern.test(file) &&
+      readFileSync(join(directory, file)).includes(lastKey)
+    await waitFor('the batch', () => filesIn(directory).some(hasLastKey))
+    await write(client, 1)
   })
   for (const copy of ['set-aside/1', 'partitions/set-aside/log/1']) {
     cpSync(join(directory, 'member.json'), join(directory, copy, 'member.json'))

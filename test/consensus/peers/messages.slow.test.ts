@@ -122,7 +122,7 @@ describe.each(hostKinds)('messages to a %s host', (kind) => {
     a.transport.send([append(1n, 2n, 0, Buffer.from('findme'))])
     await waitFor('it was refused', () => b.warnings('malformed message').length > 0)
     proxy.alter = () => {}
-    await waitFor('they are connected again', () => a.receiver.connectedTo.length === 2)
+    await waitFor('they are connected again', () => a.directConnections === 2)
     a.transport.send([append(1n, 2n, 1)])
     await waitFor('the next one is there', () => b.receiver.messages.length === 1)
   })
@@ -193,7 +193,7 @@ describe('messages', () => {
     connectPeers(a, b)
     await waitUntilConnected(a, b)
     a.transport.send([append(1n, 2n, 0, Buffer.alloc(200_000))])
-    await waitFor('they are connected again', () => a.receiver.connectedTo.length === 2)
+    await waitFor('they are connected again', () => a.directConnections === 2)
     expect(a.warnings('cannot reach')[0]?.fields?.reason).toContain('larger than max')
     expect(b.receiver.messages).toEqual([])
   })
@@ -257,7 +257,7 @@ describe('messages', () => {
       [0, 1, 2, 3, 4].map((index) => append(1n, 2n, index, Buffer.alloc(400))),
     )
     proxy.cut()
-    await waitFor('they are connected again', () => a.receiver.connectedTo.length === 2)
+    await waitFor('they are connected again', () => a.directConnections === 2)
     a.transport.send([append(1n, 2n, 500)])
     await waitFor('the new one is there', () => received.length === 9)
     expect(received[8]).toEqual(append(1n, 2n, 500))

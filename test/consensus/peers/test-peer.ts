@@ -115,6 +115,13 @@ export class TestPeer {
     return this.countErrors()
   }
 
+  /** Connections that this peer has dialed. The receiver is also told of each switch to a tunnel. */
+  get directConnections(): number {
+    return this.lines.filter(
+      ({ message, fields }) => message.startsWith('established') && fields?.address,
+    ).length
+  }
+
   warnings(text: string): Line[] {
     return this.lines.filter(({ level, message }) => level === 'warn' && message.includes(text))
   }
