@@ -1,7 +1,8 @@
 import { connect } from 'node:http2'
 import { describe, expect, test } from 'vitest'
-import { KvService, WatchService } from '../../src/wire/generated/services.js'
+import { KvService, LeaseService, WatchService } from '../../src/wire/generated/services.js'
 import {
+  LeaseKeepAliveRequest,
   PutRequest,
   RangeRequest,
   RequestOp,
@@ -9,6 +10,7 @@ import {
   WatchCreateRequest,
   WatchRequest,
 } from '../../src/wire/index.js'
+import { hostDifferences } from '../support/host-differences.js'
 import { hostKinds } from '../support/hosts.js'
 import { startMember } from '../support/member-process.js'
 import { RawClient, type RawStream } from '../support/raw-client.js'
@@ -92,8 +94,11 @@ describe.each(hostKinds)('request limits with --grpc-server %s', (server) => {
       session.close()
       expect(settings.maxConcurrentStreams).toBe(3)
 
+      const renewals = client.open(LeaseService.leaseKeepAlive)
+      renewals.send(LeaseKeepAliveRequest.create({ id: 1n }))
+      await renewals.at(0)
       const watches: RawStream<WatchRequest, unknown>[] = []
-      for (let index = 0; index < 3; index++) {
+      for (let index = 0; index < 2; index++) {
         const watch = client.open(WatchService.watch)
         watch.send(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key }) }))
         await watch.at(0)
@@ -108,7 +113,7 @@ describe.each(hostKinds)('request limits with --grpc-server %s', (server) => {
       expect(await outcome(other, PutRequest.create({ key }))).toBe('put')
       other.close()
       expect(answered).toBe(false)
-      watches[0]?.cancel()
+      renewals[hostDifferences.freesStreamAtOnce[server]]()
       expect(await fourth).toBe('put')
       await waitFor('both writes to be seen', () => (watches[1]?.received.length ?? 0) >= 3)
       for (const watch of watches) watch.cancel()

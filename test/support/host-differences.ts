@@ -30,6 +30,11 @@ export const hostDifferences = {
     'served',
     'reset',
   ),
+  freesStreamAtOnce: difference<'cancel' | 'end'>(
+    'Node 26 counts a canceled stream against the stream limit for a moment, and rejects its successor',
+    'cancel',
+    'end',
+  ),
   unreadAnswersMiB: difference(
     "Node's limit is unreliable, so grpc-js disables it",
     64,
