@@ -71,6 +71,22 @@ export const sessions: Readonly<Record<string, readonly (string | Step)[]>> = {
     'export none/ --json',
     misuse('export e/ --format xml'),
   ],
+  configuration: [
+    {
+      line: 'import - --prefix t/ --typed',
+      stdin: 'db: { port: 5432, name: "1" }\nhosts: [a, b]\n',
+    },
+    ...['env', 'properties', 'nested-json', 'nested-yaml', 'toml'].flatMap((format) => [
+      `export t/ --format ${format}`,
+      `export t/ --format ${format} --typed`,
+    ]),
+    'export t/db/port --format raw',
+    ...alsoJson('export t/ --format env --output <folder>/t.env'),
+    { line: 'import - --prefix o/ --format toml', stdin: '[db]\nport = 1\n' },
+    { line: 'import - --prefix o/ --format properties --json', stdin: 'db.port=2\n' },
+    { line: 'import - --prefix o/ --dry-run --exit-code', stdin: '{"password":"secret"}' },
+    { line: 'import - --prefix o/ --format yaml --document 2', stdin: 'a: 1\n---\nb: 2\n' },
+  ],
   snapshots: [
     ...alsoJson('snapshot save <folder>/a.db', 'snapshot status <folder>/a.db'),
     'snapshot restore <folder>/a.db --data-dir <folder>/one',
