@@ -58,12 +58,19 @@ export function KeyBrowser({ text, layout, selected, onChoose, onEnter }: Listin
   )
 }
 
+const matchCaseName = 'metastore.match-case'
+
 /** Incremental search results. The search scans all values, so it can be stopped. */
 export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
   const { server } = useSurroundings()
   const redraw = useRedraw()
   const [error, setError] = useState<Error>()
-  const search = useMemo(() => new KeySearch(server, text, redraw), [server, text])
+  // Stored, because each search term mounts this component again.
+  const matchesCase = sessionStorage.getItem(matchCaseName) === 'true'
+  const search = useMemo(
+    () => new KeySearch(server, text, matchesCase, redraw),
+    [server, text, matchesCase],
+  )
   const run = () => {
     setError(undefined)
     search.run().catch(setError)
@@ -78,6 +85,17 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
   }
   return (
     <>
+      <label class="match-case">
+        <input
+          type="checkbox"
+          checked={matchesCase}
+          onChange={({ currentTarget }) => {
+            sessionStorage.setItem(matchCaseName, String(currentTarget.checked))
+            redraw()
+          }}
+        />
+        Match case
+      </label>
       <div class="search-state">
         <p role="status">{describeSearch(search, error)}</p>
         {position !== undefined && (

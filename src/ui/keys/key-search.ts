@@ -10,6 +10,7 @@ const pageSize = 200
 export class KeySearch {
   readonly #server: Server
   readonly #text: Bytes
+  readonly #matchesCase: boolean
   readonly #onChange: () => void
   #rows: readonly Row[] = []
   #call: AbortController | undefined
@@ -17,9 +18,10 @@ export class KeySearch {
   /** The last key scanned, or undefined when finished. */
   #position: Bytes | undefined = ''
 
-  constructor(server: Server, text: Bytes, onChange: () => void) {
+  constructor(server: Server, text: Bytes, matchesCase: boolean, onChange: () => void) {
     this.#server = server
     this.#text = text
+    this.#matchesCase = matchesCase
     this.#onChange = onChange
   }
 
@@ -67,7 +69,12 @@ export class KeySearch {
   }
 
   async #searchPart(position: Bytes, signal: AbortSignal): Promise<void> {
-    const request = { text: toBase64(this.#text), after: toBase64(position), limit: pageSize }
+    const request = {
+      text: toBase64(this.#text),
+      after: toBase64(position),
+      limit: pageSize,
+      ignore_case: !this.#matchesCase,
+    }
     const { kvs = [], next_after } = await this.#server.call<{
       kvs?: KeyValue[]
       next_after?: string

@@ -480,6 +480,7 @@ export interface SearchRequest {
   prefix: Buffer
   after: Buffer
   limit: number
+  ignoreCase: boolean
 }
 
 export const SearchRequest: MessageCodec<SearchRequest> = {
@@ -489,6 +490,7 @@ export const SearchRequest: MessageCodec<SearchRequest> = {
     prefix: init.prefix ?? emptyBuffer,
     after: init.after ?? emptyBuffer,
     limit: init.limit ?? 0,
+    ignoreCase: init.ignoreCase ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -505,6 +507,7 @@ function readSearchRequest(reader: Reader): SearchRequest {
   let prefix = emptyBuffer
   let after = emptyBuffer
   let limit = 0
+  let ignoreCase = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -520,6 +523,9 @@ function readSearchRequest(reader: Reader): SearchRequest {
       case 32:
         limit = reader.int64()
         break
+      case 40:
+        ignoreCase = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -529,10 +535,12 @@ function readSearchRequest(reader: Reader): SearchRequest {
     prefix,
     after,
     limit,
+    ignoreCase,
   }
 }
 
 function writeSearchRequest(message: SearchRequest, writer: Writer): void {
+  if (message.ignoreCase) writer.bool(40, message.ignoreCase)
   if (message.limit !== 0) writer.int64(32, message.limit)
   if (message.after.length > 0) writer.bytes(26, message.after)
   if (message.prefix.length > 0) writer.bytes(18, message.prefix)

@@ -114,6 +114,7 @@ test('searches keys and values with pagination', async () => {
   }
   expect(await find('/24', 'many/')).toHaveLength(10)
   expect(await find('alu', 'a')).toEqual(['a', 'a/', 'a/1', 'a/b/2', 'a/b/3', 'ab'])
+  expect(await find('ALU', 'a')).toEqual([])
   expect(await find('nowhere', '')).toEqual([])
 })
 

@@ -12,6 +12,7 @@ import {
 } from '../../../wire/index.js'
 import { storeRoute } from '../call-options.js'
 import { readPage } from './key-page.js'
+import { textMatcher } from './text-matcher.js'
 
 const defaultEntries = 100
 const maxEntries = 1000
@@ -108,7 +109,7 @@ async function search(
   request: SearchRequest,
   options: CallOptions,
 ): Promise<SearchResponse> {
-  const { text } = request
+  const matches = textMatcher(request.text, request.ignoreCase)
   const limit = limitOf(request)
   const range = prefixRange(toByteString(request.prefix))
   const isFurther = Buffer.compare(request.after, range.key) >= 0
@@ -122,7 +123,7 @@ async function search(
     for (const kv of piece.kvs) {
       keys++
       bytes += kv.value.length
-      if (kv.key.includes(text) || kv.value.includes(text)) kvs.push(kv.withoutValue())
+      if (matches(kv.key) || matches(kv.value)) kvs.push(kv.withoutValue())
       if (kvs.length === limit || keys === maxSearchedKeys || bytes > maxSearchedBytes) {
         return SearchResponse.create({ header, kvs, nextAfter: kv.key })
       }
