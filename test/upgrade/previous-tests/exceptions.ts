@@ -1,0 +1,11 @@
+export interface Exception {
+  /** Relative to the release's `test/` folder. */
+  readonly file: string
+  /** Part of the test's name. Absent if the file cannot be loaded. */
+  readonly test?: string
+  /** Why the failure breaks no program. */
+  readonly reason: string
+}
+
+/** The tests of each release that must fail against the current build. */
+export const exceptions: Readonly<Record<string, readonly Exception[]>> = {}

@@ -1,0 +1,61 @@
+// Runs the previous release's own tests of the client, embedding API and command line against this checkout.
+import { cpSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import { availableParallelism, tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
+import { startVitest, type TestModule } from 'vitest/node'
+import { builtRelease } from '../released-builds.js'
+import { releases } from '../releases.js'
+import { exceptions } from './exceptions.js'
+import { type Failure, problemsOf } from './verdict.js'
+
+const publicSuites = ['test/client/', 'test/embed/', 'test/cli/']
+const projectRoot = join(import.meta.dirname, '../../..')
+
+/** Returns a temporary checkout with the release's tests, and everything else from this one. */
+function mixedCheckout(released: string): string {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'metastore-previous-')))
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  const copy = (from: string, ...names: string[]) => {
+    for (const name of names) cpSync(join(from, name), join(folder, name), { recursive: true })
+  }
+  copy(released, 'test', 'vitest.config.ts')
+  // `dist` comes last, because `npm start` would replace a build that is older than its source.
+  copy(projectRoot, 'src', 'proto', 'scripts', 'docs', 'package.json', 'tsconfig.json', 'dist')
+  symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
+  return folder
+}
+
+function failuresOf(module: TestModule): Failure[] {
+  const file = relative('test', module.moduleId)
+  const outsideTests = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors())
+  return [
+    ...outsideTests.map(({ message }) => ({ file, message })),
+    ...[...module.children.allTests('failed')].map((test) => {
+      const error = test.result().errors?.[0]
+      return { file, test: test.fullName, message: `${error?.stack}\n${error?.diff ?? ''}` }
+    }),
+  ]
+}
+
+const [{ commit, version }] = releases.slice(-1)
+process.chdir(mixedCheckout(await builtRelease(commit)))
+// The random cases of `npm test`, with its fixed seed.
+process.env.METASTORE_TEST_EFFORT = '0.1'
+const { state } = await startVitest('test', publicSuites, {
+  watch: false,
+  reporters: [{}],
+  // These tests often wait for a timer or a process.
+  maxWorkers: availableParallelism() + 1,
+  experimental: { fsModuleCache: false },
+})
+const modules = state.getTestModules()
+const passed = modules.flatMap((module) => [...module.children.allTests('passed')]).length
+const expected = exceptions[commit] ?? []
+const problems = [
+  ...problemsOf(modules.flatMap(failuresOf), expected),
+  ...state.getUnhandledErrors(),
+]
+for (const problem of problems) console.error(problem)
+console.log(`The tests of ${version}, with ${expected.length} exceptions:`)
+console.log(`${passed} passed, ${problems.length} failed`)
+process.exit(passed > 0 && problems.length === 0 ? 0 : 1)
