@@ -85,6 +85,8 @@ spec:
             - --advertise-client-urls=http://$(POD_NAME).$(DOMAIN):2379
             - --initial-advertise-peer-urls=http://$(POD_NAME).$(DOMAIN):2380
             - --initial-cluster=metastore-0=http://metastore-0.$(DOMAIN):2380,metastore-1=http://metastore-1.$(DOMAIN):2380,metastore-2=http://metastore-2.$(DOMAIN):2380
+            # Lets the web UI work under the Service's names too. Add the name of your Ingress.
+            - --host-whitelist=*,metastore,metastore.$(POD_NAMESPACE).svc,metastore.$(POD_NAMESPACE).svc.cluster.local,$(POD_NAME).$(DOMAIN).cluster.local
             - --auto-compaction-retention=168h
             # A member whose volume is lost rejoins. A pod never starts before its volume is mounted, so a short wait is enough.
             - --auto-replace=true

@@ -65,6 +65,7 @@ import type {
   SnapshotResponse,
   TxnRequest,
   TxnResponse,
+  WhoAmIResponse,
 } from '../wire/index.js'
 import type { MemberInfo } from './membership/members.js'
 import type { RequiredPermission } from './mvcc/index.js'
@@ -116,6 +117,8 @@ export interface Auth {
   ): Promise<AuthenticateResponse>
   /** Requires no login, but rejects an invalid token. */
   status(options?: CallOptions): AuthStatusResponse
+  /** Like {@link status}, with the caller's identity. */
+  whoAmI(options?: CallOptions): WhoAmIResponse
   user(name: string, options?: CallOptions): Promise<AuthUserGetResponse>
   users(options?: CallOptions): Promise<AuthUserListResponse>
   role(name: string, options?: CallOptions): Promise<AuthRoleGetResponse>

@@ -1,12 +1,12 @@
 import { useCallback, useEffect, useMemo, useState } from 'preact/hooks'
 import { shown } from './base/bytes.js'
 import { useKeptFocus } from './base/focus.js'
-import { type Surroundings, SurroundingsContext, useRepeated } from './base/hooks.js'
+import { type Surroundings, SurroundingsContext } from './base/hooks.js'
 import { Icon } from './base/icon.js'
-import type { Status } from './base/messages.js'
 import { type Route, useRoute } from './base/route.js'
-import { CallError, Server } from './base/server.js'
+import { CallError } from './base/server.js'
 import { mayLeave } from './base/unsaved.js'
+import { BlockedAddress } from './blocked-address.js'
 import { RecentChanges } from './changes/recent-changes.js'
 import { Head, pages } from './head.js'
 import { Keys } from './keys/keys.js'
@@ -16,17 +16,21 @@ import { Overview } from './overview/overview.js'
 import { type Said, Toast } from './toast.js'
 import { Top } from './top/top.js'
 import { Topics } from './topics/topics.js'
+import { useSession } from './use-session.js'
 import { LogIn } from './users/log-in.js'
 import { Users } from './users/users.js'
 
-const statusIntervalMs = 2000
-
 export function App() {
-  const [server] = useState(() => new Server())
   const [samples] = useState(() => new Samples())
   const [isUnlocked, setIsUnlocked] = useState(() => isLoopback(location.hostname))
   const [said, setSaid] = useState<Said>()
-  const { status, problem, needsLogIn, refresh } = useStatus(server)
+  const { server, status, identity, error, needsLogIn, onCredentialsChanged } = useSession()
+  const { loggedInAs } = server
+  const certificateName = loggedInAs === undefined ? identity?.user : undefined
+  const [wantsLogIn, setWantsLogIn] = useState(false)
+  const showsLogIn = needsLogIn || (wantsLogIn && certificateName !== undefined)
+  const missingSetting = error instanceof CallError ? error.missingSetting : undefined
+  const showsPage = !showsLogIn && missingSetting === undefined
   const route = useRoute()
   // Key history is part of the Keys tab.
   const current = route.page === 'history' ? 'keys' : route.page
@@ -34,11 +38,12 @@ export function App() {
   useEffect(() => {
     const { title } = pages.find(({ name }) => name === current) ?? {}
     document.title = [route.key && shown(route.key), title, 'metastore'].filter(Boolean).join(' · ')
+    setWantsLogIn(false)
   }, [route.page, route.key])
   const tell = useCallback<Surroundings['tell']>((text, undo) => setSaid({ text, undo }), [])
   const revision = status?.header.revision ?? '0'
   // The server enforces write permissions.
-  const mayEdit = isUnlocked || server.user !== undefined
+  const mayEdit = isUnlocked || loggedInAs !== undefined
   const surroundings = useMemo(
     () => ({ server, status, revision, mayEdit, tell }),
     [server, status, revision, mayEdit, tell],
@@ -49,29 +54,42 @@ export function App() {
         Skip to content
       </button>
       <Head current={current}>
-        {server.user === undefined ? (
+        {loggedInAs === undefined ? (
           <LockButton isUnlocked={isUnlocked} onClick={() => setIsUnlocked(!isUnlocked)} />
         ) : (
           <LogOutButton
-            user={server.user}
+            user={loggedInAs}
             onClick={() => {
               if (!mayLeave()) return
               server.logOut()
-              refresh()
+              onCredentialsChanged()
             }}
           />
         )}
       </Head>
-      {problem !== undefined && !needsLogIn && (
-        <p class="problem" role="alert">
-          {`Connection problem: ${problem}. Retrying…`}
-        </p>
+      {showsPage && (
+        <Banner
+          error={error}
+          certificateName={certificateName}
+          isUser={server.user !== undefined}
+          onLogIn={() => setWantsLogIn(true)}
+        />
       )}
       <main tabIndex={-1}>
-        {needsLogIn && <LogIn server={server} onDone={refresh} />}
+        {missingSetting !== undefined && <BlockedAddress setting={missingSetting} />}
+        {showsLogIn && (
+          <LogIn
+            server={server}
+            onDone={() => {
+              setWantsLogIn(false)
+              onCredentialsChanged()
+            }}
+            onCancel={needsLogIn ? undefined : () => setWantsLogIn(false)}
+          />
+        )}
         {/* Keep the view mounted so that drafts survive a new login. */}
         {status !== undefined && (
-          <div key={server.user} class="page" hidden={needsLogIn}>
+          <div class="page" hidden={!showsPage}>
             <Page route={route} samples={samples} />
           </div>
         )}
@@ -81,21 +99,30 @@ export function App() {
   )
 }
 
-/** Polls the member's status. */
-function useStatus(server: Server) {
-  const [status, setStatus] = useState<Status>()
-  const [error, setError] = useState<Error>()
-  const refresh = async () => {
-    try {
-      setStatus(await server.call<Status>('maintenance/status'))
-      setError(undefined)
-    } catch (problem) {
-      setError(problem as Error)
-    }
+interface BannerProps {
+  readonly error: Error | undefined
+  readonly certificateName: string | undefined
+  /** Whether the certificate names a user. */
+  readonly isUser: boolean
+  readonly onLogIn: () => void
+}
+
+function Banner({ error, certificateName, isUser, onLogIn }: BannerProps) {
+  if (error !== undefined) {
+    return <p class="problem" role="alert">{`Connection problem: ${error.message}. Retrying…`}</p>
   }
-  useRepeated(refresh, statusIntervalMs)
-  const needsLogIn = error instanceof CallError && error.needsLogIn
-  return { status, problem: error?.message, needsLogIn, refresh }
+  if (certificateName === undefined) return null
+  return (
+    <aside class="certificate" aria-label="Identity">
+      <p>
+        Your certificate identifies you as <strong>{certificateName}</strong>
+        {isUser ? '.' : ' (not a user).'}
+      </p>
+      <button type="button" onClick={onLogIn}>
+        Log in
+      </button>
+    </aside>
+  )
 }
 
 function Page({ route, samples }: { readonly route: Route; readonly samples: Samples }) {

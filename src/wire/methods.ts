@@ -133,6 +133,7 @@ const table: MethodTable = {
   'metastore.v1.Admin': {
     GetRaftStatus: read('users', ['metastore/raft/status']),
     GetClusterStatus: read('users', ['metastore/cluster/status']),
+    WhoAmI: read('everyone', ['metastore/whoami'], { cost: 'uncounted' }),
     GetPrefixSizes: read('root', ['metastore/top/prefixes'], { cost: 'uncounted' }),
     GetClientActivity: read('root', ['metastore/top/clients'], { cost: 'uncounted' }),
   },

@@ -62,7 +62,8 @@ export class Site {
   }
 
   async #serve(exchange: Exchange): Promise<void> {
-    if (rejectIfForbidden(exchange, this.#options.access)) {
+    const [path = '', search] = exchange.target.split('?', 2)
+    if (rejectIfForbidden(exchange, path, this.#options.access)) {
       this.#options.member.onForbidden(exchange.peer.address)
       return
     }
@@ -70,7 +71,6 @@ export class Site {
       exchange.respond(200, {}, '')
       return
     }
-    const [path = '', search] = exchange.target.split('?', 2)
     const query = new URLSearchParams(search)
     if (this.#options.hasGateway && (await this.#serveClients(exchange, path, query))) return
     if (await this.#options.member.serveStatus(exchange)) return

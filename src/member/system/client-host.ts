@@ -73,8 +73,8 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   const memberOf = (pages: Pages, calls: CallStarter) =>
     siteMember({ store, work, versions, pages, calls }, audit)
   const webServer = (pages: Pages, calls: CallStarter) => {
-    const hasGateway = site.hasGateway && pages === 'all'
-    return new WebServer({ ...site, hasGateway, member: memberOf(pages, calls), logger }, calls)
+    const settings = pages === 'all' ? site : monitoringSettings(site)
+    return new WebServer({ ...settings, member: memberOf(pages, calls), logger }, calls)
   }
   try {
     const { admit } = limitConnections('client', options)
@@ -158,11 +158,34 @@ async function servicesOf(options: ClientListenerOptions, logger: Logger): Promi
 function siteSettings(configuration: MemberConfiguration): SiteSettings {
   const { corsOrigins, allowedHosts, hasGateway, hasWebUi } = configuration
   return {
-    access: { origins: new Set(corsOrigins), hosts: new Set(allowedHosts) },
+    access: {
+      origins: new Set(corsOrigins),
+      hosts: new Set(allowedHosts.map((host) => host.toLowerCase())),
+      ownNames: ownNames(configuration),
+    },
     hasGateway,
     hasWebUi,
     maxReceiveBytes: maxMessageBytes(configuration),
   }
+}
+
+/** As in etcd, --host-whitelist does not restrict the metrics listeners. */
+function monitoringSettings(site: SiteSettings): SiteSettings {
+  const access = { ...site.access, hosts: new Set(['*', ...site.access.hosts]) }
+  return { ...site, access, hasGateway: false }
+}
+
+/** Host names are normalized as a browser sends them. */
+function ownNames(configuration: MemberConfiguration): Set<string> {
+  const { advertiseClientUrls = [], initialAdvertisePeerUrls } = configuration
+  const listened = [...configuration.listenClientUrls, ...configuration.listenClientHttpUrls]
+  const urls = [
+    ...advertiseClientUrls,
+    ...initialAdvertisePeerUrls,
+    ...listened.map(({ text }) => text),
+  ]
+  const webUrls = urls.filter((url) => /^https?:/i.test(url) && URL.canParse(url))
+  return new Set(webUrls.map((url) => new URL(url).hostname))
 }
 
 function http2Settings(configuration: MemberConfiguration): Http2Settings {

@@ -12,6 +12,7 @@ import {
   type ChangeAuthResponse,
   CommandHeader,
   type GrantTokenResponse,
+  WhoAmIResponse,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { AuthListener, AuthTable, RequiredPermission } from '../mvcc/index.js'
@@ -171,6 +172,13 @@ export class AuthService implements Auth, AuthListener {
     this.#table.requireToken(caller)
     const { isEnabled: enabled, revision: authRevision } = this.#table
     return AuthStatusResponse.create({ header: this.#header, enabled, authRevision })
+  }
+
+  whoAmI(options?: CallOptions): WhoAmIResponse {
+    const { enabled: authEnabled, authRevision } = this.status(options)
+    const user = options?.caller?.user ?? ''
+    const userExists = this.#table.user(user) !== undefined
+    return WhoAmIResponse.create({ authEnabled, authRevision, user, userExists })
   }
 
   /** Users can always read their own role list. */

@@ -7,11 +7,18 @@ export class CallError extends Error {
   readonly code: number
   /** Whether credentials are missing or expired. */
   readonly needsLogIn: boolean
+  /** Whether the token is a JWT from before the last change to a user or role. */
+  readonly isStaleToken: boolean
+  /** The flag and value that would make the server accept this page's address. */
+  readonly missingSetting: string | undefined
 
   constructor(code: number, message: string) {
     super(inPlainWords(message))
     this.code = code
-    this.needsLogIn = code === 16 || message === 'etcdserver: user name is empty'
+    this.isStaleToken = message === 'etcdserver: revision of auth store is old'
+    this.needsLogIn =
+      code === 16 || this.isStaleToken || message === 'etcdserver: user name is empty'
+    this.missingSetting = /^requests from origin .*; use (--.*) to allow them$/.exec(message)?.[1]
   }
 
   get isForbidden(): boolean {
@@ -19,23 +26,41 @@ export class CallError extends Error {
   }
 }
 
+/** The response of Admin.WhoAmI. */
+export interface Identity {
+  readonly auth_enabled?: boolean
+  readonly auth_revision?: string
+  readonly user?: string
+  readonly user_exists?: boolean
+}
+
 const tokenName = 'metastore.token'
 const userName = 'metastore.user'
 const maxReasonBytes = 1024
 
+/** Kept in memory only, to replace a stale JWT. Root would otherwise log in after each role edit. */
+let login: { readonly name: string; readonly password: string } | undefined
+let renewal: Promise<void> | undefined
+
 /** A JSON client for the server that hosts the web UI. */
 export class Server {
+  /** The user that the server recognizes, by a token or a client certificate. */
+  readonly user: string | undefined
   #reason = ''
+
+  constructor(user?: string) {
+    this.user = user
+  }
 
   /** Returns a client whose writes are recorded with `reason`. */
   withReason(reason: string): Server {
-    const server = new Server()
+    const server = new Server(this.user)
     server.#reason = reason
     return server
   }
 
-  /** The logged-in user, if any. */
-  get user(): string | undefined {
+  /** The user who logged in with a password, even if the token has expired. */
+  get loggedInAs(): string | undefined {
     return sessionStorage.getItem(userName) ?? undefined
   }
 
@@ -48,6 +73,37 @@ export class Server {
     request: object = {},
     signal?: AbortSignal,
   ): Promise<Response> {
+    const token = sessionStorage.getItem(tokenName)
+    const sender = login
+    try {
+      return await this.#post(path, request, signal)
+    } catch (error) {
+      if (!(error instanceof CallError && error.isStaleToken)) throw error
+      if (token === sessionStorage.getItem(tokenName)) {
+        renewal ??= this.#renewToken().finally(() => {
+          renewal = undefined
+        })
+        await renewal
+      }
+      if (login === undefined || login !== sender) throw error
+      // The request was rejected, so it is safe to repeat even a write.
+      return this.#post(path, request, signal)
+    }
+  }
+
+  async #renewToken(): Promise<void> {
+    const used = login
+    if (used === undefined) return
+    try {
+      const { token } = await this.#post<{ token: string }>('auth/authenticate', used)
+      if (login === used) sessionStorage.setItem(tokenName, token)
+    } catch (error) {
+      // InvalidArgument: the password has changed, or the user is gone.
+      if (login === used && (error as CallError).code === 3) login = undefined
+    }
+  }
+
+  async #post<Response>(path: string, request: object, signal?: AbortSignal): Promise<Response> {
     const response = await this.#fetch(`v3/${path}`, {
       method: 'POST',
       body: JSON.stringify(request),
@@ -65,14 +121,14 @@ export class Server {
   }
 
   async logIn(name: string, password: string): Promise<void> {
-    // The user stays until the login succeeds, because a change of user discards drafts.
-    sessionStorage.removeItem(tokenName)
-    const { token } = await this.call<{ token: string }>('auth/authenticate', { name, password })
+    const { token } = await this.#post<{ token: string }>('auth/authenticate', { name, password })
     sessionStorage.setItem(tokenName, token)
     sessionStorage.setItem(userName, name)
+    login = { name, password }
   }
 
   logOut(): void {
+    login = undefined
     sessionStorage.removeItem(tokenName)
     sessionStorage.removeItem(userName)
   }

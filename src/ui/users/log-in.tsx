@@ -1,13 +1,24 @@
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { Server } from '../base/server.js'
 import { mayLeave } from '../base/unsaved.js'
 
-export function LogIn({ server, onDone }: { readonly server: Server; onDone(): void }) {
-  const [name, setName] = useState(server.user ?? '')
+export interface LogInProps {
+  readonly server: Server
+  readonly onDone: () => void
+  /** Undefined if the user cannot continue without logging in. */
+  readonly onCancel: (() => void) | undefined
+}
+
+export function LogIn({ server, onDone, onCancel }: LogInProps) {
+  useEffect(() => {
+    // A modal dialog of the hidden view would make this form inert.
+    for (const dialog of document.querySelectorAll('dialog')) dialog.close()
+  }, [])
+  const [name, setName] = useState(server.loggedInAs ?? '')
   const [password, setPassword] = useState('')
   const [problem, setProblem] = useState<string>()
   const logIn = async () => {
-    if (name !== server.user && !mayLeave()) return
+    if (server.user !== undefined && name !== server.user && !mayLeave()) return
     try {
       await server.logIn(name, password)
       onDone()
@@ -24,6 +35,7 @@ export function LogIn({ server, onDone }: { readonly server: Server; onDone(): v
       }}
     >
       <h1>Log in</h1>
+      {server.loggedInAs !== undefined && <p class="quiet">Your session has expired.</p>}
       <label>
         User
         <input
@@ -48,6 +60,11 @@ export function LogIn({ server, onDone }: { readonly server: Server; onDone(): v
       <button type="submit" class="main">
         Log in
       </button>
+      {onCancel !== undefined && (
+        <button type="button" onClick={onCancel}>
+          Cancel
+        </button>
+      )}
     </form>
   )
 }

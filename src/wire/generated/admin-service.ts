@@ -8,6 +8,8 @@ import {
   GetPrefixSizesResponse,
   GetRaftStatusRequest,
   GetRaftStatusResponse,
+  WhoAmIRequest,
+  WhoAmIResponse,
 } from '../index.js'
 
 export const getRaftStatusMethod = {
@@ -38,9 +40,17 @@ export const getClientActivityMethod = {
   response: GetClientActivityResponse,
 } as const
 
+export const whoAmIMethod = {
+  path: '/metastore.v1.Admin/WhoAmI',
+  kind: 'unary',
+  request: WhoAmIRequest,
+  response: WhoAmIResponse,
+} as const
+
 export const AdminService = {
   getRaftStatus: getRaftStatusMethod,
   getClusterStatus: getClusterStatusMethod,
   getPrefixSizes: getPrefixSizesMethod,
   getClientActivity: getClientActivityMethod,
+  whoAmI: whoAmIMethod,
 } as const

@@ -20,6 +20,86 @@ export const ActivityOrder = {
   WATCHES: 3,
 } as const
 
+export type WhoAmIRequest = Record<string, never>
+
+export const WhoAmIRequest: MessageCodec<WhoAmIRequest> = {
+  name: 'metastore.v1.WhoAmIRequest',
+  create: () => ({}),
+  encode: () => emptyBuffer,
+  decode: (bytes) => readWhoAmIRequest(new Reader(bytes)),
+  read: readWhoAmIRequest,
+  write: () => undefined,
+}
+
+function readWhoAmIRequest(reader: Reader): WhoAmIRequest {
+  while (reader.more()) reader.skip(reader.tag())
+  return {}
+}
+
+export interface WhoAmIResponse {
+  authEnabled: boolean
+  authRevision: number
+  user: string
+  userExists: boolean
+}
+
+export const WhoAmIResponse: MessageCodec<WhoAmIResponse> = {
+  name: 'metastore.v1.WhoAmIResponse',
+  create: (init = {}) => ({
+    authEnabled: init.authEnabled ?? false,
+    authRevision: init.authRevision ?? 0,
+    user: init.user ?? '',
+    userExists: init.userExists ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeWhoAmIResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readWhoAmIResponse(new Reader(bytes)),
+  read: readWhoAmIResponse,
+  write: writeWhoAmIResponse,
+}
+
+function readWhoAmIResponse(reader: Reader): WhoAmIResponse {
+  let authEnabled = false
+  let authRevision = 0
+  let user = ''
+  let userExists = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        authEnabled = reader.bool()
+        break
+      case 16:
+        authRevision = reader.uint64()
+        break
+      case 26:
+        user = reader.string()
+        break
+      case 32:
+        userExists = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    authEnabled,
+    authRevision,
+    user,
+    userExists,
+  }
+}
+
+function writeWhoAmIResponse(message: WhoAmIResponse, writer: Writer): void {
+  if (message.userExists) writer.bool(32, message.userExists)
+  if (message.user !== '') writer.string(26, message.user)
+  if (message.authRevision !== 0) writer.uint64(16, message.authRevision)
+  if (message.authEnabled) writer.bool(8, message.authEnabled)
+}
+
 export type GetClusterStatusRequest = Record<string, never>
 
 export const GetClusterStatusRequest: MessageCodec<GetClusterStatusRequest> = {

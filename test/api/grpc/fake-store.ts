@@ -39,6 +39,7 @@ import {
   SnapshotResponse,
   TxnResponse,
   type WatchResponse,
+  WhoAmIResponse,
 } from '../../../src/wire/index.js'
 
 type MemberInfo = Awaited<ReturnType<Store['members']>>[number]
@@ -84,6 +85,7 @@ export class FakeStore implements Store {
     authenticate: (request, options) =>
       this.#answer('auth.authenticate', request, options, AuthenticateResponse.create({ header })),
     status: () => AuthStatusResponse.create({ header }),
+    whoAmI: () => WhoAmIResponse.create({}),
     user: (name, options) =>
       this.#answer('auth.user', { name }, options, AuthUserGetResponse.create({ header })),
     users: (options) =>

@@ -132,7 +132,7 @@ async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
   const shared = { store, versions, maxReceiveBytes: 1024 * 1024 }
   const site = {
     maxReceiveBytes: shared.maxReceiveBytes,
-    access: { origins: new Set(['*']), hosts: new Set(['*']) },
+    access: { origins: new Set(['*']), hosts: new Set(['*']), ownNames: new Set() },
     hasGateway: true,
     hasWebUi: false,
   }

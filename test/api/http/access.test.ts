@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type HttpMember, serveHttp } from './http-member.js'
+import { ask, type HttpMember, serveHttp } from './http-member.js'
 
 const put = { key: 'YQ==', value: 'YQ==' }
 const servers: HttpMember[] = []
@@ -73,4 +73,41 @@ test('--host-whitelist restricts host names', async () => {
   expect(await statusFor('db.example:2379', 'http://db.example:2379')).toBe(200)
   expect(await statusFor('localhost')).toBe(200)
   expect(await statusFor('site.example')).toBe(421)
+})
+
+test('pages work under advertised and listed names, and are told how to allow others', async () => {
+  const server = await serve(
+    '--advertise-client-urls=http://DB-1.example:2379',
+    '--host-whitelist=*,Proxy.example',
+  )
+  const putFrom = (host: string) =>
+    server.post('/v3/kv/put', put, { host, origin: `http://${host}` })
+  expect((await putFrom('db-1.example:32379')).status).toBe(200)
+  expect((await putFrom('proxy.example')).status).toBe(200)
+  expect(await putFrom('a.db-1.example')).toMatchObject({
+    status: 403,
+    text: expect.stringContaining("--host-whitelist '*,a.db-1.example'"),
+  })
+  const upgrade = { connection: 'upgrade', upgrade: 'websocket' }
+  const upgradeFrom = (host: string) =>
+    server.get('/v3/watch', { ...upgrade, host, origin: `http://${host}` })
+  // This handshake has no key, so 400 means that it passed the access rules.
+  expect((await upgradeFrom('db-1.example')).status).toBe(400)
+  expect((await upgradeFrom('site.example')).status).toBe(403)
+})
+
+test('--host-whitelist lets probes and scrapes through', async () => {
+  const server = await serve(
+    '--host-whitelist=db.example',
+    '--listen-metrics-urls=http://127.0.0.1:0',
+  )
+  const headers = { host: 'other.example' }
+  for (const path of ['/health?serializable=true', '/livez', '/readyz/data_corruption']) {
+    expect((await server.get(path, headers)).status).toBe(200)
+  }
+  expect((await server.get('/metrics')).status).toBe(200)
+  expect((await server.get('/metrics', headers)).status).toBe(421)
+  expect((await server.get('/debug/vars')).status).toBe(421)
+  const port = Number(new URL(server.member.metricsUrls[0] ?? '').port)
+  expect((await ask(port, { path: '/metrics', headers }, '')).status).toBe(200)
 })

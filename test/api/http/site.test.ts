@@ -6,7 +6,7 @@ import { type Line, recordingLogger } from '../../support/recording-logger.js'
 test('an error after the response has started is logged and aborts only that exchange', async () => {
   const lines: Line[] = []
   const options = {
-    access: { origins: new Set(), hosts: new Set(['*']) },
+    access: { origins: new Set(), hosts: new Set(['*']), ownNames: new Set() },
     member: { serveStatus: async () => false },
     logger: recordingLogger(lines),
   } as unknown as SiteOptions

@@ -35,6 +35,7 @@ export function adminRoutes(options: AdminOptions): Route[] {
     storeRoute(AdminService.getPrefixSizes, (request, call) =>
       options.store.prefixSizes(request, call),
     ),
+    storeRoute(AdminService.whoAmI, (_request, call) => options.store.auth.whoAmI(call)),
   ]
 }
 

@@ -345,7 +345,7 @@ export const settings = {
   'host-whitelist': serving.setting<readonly string[]>({
     placeholder: '<hosts>',
     description:
-      'Comma-separated host names accepted in HTTP requests without TLS; "*" accepts any, except from browser scripts',
+      'Comma-separated host names accepted in HTTP requests without TLS; "*" accepts any, but the web UI needs a listed or advertised name. Health checks are exempt',
     defaultText: '*',
     isList: true,
     schema: commaList(),
