@@ -27,6 +27,7 @@ const addedFields: Record<string, readonly string[]> = {
   PublishMember: ['apiVersion', 'replacedId', 'version'],
   ReadRequest: ['topicId'],
   ReplicaStatus: ['impaired'],
+  SearchRequest: ['ignoreCase'],
   Stamp: ['glitch'],
   TakenPartRequest: ['introduction'],
   TakenPartResponse: ['introduction'],

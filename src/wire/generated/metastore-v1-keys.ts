@@ -480,7 +480,7 @@ export interface SearchRequest {
   prefix: Buffer
   after: Buffer
   limit: number
-  ignoreCase: boolean
+  ignoreCase?: boolean | undefined
 }
 
 export const SearchRequest: MessageCodec<SearchRequest> = {
@@ -490,7 +490,7 @@ export const SearchRequest: MessageCodec<SearchRequest> = {
     prefix: init.prefix ?? emptyBuffer,
     after: init.after ?? emptyBuffer,
     limit: init.limit ?? 0,
-    ignoreCase: init.ignoreCase ?? false,
+    ignoreCase: init.ignoreCase,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -507,7 +507,7 @@ function readSearchRequest(reader: Reader): SearchRequest {
   let prefix = emptyBuffer
   let after = emptyBuffer
   let limit = 0
-  let ignoreCase = false
+  let ignoreCase: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -540,7 +540,7 @@ function readSearchRequest(reader: Reader): SearchRequest {
 }
 
 function writeSearchRequest(message: SearchRequest, writer: Writer): void {
-  if (message.ignoreCase) writer.bool(40, message.ignoreCase)
+  if (message.ignoreCase !== undefined) writer.bool(40, message.ignoreCase)
   if (message.limit !== 0) writer.int64(32, message.limit)
   if (message.after.length > 0) writer.bytes(26, message.after)
   if (message.prefix.length > 0) writer.bytes(18, message.prefix)

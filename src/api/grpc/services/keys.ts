@@ -109,7 +109,7 @@ async function search(
   request: SearchRequest,
   options: CallOptions,
 ): Promise<SearchResponse> {
-  const matches = textMatcher(request.text, request.ignoreCase)
+  const matches = textMatcher(request.text, request.ignoreCase === true)
   const limit = limitOf(request)
   const range = prefixRange(toByteString(request.prefix))
   const isFurther = Buffer.compare(request.after, range.key) >= 0
