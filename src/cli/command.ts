@@ -1,9 +1,9 @@
 import { hasCode, messageOf } from '../base/errors/errors.js'
 import { readConfigText } from '../member/configuration/index.js'
+import { loadHandler } from './handlers.js'
 import { drained, printProblem } from './output/printing.js'
-import type { Subcommand } from './parsing/command-definition.js'
 import { type Invocation, readInvocation } from './parsing/command-line.js'
-import { definitionsOf } from './parsing/subcommands.js'
+import type { Subcommand } from './parsing/subcommands.js'
 import type { CommandProcess } from './serve/serve.js'
 
 const exitCodes = { ok: 0, failed: 1, misconfigured: 2 } as const
@@ -37,16 +37,11 @@ export async function runCommand(process: CommandProcess): Promise<number> {
 }
 
 async function runSubcommand(command: Subcommand, process: CommandProcess): Promise<number> {
-  if (command.path[0] === 'healthcheck') {
-    return (await import('./commands/health-check.js')).runHealthCheck(command, process)
-  }
-  const definitions = definitionsOf(command.path)
-  const run = await definitions.findLast(({ load }) => load !== undefined)?.load?.()
-  if (run === undefined) throw new Error(`${command.path.join(' ')} has no handler`)
+  for (const warning of command.warnings) printProblem(process.stderr, warning)
+  const run = await loadHandler(command.name)
   const { completeConnection, withAdvice } = await import('./commands/connection-setup.js')
-  const options = definitions.at(-1)?.flags ?? []
   try {
-    return (await run(await completeConnection(command, options, process), process)) ?? exitCodes.ok
+    return (await run(await completeConnection(command, process), process)) ?? exitCodes.ok
   } catch (error) {
     throw withAdvice(error, command)
   }

@@ -100,6 +100,17 @@ test('lists periods and gaps, with points that can be read as printed', async ()
   ])
 })
 
+test('a dry run of a restore records no point for the other members', async () => {
+  const { run, url } = await start()
+  const files = () => readdir(join(url, '..'), { recursive: true })
+  const before = await files()
+  const cluster = '--initial-cluster default=http://localhost:2380,b=http://127.0.0.1:2'
+  const line = `snapshot restore --from URL --data-dir ${url}-data ${cluster} --dry-run`
+  expect((await run(line)).out).toContain('up to revision 7 ')
+  expect((await run(`${line} --to 3`)).out).toContain('up to revision 3 ')
+  expect(await files()).toEqual(before)
+})
+
 test('--verify reports every problem', async () => {
   const { run, url, segments, bases } = await start()
   const plain = join(url, snapshotName(timeOf(9)))

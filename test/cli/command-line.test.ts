@@ -3,11 +3,11 @@ import { counted } from '../../src/cli/output/printing.js'
 import { allCommands, commandTree } from '../../src/cli/parsing/command-line.js'
 import { invoke, rejection } from '../member/configuration/invoke.js'
 
-test.each<[string, string, string[], Record<string, string>]>([
+test.each<[string, string, string[], object]>([
   ['topic create t --partitions 3', 'topic create', ['t'], { partitions: '3' }],
   ['topic --partitions=3 create t', 'topic create', ['t'], { partitions: '3' }],
-  ['topic create --dry-run t', 'topic create', ['t'], { 'dry-run': 'true' }],
-  ['topic list --partition 1 --partition 2', 'topic list', [], { partition: '2' }],
+  ['topic create --dry-run t', 'topic create', ['t'], { 'dry-run': true }],
+  ['topic read t --partition 1 --partition 2', 'topic read', ['t'], { partition: '2' }],
   ['topic append t -- -name --help --', 'topic append', ['t', '-name', '--help', '--'], {}],
   ['topic -- append t -x', 'topic append', ['t', '-x'], {}],
   ['topic append t - list', 'topic append', ['t', '-', 'list'], {}],
@@ -24,17 +24,15 @@ test.each<[string, string, string[], Record<string, string>]>([
   ['--password -name get k', 'get', ['k'], { password: '-name' }],
   ['--debug -d x get k', 'get', ['k'], { debug: 'true', 'discovery-srv': 'x' }],
   ['--max-request-bytes 9 get k', 'get', ['k'], { 'max-request-bytes': '9' }],
-  ['--json status', 'status', [], { json: 'true' }],
+  ['--json status', 'status', [], { json: true }],
   ['--endpoints e topic list', 'topic list', [], { endpoints: 'e' }],
   ['get --insecure-transport k', 'get', ['k'], { 'insecure-transport': 'true' }],
   ['put k -- --insecure-transport', 'put', ['k', '--insecure-transport'], {}],
-])('parses %s', (line, path, operands, flags) => {
-  expect(invoke({ words: line.split(' ') })).toEqual({
-    kind: 'subcommand',
-    path: path.split(' '),
-    operands,
-    flags: new Map(Object.entries(flags)),
-  })
+])('parses %s', (line, name, operands, given) => {
+  const { flags, ...command } = invoke({ words: line.split(' ') })
+  expect(command).toEqual({ kind: 'subcommand', name, operands, warnings: [] })
+  const present = Object.entries(flags).filter(([, value]) => value === true || value?.length > 0)
+  expect(Object.fromEntries(present)).toEqual(given)
 })
 
 test.each([
@@ -108,7 +106,9 @@ test('help lists every command on one screen', () => {
   expect(lines.length).toBeLessThanOrEqual(24)
   expect(lines.filter((line) => line.length > 80)).toEqual([])
   const names = commandTree().commands.map((each) => each.name())
-  expect(lines.slice(1, 1 + names.length).map((line) => line.trim().split(' ')[0])).toEqual(names)
+  expect(
+    lines.filter((line) => line.startsWith(' ')).flatMap((line) => line.trim().split(', ')),
+  ).toEqual(names)
 })
 
 test("a group's help has each meaning of a flag", () => {

@@ -4,7 +4,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
 import { ClientFlags } from '../../src/cli/commands/client-flags.js'
 import { completeConnection } from '../../src/cli/commands/connection-setup.js'
-import { clientFlags } from '../../src/cli/parsing/command-definition.js'
 import { connect, connectStore } from '../../src/client/index.js'
 import type { Metastore } from '../../src/index.js'
 import {
@@ -13,6 +12,7 @@ import {
   PutRequest,
   RequestOp,
 } from '../../src/wire/index.js'
+import { invoke } from '../member/configuration/invoke.js'
 import { createMetastore } from '../support/embedded-server.js'
 
 let server: Metastore
@@ -142,20 +142,19 @@ test('a denied transaction names its first keys', async () => {
 
 test('endpoints are spelled as in etcdctl', () => {
   const env = { ETCDCTL_ENDPOINTS: '"a:1", :2,unix://s', ETCDCTL_INSECURE_TRANSPORT: '0' }
-  expect(new ClientFlags(new Map(), env).endpoints()).toEqual(['a:1', 'localhost:2', 'unixs://s'])
+  expect(new ClientFlags({}, env).endpoints()).toEqual(['a:1', 'localhost:2', 'unixs://s'])
 })
 
 test('--discovery-srv takes the endpoints from SRV records', async () => {
-  const flags = new Map(Object.entries({ 'discovery-srv': 'x.test', 'discovery-srv-name': 'n' }))
-  const command = { kind: 'subcommand', path: ['get'], operands: [], flags } as const
+  const command = invoke({ words: ['get', 'k', '-d', 'x.test', '--discovery-srv-name', 'n'] })
   const complete = (known: string) =>
-    completeConnection(command, clientFlags, { env: {} } as never, {
+    completeConnection(command, { env: {} } as never, {
       servicesOf: async (name) => {
         if (name !== known) throw new Error('no such name')
         return [{ host: 'a.x.test', port: 1 }]
       },
     })
   const found = await complete('_etcd-client-ssl-n._tcp.x.test')
-  expect(found.flags.get('endpoints')).toBe('https://a.x.test:1')
+  expect(found.flags.endpoints).toBe('https://a.x.test:1')
   await expect(complete('')).rejects.toThrow('found no SRV records for "x.test"')
 })

@@ -130,26 +130,29 @@ test('rollback changes nothing without a yes, or after a change since the previe
   expect(await values()).toBe('a/new 1 a/port 82')
 })
 
-test('--key selects one key, and a prefix that is itself a key gets a warning', async () => {
-  const { run, json, values, endpoints } = await start()
-  await run('put a/port-2 90')
-  for (const words of ['diff a/port --since 3', 'rollback a/port --to 4 --dry-run']) {
-    expect((await run(words)).err).toMatch(/warning: .* 1 other changed key; .* --key a\/port\n$/)
-  }
-  for (const words of ['diff a/por --since 3', 'diff a/new --since 3', 'diff a/ --since 3']) {
-    expect((await run(words)).err).toBe('')
-  }
-  expect(await json('diff --key a/port --since 3')).toMatchObject([{ after: { value: '81' } }])
-  const undo = `rollback --key a/port --to 7 --endpoints ${endpoints}`
-  expect(await run('rollback --key a/port --to 3 --yes')).toEqual({
-    code: 0,
-    out: expect.stringContaining(`To undo: metastore ${undo}\n`),
-    err: '',
-  })
-  expect(await values()).toBe('a/new 1 a/port 80 a/port-2 90')
-  await runWords(`${undo} --yes`.split(' '))
-  expect(await values()).toBe('a/new 1 a/port 81 a/port-2 90')
-})
+test.each(['a/port --exact', '--key a/port'])(
+  '%s selects one key, unlike a prefix',
+  async (key) => {
+    const { run, json, values, endpoints } = await start()
+    await run('put a/port-2 90')
+    for (const words of ['diff a/port --since 3', 'rollback a/port --to 4 --dry-run']) {
+      expect((await run(words)).err).toMatch(/warning: .* 1 other changed key; .* add --exact\n$/)
+    }
+    for (const words of ['diff a/por --since 3', 'diff a/new --since 3', 'diff a/ --since 3']) {
+      expect((await run(words)).err).toBe('')
+    }
+    expect(await json(`diff ${key} --since 3`)).toMatchObject([{ after: { value: '81' } }])
+    const undo = `rollback ${key} --to 7 --endpoints ${endpoints}`
+    expect(await run(`rollback ${key} --to 3 --yes`)).toEqual({
+      code: 0,
+      out: expect.stringContaining(`To undo: metastore ${undo}\n`),
+      err: '',
+    })
+    expect(await values()).toBe('a/new 1 a/port 80 a/port-2 90')
+    await runWords(`${undo} --yes`.split(' '))
+    expect(await values()).toBe('a/new 1 a/port 81 a/port-2 90')
+  },
+)
 
 const file = fileURLToPath(import.meta.url)
 
@@ -158,10 +161,11 @@ test.each([
   [['--key', 'a/b', '--key', file], 'a/b', file],
   [['--key', file, '--key', 'a/b'], 'a/b', file],
   [['--key', 'a/b'], 'a/b', undefined],
+  [[file, '--exact', '--key', 'missing.pem'], file, 'missing.pem'],
 ])('--key can still name the TLS private key (%#)', (words, name, privateKey) => {
   const sources = { words: ['diff', ...words], environment: {} }
   const scope = scopeOf(readInvocation(sources as never) as never)
-  expect([scope.name, scope.connection.flags.get('key')]).toEqual([name, privateKey])
+  expect([scope.name, scope.connection.flags.key.at(-1)]).toEqual([name, privateKey])
 })
 
 test('rollback warns if nothing existed at the target', async () => {
@@ -278,6 +282,8 @@ test.each([
   ['export a --at soon', '--at: invalid time'],
   ['history a --author=', '--author: must not be empty'],
   ['diff --since 5', 'missing prefix'],
+  ['rollback --exact --key a/1 --to 5', 'missing key'],
+  ['rollback a/ --exact --prefix --to 5', 'cannot be combined'],
   ['rollback --key= --to 5 --yes', 'missing key'],
   ['rollback --key a/1 --key a/2 --to 5', 'only one key'],
   ['diff a', 'diff: missing --since'],

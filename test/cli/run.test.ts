@@ -3,7 +3,6 @@ import { buildEnvironment, layersOf } from '../../src/cli/commands/run/environme
 import { Supervisor } from '../../src/cli/commands/run/supervisor.js'
 import { loadsCode } from '../../src/cli/commands/run/unsafe-variables.js'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
-import { valuesOf } from '../../src/cli/parsing/repeatable-flags.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 const parse = (words) => readInvocation({ words, environment: {}, readFile: () => '' })
@@ -12,7 +11,7 @@ test('arguments after -- are untouched, and flags repeat', () => {
   const program = ['app', '-name', 'x', '--debug', '-d', '--help', '--', '--prefix', '', '-h']
   const command = parse(['run', '--prefix', '', '--prefix=a,b/', '--', ...program])
   expect(command.operands).toEqual(program)
-  expect(valuesOf(command, 'prefix')).toEqual(['', 'a,b/'])
+  expect(command.flags.prefix).toEqual(['', 'a,b/'])
   for (const words of [
     ['app', '--debug'],
     ['app', '--', 'x'],

@@ -50,6 +50,7 @@ test('reads past a lost partition, and accepts a loss', async () => {
   const remedy = 'metastore topic accept-loss orders --partition 0\n'
   expect((await run('read orders --partition 0')).problems).toContain(remedy)
   expect((await run('describe orders')).out).toContain(remedy)
+  expect((await run('accept-loss orders --partition 1 --dry-run')).out).toMatch(/^would accept/)
   expect((await run('accept-loss orders --partition 1')).out).toMatch(
     /^accepted data loss .*\n {2}lost on a: .*partitions.*\n {2}no records survive\n/,
   )

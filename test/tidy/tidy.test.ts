@@ -97,6 +97,7 @@ const mayImport: Record<string, readonly string[]> = {
     'transfer',
     'transfer/keys',
     'topics/backup',
+    'topics/controller',
     'client',
     'net/dns',
     'wire',

@@ -1,13 +1,14 @@
-import { snapshotDateMs } from '../../archive/format/index.js'
+import { readCatalogue, snapshotDateMs } from '../../archive/format/index.js'
 import { endNotice, timeAfterEnd } from '../../archive/replay/index.js'
 import { openTarget, type Target } from '../../archive/target/index.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RestoredArchive, restoreFromArchive } from '../../member/backup/restore-archive.js'
+import { planWithin } from '../../member/backup/restore-point.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
-import type { Subcommand } from '../parsing/command-definition.js'
 import { pointOf } from '../parsing/request-flags.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { archivePointOf } from './archive/open-archive.js'
 import { stopSignal } from './client-flags.js'
@@ -19,21 +20,21 @@ const dateOf = (timeMs: number) => new Date(timeMs).toISOString()
 
 /** Runs `metastore snapshot restore --from`. */
 export async function restoreArchive(
-  command: Subcommand,
+  command: Subcommand<'snapshot restore'>,
   request: RestoreRequest,
   process: CommandProcess,
 ): Promise<RestoreReport> {
   const { flags } = command
   const point = archivePointOf(pointOf(command, 'to'))
-  const text = flags.get('to') ?? ''
-  const target = await openTarget(flags.get('from') ?? '')
+  const text = flags.to ?? ''
+  const target = await openTarget(flags.from ?? '')
   try {
     const restored = await restoreFromArchive({
       ...request,
       target,
       point,
       relativeText: point.kind === 'time' && isRelative(text, point.timeMs) ? text : undefined,
-      timeline: flags.get('timeline'),
+      timeline: flags.timeline,
       signal: stopSignal(process),
       onProgress: (step, done, total) => request.progress.showBar(step, done, total),
     })
@@ -42,6 +43,21 @@ export async function restoreArchive(
       warnings.push(`another restore of this member may reuse this point: ${messageOf(error)}`)
     })
     return { ...restored, ...describe(restored, target), warnings }
+  } finally {
+    target.close()
+  }
+}
+
+/** Returns where a replay would stop at the latest, without recording a point for other members. */
+export async function plannedEnd(
+  command: Subcommand<'snapshot restore'>,
+): Promise<{ readonly revision: number }> {
+  const { from = '', timeline } = command.flags
+  const point = archivePointOf(pointOf(command, 'to'))
+  const target = await openTarget(from)
+  try {
+    const { through } = planWithin(await readCatalogue(target), { target, point, timeline })
+    return point.kind === 'revision' ? point : through
   } finally {
     target.close()
   }

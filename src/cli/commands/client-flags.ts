@@ -9,14 +9,15 @@ import {
   type StoreOptions,
 } from '../../client/index.js'
 import { parseGoDuration } from '../../member/configuration/index.js'
-import type { Subcommand } from '../parsing/command-definition.js'
+import type { clientFlags, ParsedCommand } from '../parsing/command-definition.js'
+import { type FlagValue, type FlagValues, isGiven } from '../parsing/flag.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { stopSignals } from '../stop-signals.js'
 
 /** Longer timeouts are cut to 24 days, which Node's timers can hold. */
 const maxTimeoutMs = 24 * 24 * 60 * 60 * 1000
 
-const pemFlags = ['cacert', 'cert', 'key']
+const pemFlags = ['cacert', 'cert', 'key'] as const
 
 const positiveDuration = 'a positive duration, such as 5s or 500ms'
 const booleanText = /^(1|t|true|0|f|false)$/i
@@ -32,12 +33,19 @@ const variableRules: Readonly<Record<string, (text: string) => boolean>> = {
   'insecure-transport': (text) => booleanText.test(text),
 }
 
-/** The flags of a command that talks to servers. */
-export class ClientFlags {
-  readonly #values: ReadonlyMap<string, string>
+type ClientFlagName = keyof FlagValues<typeof clientFlags>
+/** `mirror` has a set of connection flags for each cluster. */
+type Side = '' | 'from-' | 'to-'
+const endpointFlags = { '': 'endpoints', 'from-': 'from', 'to-': 'to' } as const
+type EndpointFlag = (typeof endpointFlags)[Side]
+type ConnectionFlag = `${Side}${ClientFlagName}` | EndpointFlag
+
+/** Reads the connection flags, and a command's `Own` flags, together with their variables. */
+export class ClientFlags<Own extends string = never> {
+  readonly #values: Readonly<Record<string, FlagValue>>
   readonly #env: CommandProcess['env']
 
-  constructor(values: ReadonlyMap<string, string>, env: CommandProcess['env']) {
+  constructor(values: Readonly<Record<Own, FlagValue>>, env: CommandProcess['env']) {
     this.#values = values
     this.#env = env
   }
@@ -46,14 +54,14 @@ export class ClientFlags {
    * Returns the flag's value, falling back to etcdctl's environment variable, such as
    * `ETCDCTL_USER`. An empty variable is treated as unset.
    */
-  get(name: string): string | undefined {
-    if (this.has(name)) return this.#values.get(name)
+  get(name: Own | ConnectionFlag): string | undefined {
+    if (this.has(name)) return String([this.#values[name]].flat().at(-1))
     const text = this.#env[variableOf(name)]
     return !text || variableRules[name]?.(text) === false ? undefined : text
   }
 
   /** Returns a warning if the flag's variable is ignored. A zero timeout plainly means none. */
-  variableWarning(name: string): string | undefined {
+  variableWarning(name: Own | ConnectionFlag): string | undefined {
     const text = this.#env[variableOf(name)]
     if (!text || this.get(name) !== undefined) return undefined
     if (name === 'command-timeout' && parseGoDuration(text) === 0) return undefined
@@ -66,7 +74,7 @@ export class ClientFlags {
    * that is not positive sets no limit of its own.
    * @throws MetastoreError `configuration-invalid`
    */
-  duration(name: string): number | undefined {
+  duration(name: Own | ConnectionFlag): number | undefined {
     const text = this.get(name)
     if (text === undefined) return undefined
     const durationMs = parseGoDuration(text)
@@ -77,18 +85,18 @@ export class ClientFlags {
     throw this.#invalid(name, positiveDuration)
   }
 
-  has(name: string): boolean {
-    return this.#values.has(name)
+  has(name: Own | ConnectionFlag): boolean {
+    return isGiven(this.#values[name])
   }
 
-  endpoints(name = 'endpoints'): string[] {
+  endpoints(name: EndpointFlag = 'endpoints'): string[] {
     const endpoints = (this.get(name) ?? '127.0.0.1:2379').split(',').map(fromEtcdctlEndpoint)
     const usesTls = this.#wantsTls(name === 'endpoints' ? '' : `${name}-`, endpoints)
     return usesTls ? endpoints.map((each) => each.replace(/^unix:/, 'unixs:')) : endpoints
   }
 
   /** @throws MetastoreError `configuration-invalid` if a file cannot be read */
-  connectOptions(prefix = ''): StoreOptions {
+  connectOptions(prefix: Side = ''): StoreOptions {
     const [ca, cert, key] = pemFlags.map((name) => this.#pem(`${prefix}${name}`))
     const timeoutMs = this.duration(`${prefix}command-timeout`)
     const dialTimeoutMs =
@@ -100,19 +108,19 @@ export class ClientFlags {
       ...(timeoutMs !== undefined && { timeoutMs }),
       ...(dialTimeoutMs !== undefined && { dialTimeoutMs }),
       ...this.#credentials(prefix),
-      ...(this.#wantsTls(prefix, this.endpoints(prefix.slice(0, -1) || 'endpoints')) && {
+      ...(this.#wantsTls(prefix, this.endpoints(endpointFlags[prefix])) && {
         tls: { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }), insecureSkipVerify },
       }),
     }
   }
 
   /** Whether the user is only a name, and no password is given. */
-  lacksPassword(prefix: string): boolean {
+  lacksPassword(prefix: Side): boolean {
     const user = this.get(`${prefix}user`)
     return !!user && !user.includes(':') && this.get(`${prefix}password`) === undefined
   }
 
-  #credentials(prefix: string): StoreOptions {
+  #credentials(prefix: Side): StoreOptions {
     if (this.lacksPassword(prefix)) {
       throw configurationError(
         `--${prefix}user: missing password; pass --${prefix}user NAME:PASSWORD or --${prefix}password, ` +
@@ -136,7 +144,7 @@ export class ClientFlags {
   }
 
   /** As in etcdctl, an explicit http:// overrides the TLS flags. */
-  #wantsTls(prefix: string, endpoints: readonly string[]): boolean {
+  #wantsTls(prefix: Side, endpoints: readonly string[]): boolean {
     const isPlain = (endpoint: string) => endpoint.startsWith('http://')
     const skipsVerify = this.boolean(`${prefix}insecure-skip-tls-verify`) === true
     const isSecure = this.boolean(`${prefix}insecure-transport`) === false
@@ -148,19 +156,19 @@ export class ClientFlags {
   }
 
   /** @throws MetastoreError `configuration-invalid` */
-  boolean(name: string): boolean | undefined {
+  boolean(name: Own | ConnectionFlag): boolean | undefined {
     const text = this.get(name)
     if (text === undefined) return undefined
     if (booleanText.test(text)) return /^[1t]/i.test(text)
     throw this.#invalid(name, 'true or false')
   }
 
-  #invalid(name: string, expected: string): MetastoreError {
+  #invalid(name: Own | ConnectionFlag, expected: string): MetastoreError {
     const origin = this.has(name) ? `--${name}` : variableOf(name)
     return configurationError(`${origin}: must be ${expected}, not ${quote(this.get(name) ?? '')}`)
   }
 
-  #pem(name: string): Buffer | undefined {
+  #pem(name: Own | ConnectionFlag): Buffer | undefined {
     const file = this.get(name)
     try {
       return file === undefined ? undefined : readFileSync(file)
@@ -191,7 +199,7 @@ export function withoutCredentials(env: CommandProcess['env']): CommandProcess['
 
 /** Connects as the command's flags say, and keeps the process alive until `work` is done. */
 export function withStore<T>(
-  command: Subcommand,
+  command: ParsedCommand<Readonly<Record<ClientFlagName, FlagValue>>>,
   process: CommandProcess,
   work: (store: RemoteStore, flags: ClientFlags) => Promise<T>,
   defaultTimeoutMs?: number,

@@ -1,7 +1,6 @@
 // Completes a command's connection flags from DNS or the terminal, and says which ones are missing.
 
 import { createInterface } from 'node:readline'
-import type { Option } from 'commander'
 import { endpointOf } from '../../base/address.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
@@ -9,7 +8,9 @@ import { systemClock } from '../../base/time/clock.js'
 import { lacksCredentials, startAdvice } from '../../client/index.js'
 import { NameResolver } from '../../net/dns/index.js'
 import { printProblem } from '../output/printing.js'
-import { clientFlags, type Subcommand } from '../parsing/command-definition.js'
+import { clientFlags } from '../parsing/command-definition.js'
+import { type FlagValue, isGiven } from '../parsing/flag.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags } from './client-flags.js'
 
@@ -18,40 +19,39 @@ type ServiceResolver = Pick<NameResolver, 'servicesOf'>
 /** Returns the command with discovered endpoints and typed passwords added to its flags. */
 export async function completeConnection(
   command: Subcommand,
-  options: readonly Option[],
   process: CommandProcess,
   resolver: ServiceResolver = new NameResolver(systemClock),
 ): Promise<Subcommand> {
-  const takes = (name: string) => options.some((option) => option.name() === name)
-  if (command.path[0] === 'export' && command.flags.has('from')) {
-    const given = clientFlags.find((option) => command.flags.has(option.name()))
+  const takes = (name: string) => name in command.flags
+  if (command.name === 'export' && command.flags.from !== undefined) {
+    const given = clientFlags.find((option) => isGiven(command.flags[option.name()]))
     if (given === undefined) return command
     throw configurationError(`--${given.name()} cannot be used with --from, which needs no cluster`)
   }
-  const values = new Map(command.flags)
+  const values: Record<string, FlagValue> = { ...command.flags }
   const flags = new ClientFlags(values, process.env)
-  for (const name of new Set(options.map((option) => option.name()))) {
+  for (const name of Object.keys(values)) {
     const warning = flags.variableWarning(name)
     if (warning !== undefined) printProblem(process.stderr, warning)
   }
   const domain = flags.get('discovery-srv')
   const isOverridden = !flags.has('discovery-srv') && flags.get('endpoints') !== undefined
   if (takes('endpoints') && domain && !isOverridden) {
-    values.set('endpoints', (await discover(domain, flags, resolver)).join())
+    values.endpoints = (await discover(domain, flags, resolver)).join()
   }
-  for (const prefix of ['', 'from-', 'to-']) {
+  for (const prefix of ['', 'from-', 'to-'] as const) {
     if (takes(`${prefix}user`) && flags.lacksPassword(prefix) && process.stdin?.isTTY) {
       const prompt = `Password for ${quote(flags.get(`${prefix}user`) ?? '')}: `
-      values.set(`${prefix}password`, await askPassword(prompt, process))
+      values[`${prefix}password`] = await askPassword(prompt, process)
     }
   }
-  return { ...command, flags: values }
+  return { ...command, flags: values } as Subcommand
 }
 
 /** Adds a line on what to do if credentials are missing or no server is running. */
-export function withAdvice(error: unknown, { path }: Subcommand): unknown {
+export function withAdvice(error: unknown, { name }: Subcommand): unknown {
   if (!(error instanceof MetastoreError)) return error
-  const advice = adviceOn(error.message, path[0] === 'mirror')
+  const advice = adviceOn(error.message, name === 'mirror')
   if (advice === undefined) return error
   return new MetastoreError(error.code, `${error.message}\n${advice}`, { cause: error })
 }

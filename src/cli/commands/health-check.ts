@@ -12,8 +12,8 @@ import {
   readConfigText,
 } from '../../member/configuration/index.js'
 import { printLine, printProblem } from '../output/printing.js'
-import type { Subcommand } from '../parsing/command-definition.js'
 import { readInvocation } from '../parsing/command-line.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags } from './client-flags.js'
 import { findMemberProcesses, type MemberProcess } from './member-processes.js'
@@ -39,11 +39,11 @@ interface Probe {
 
 /** Runs `metastore healthcheck`. Every failure is exit code 1, because Docker reserves 2. */
 export async function runHealthCheck(
-  { flags }: Subcommand,
+  { flags }: Subcommand<'healthcheck'>,
   { argv, env, stdout, stderr }: CommandProcess,
 ): Promise<number> {
   try {
-    const member = chooseMember(findMemberProcesses(argv[1] ?? ''), flags.get('pid'))
+    const member = chooseMember(findMemberProcesses(argv[1] ?? ''), flags.pid)
     const given = new ClientFlags(flags, env)
     const [cert, key] = [given.get('cert'), given.get('key')]
     const identity = cert && key ? { cert: resolve(cert), key: resolve(key) } : undefined
@@ -52,7 +52,7 @@ export async function runHealthCheck(
     const invocation = readInvocation({ ...member, readFile: readConfigText })
     if (invocation.kind !== 'serve') throw new Error(`process ${member.pid} is not a member`)
     const url = await requireReady(invocation.configuration, identity)
-    printLine(stdout, flags.has('json') ? JSON.stringify({ url, ready: true }) : `${url} is ready`)
+    printLine(stdout, flags.json ? JSON.stringify({ url, ready: true }) : `${url} is ready`)
     return 0
   } catch (error) {
     printProblem(stderr, messageOf(error))

@@ -3,9 +3,9 @@ import { configurationError } from '../../base/errors/errors.js'
 import type { PointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, readPages, Watch } from '../../client/index.js'
 import { EventType, type KeyValue, type RangeRequest } from '../../wire/index.js'
+import { printPreview } from '../output/dry-run.js'
 import { jsonOf, KeyOutput } from '../output/key-output.js'
-import { drained, printLine, printProblem } from '../output/printing.js'
-import type { Subcommand } from '../parsing/command-definition.js'
+import { counted, drained, printLine, printProblem } from '../output/printing.js'
 import {
   countOf,
   pointOf,
@@ -14,6 +14,7 @@ import {
   revisionOf,
   selectionOf,
 } from '../parsing/request-flags.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { stopSignal, withStore } from './client-flags.js'
 
@@ -23,14 +24,14 @@ const notFoundExitCode = 3
 const maxInputBytes = 64 * 1024 * 1024
 
 /** Runs `metastore get`. */
-export async function runGet(command: Subcommand, process: CommandProcess): Promise<number> {
+export async function runGet(command: Subcommand<'get'>, process: CommandProcess): Promise<number> {
   const { flags } = command
-  const keysOnly = flags.has('keys-only')
-  const valuesOnly = flags.has('print-value-only')
-  if (valuesOnly && (keysOnly || flags.has('json'))) {
+  const keysOnly = flags['keys-only']
+  const valuesOnly = flags['print-value-only']
+  if (valuesOnly && (keysOnly || flags.json)) {
     throw configurationError('--print-value-only: cannot be combined with --keys-only or --json')
   }
-  if (flags.has('prefix')) {
+  if (flags.prefix) {
     await printPrefix(command, process, keysOnly)
     return 0
   }
@@ -45,7 +46,7 @@ export async function runGet(command: Subcommand, process: CommandProcess): Prom
     return notFoundExitCode
   }
   const output = new KeyOutput(process.stdout)
-  if (flags.has('json')) output.line(JSON.stringify(jsonOf(found, !keysOnly)))
+  if (flags.json) output.line(JSON.stringify(jsonOf(found, !keysOnly)))
   else if (keysOnly) output.line(found.key)
   else if (valuesOnly) output.line(found.value)
   else output.soleValue(found.value)
@@ -55,44 +56,58 @@ export async function runGet(command: Subcommand, process: CommandProcess): Prom
 }
 
 /** Runs `metastore ls`. */
-export function runList(command: Subcommand, process: CommandProcess): Promise<void> {
+export function runList(command: Subcommand<'ls'>, process: CommandProcess): Promise<void> {
   return printPrefix(command, process, true)
 }
 
 /** Runs `metastore put`. */
-export async function runPut(command: Subcommand, process: CommandProcess): Promise<void> {
+export async function runPut(command: Subcommand<'put'>, process: CommandProcess): Promise<void> {
   const [key = '', text] = command.operands
   const reason = reasonOf(command)
-  const { header } = await withStore(command, process, async (store) => {
+  await withStore(command, process, async (store) => {
     const value = text === undefined ? await readValue(process) : Buffer.from(text)
-    return store.put({ key: Buffer.from(key), value }, { reason })
+    if (command.flags['dry-run']) {
+      const { count } = await store.range({ key: Buffer.from(key), countOnly: true })
+      const action = `${count > 0 ? 'overwrite' : 'create'} ${quote(key)} with ${counted(value.length, 'byte')}`
+      return printPreview({ action, fields: { exists: count > 0 } }, command, process)
+    }
+    const { header } = await store.put({ key: Buffer.from(key), value }, { reason })
+    const json = JSON.stringify({ revision: header?.revision })
+    printLine(process.stdout, command.flags.json ? json : 'OK')
+    await drained(process.stdout)
   })
-  const json = JSON.stringify({ revision: header?.revision })
-  printLine(process.stdout, command.flags.has('json') ? json : 'OK')
-  await drained(process.stdout)
 }
 
 /** Runs `metastore del`. */
-export async function runDelete(command: Subcommand, process: CommandProcess): Promise<void> {
+export async function runDelete(
+  command: Subcommand<'del'>,
+  process: CommandProcess,
+): Promise<void> {
   const { flags, operands } = command
   const selection = selectionOf(command)
   const reason = reasonOf(command)
   // An empty prefix is usually an unset shell variable.
-  if (operands[0] === '' && !flags.has('all')) {
+  if (operands[0] === '' && !flags.all) {
     throw configurationError('del: an empty prefix deletes every key; add --all to confirm')
+  }
+  if (flags['dry-run']) {
+    const request = { ...selection, countOnly: true }
+    const { count } = await withStore(command, process, (store) => store.range(request))
+    const action = `delete ${counted(count, 'key')}`
+    return printPreview({ action, fields: { deleted: count } }, command, process)
   }
   const { deleted, header } = await withStore(command, process, (store) =>
     store.deleteRange(selection, { reason }),
   )
   const json = JSON.stringify({ deleted, revision: header?.revision })
-  printLine(process.stdout, flags.has('json') ? json : String(deleted))
+  printLine(process.stdout, flags.json ? json : String(deleted))
   await drained(process.stdout)
 }
 
 /** Runs `metastore watch` until interrupted. */
-export function runWatch(command: Subcommand, process: CommandProcess): Promise<void> {
+export function runWatch(command: Subcommand<'watch'>, process: CommandProcess): Promise<void> {
   const request = { ...selectionOf(command), startRevision: countOf(command, 'rev') }
-  const isJson = command.flags.has('json')
+  const isJson = command.flags.json
   const output = new KeyOutput(process.stdout)
   return withStore(command, process, async (store) => {
     const signal = stopSignal(process)
@@ -112,15 +127,19 @@ export function runWatch(command: Subcommand, process: CommandProcess): Promise<
 }
 
 /** Prints page by page, so memory does not grow with the prefix. */
-function printPrefix(command: Subcommand, process: CommandProcess, keysOnly: boolean) {
+function printPrefix(
+  command: Subcommand<'get' | 'ls'>,
+  process: CommandProcess,
+  keysOnly: boolean,
+) {
   const { flags } = command
   const output = new KeyOutput(process.stdout)
   const print = (keyValue: KeyValue): void => {
-    if (flags.has('json')) {
+    if (flags.json) {
       output.element(jsonOf(keyValue, !keysOnly))
       return
     }
-    if (!flags.has('print-value-only')) output.line(keyValue.key)
+    if (command.name === 'ls' || !command.flags['print-value-only']) output.line(keyValue.key)
     if (!keysOnly) output.line(keyValue.value)
   }
   return withStore(command, process, async (store) => {
@@ -129,7 +148,7 @@ function printPrefix(command: Subcommand, process: CommandProcess, keysOnly: boo
       output.flush()
       await drained(process.stdout)
     }
-    if (flags.has('json')) output.endArray()
+    if (flags.json) output.endArray()
     output.flush()
     await drained(process.stdout)
   })
@@ -137,7 +156,7 @@ function printPrefix(command: Subcommand, process: CommandProcess, keysOnly: boo
 
 async function* pagesOf(
   store: RemoteStore,
-  command: Subcommand,
+  command: Subcommand<'get' | 'ls'>,
   keysOnly: boolean,
 ): AsyncGenerator<readonly KeyValue[]> {
   let remaining = countOf(command, 'limit') || Number.POSITIVE_INFINITY
@@ -152,8 +171,8 @@ async function* pagesOf(
 }
 
 /** Returns what `--at` or `--rev` selects. */
-function readPointOf(command: Subcommand): PointInTime {
-  if (command.flags.has('at') && command.flags.has('rev')) {
+function readPointOf(command: Subcommand<'get' | 'ls'>): PointInTime {
+  if (command.flags.at !== undefined && command.flags.rev !== undefined) {
     throw configurationError('--at: cannot be combined with --rev')
   }
   return pointOf(command, 'at') ?? { revision: countOf(command, 'rev') }

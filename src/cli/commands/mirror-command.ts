@@ -4,9 +4,10 @@ import { configurationError } from '../../base/errors/errors.js'
 import { systemClock } from '../../base/time/clock.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { connectStore, Mirror, type MirrorProgress } from '../../client/index.js'
+import { type Preview, printPreview } from '../output/dry-run.js'
 import { counted, printLine } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
-import type { Subcommand } from '../parsing/command-definition.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags, stopSignal } from './client-flags.js'
 
@@ -14,7 +15,10 @@ import { ClientFlags, stopSignal } from './client-flags.js'
  * Runs `metastore mirror` until interrupted.
  * @throws MetastoreError with a user-facing message
  */
-export async function runMirror(command: Subcommand, process: CommandProcess): Promise<void> {
+export async function runMirror(
+  command: Subcommand<'mirror'>,
+  process: CommandProcess,
+): Promise<void> {
   const flags = new ClientFlags(command.flags, process.env)
   const from = flags.get('from')
   if (from === undefined) throw configurationError('mirror: --from is required')
@@ -24,23 +28,39 @@ export async function runMirror(command: Subcommand, process: CommandProcess): P
   }
   const source = connectStore(flags.endpoints('from'), flags.connectOptions('from-'))
   const destination = connectStore(flags.endpoints('to'), flags.connectOptions('to-'))
-  const report = new Report(process, flags.has('json'))
+  const isDryRun = command.flags['dry-run']
+  // A dry run's standard output is only its result.
+  const report = new Report(
+    isDryRun ? process.stderr : process.stdout,
+    process.stderr,
+    !isDryRun && command.flags.json,
+  )
   const mirror = new Mirror({
     source,
     destination,
     maxOperations,
     range: prefixRange(toByteString(Buffer.from(flags.get('prefix') ?? ''))),
-    mayOverwrite: flags.has('overwrite'),
+    mayOverwrite: command.flags.overwrite,
     clock: systemClock,
     signal: stopSignal(process),
     onProgress: (progress) => report.show(progress),
   })
+  const work: Promise<Preview | undefined> = isDryRun
+    ? previewOf(mirror)
+    : mirror.run().then(() => undefined)
   // Client sockets do not keep the process alive.
-  await new ProcessRef().during(mirror.run()).finally(() => {
+  const preview = await new ProcessRef().during(work).finally(() => {
     source.close()
     destination.close()
     report.end()
   })
+  if (preview !== undefined) await printPreview(preview, command, process)
+}
+
+async function previewOf(mirror: Mirror): Promise<Preview> {
+  const fields = await mirror.preview()
+  const { added, changed, deleted } = fields
+  return { action: `add ${counted(added, 'key')}, change ${changed} and delete ${deleted}`, fields }
 }
 
 /** Interval between progress lines when the output is not a terminal. */
@@ -48,7 +68,8 @@ const lineIntervalMs = 10_000
 
 /** Reports progress: in place on a terminal, otherwise as periodic lines. */
 class Report {
-  readonly #process: CommandProcess
+  readonly #output: NodeJS.WriteStream
+  readonly #isTerminal: boolean
   readonly #line: ProgressLine
   readonly #isJson: boolean
   #kind: MirrorProgress['kind'] | undefined
@@ -56,10 +77,11 @@ class Report {
   #printed = ''
   #printedAtMs = 0
 
-  constructor(process: CommandProcess, isJson: boolean) {
+  constructor(output: NodeJS.WriteStream, stderr: CommandProcess['stderr'], isJson: boolean) {
     this.#isJson = isJson
-    this.#process = process
-    this.#line = new ProgressLine(process.stderr)
+    this.#output = output
+    this.#isTerminal = stderr.isTTY === true
+    this.#line = new ProgressLine(stderr)
   }
 
   show(progress: MirrorProgress): void {
@@ -67,7 +89,7 @@ class Report {
     const isNews = progress.kind !== this.#kind
     this.#kind = progress.kind
     const isDue = systemClock.nowMs() - this.#printedAtMs >= lineIntervalMs
-    if (isNews || (isDue && (this.#isJson || !this.#process.stderr.isTTY))) this.#print()
+    if (isNews || (isDue && (this.#isJson || !this.#isTerminal))) this.#print()
     this.#line.show(textOf(progress))
   }
 
@@ -78,7 +100,7 @@ class Report {
 
   #print(): void {
     this.#line.clear()
-    if (this.#text !== this.#printed) printLine(this.#process.stdout, this.#text)
+    if (this.#text !== this.#printed) printLine(this.#output, this.#text)
     this.#printed = this.#text
     this.#printedAtMs = systemClock.nowMs()
   }

@@ -5,25 +5,28 @@ import { findRecords } from '../../member/backup/restore-topics.js'
 import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
 import { counted, printLine } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
-import type { Subcommand } from '../parsing/command-definition.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { withSnapshotFiles } from './snapshot-objects.js'
 
 /** Runs `metastore snapshot status`. */
-export async function printStatus(command: Subcommand, process: CommandProcess): Promise<void> {
+export async function printStatus(
+  command: Subcommand<'snapshot status'>,
+  process: CommandProcess,
+): Promise<void> {
   const [path = ''] = command.operands
   const progress = new ProgressLine(process.stderr)
   const status = await withSnapshotFiles(path, progress, (files) =>
     readStatus(path, files, progress),
   ).finally(() => progress.clear())
-  const lines = command.flags.has('json') ? [JSON.stringify(status)] : linesOf(status)
+  const lines = command.flags.json ? [JSON.stringify(status)] : linesOf(status)
   for (const line of lines) printLine(process.stdout, line)
 }
 
 type Status = Awaited<ReturnType<typeof readStatus>>
 
 /** Verifies a snapshot, and returns what `--json` prints. */
-function readStatus(path: string, files: Pick<FileSystem, 'open'>, progress: ProgressLine) {
+export function readStatus(path: string, files: Pick<FileSystem, 'open'>, progress: ProgressLine) {
   return withSnapshot(
     path,
     async (snapshot) => {

@@ -57,6 +57,12 @@ export async function withSnapshotFiles<T>(
   }
 }
 
+/** Whether there is a file at a path, or an object at an S3 URL. */
+export function existsAt(location: string): Promise<boolean> {
+  if (!isS3Url(location)) return files.exists(location)
+  return withObject(location, async (target, name) => (await target.size(name)) !== undefined)
+}
+
 /** The file disappears with the process, however that exits. */
 async function createUnnamedFile(): Promise<FileHandle> {
   const folder = await mkdtemp(join(tmpdir(), 'metastore-'))

@@ -9,53 +9,82 @@ import {
 } from '../../member/configuration/index.js'
 import { system } from '../../member/system/index.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
+import { type Preview, printPreview } from '../output/dry-run.js'
 import { counted } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
-import type { Subcommand } from '../parsing/command-definition.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { printReport, type RestoreReport, type RestoreRequest } from './restore-report.js'
+import { readStatus } from './snapshot-command.js'
 import { withSnapshotFiles } from './snapshot-objects.js'
 
 const defaultRaise = 1_000_000_000
 
 /** Runs `metastore snapshot restore`. */
-export async function restoreSnapshot(command: Subcommand, process: CommandProcess): Promise<void> {
+export async function restoreSnapshot(
+  command: Subcommand<'snapshot restore'>,
+  process: CommandProcess,
+): Promise<void> {
   const { flags } = command
   const path = pathOf(command)
   const progress = new ProgressLine(process.stderr)
-  const sources = { flags, environment: process.env, readFile: readConfigText }
+  const settings = Object.entries(flags).filter(
+    (each): each is [string, string] => typeof each[1] === 'string',
+  )
+  const sources = { flags: new Map(settings), environment: process.env, readFile: readConfigText }
   const { configuration } = readConfiguration(sources)
   await checkInitialCluster(configuration, { clock: system.clock, lookUp: system.network.lookUp })
   const request = { configuration, raisedBy: raiseOf(command), progress }
+  if (flags['dry-run']) {
+    const preview = await previewRestore(command, path, request).finally(() => progress.clear())
+    return printPreview(preview, command, process)
+  }
   const restoring =
     path === undefined
       ? (await import('./archive-restore.js')).restoreArchive(command, request, process)
       : restoreFile(path, request)
   const report = await restoring.finally(() => progress.clear())
-  printReport(report, configuration, flags.has('json'), process)
+  printReport(report, configuration, flags.json, process)
 }
 
 /** Returns undefined with `--from`. */
-function pathOf({ operands: [path], flags }: Subcommand): string | undefined {
+function pathOf({ operands: [path], flags }: Subcommand<'snapshot restore'>): string | undefined {
   const fail = (problem: string) => configurationError(`snapshot restore: ${problem}`)
-  if (flags.has('from')) {
+  if (flags.from !== undefined) {
     if (path !== undefined) throw fail('give a file or --from, not both')
-    if (flags.get('from') === '') throw fail('--from needs a directory or s3://BUCKET/PREFIX')
+    if (flags.from === '') throw fail('--from needs a directory or s3://BUCKET/PREFIX')
     return undefined
   }
-  const stray = ['to', 'timeline'].find((name) => flags.has(name))
+  const stray = (['to', 'timeline'] as const).find((name) => flags[name] !== undefined)
   if (stray !== undefined) throw fail(`--${stray} needs --from`)
   if (path === undefined) throw fail('missing file name')
   return path
 }
 
-function raiseOf({ flags }: Subcommand): number {
-  const text = flags.get('bump-revision')
+function raiseOf({ flags }: Subcommand<'snapshot restore'>): number {
+  const text = flags['bump-revision']
   const raise = Number(text ?? defaultRaise)
   if (Number.isSafeInteger(raise) && raise >= 0) return raise
   throw configurationError(
     `--bump-revision: must be a non-negative integer, not ${excerpt(text ?? '')}`,
   )
+}
+
+async function previewRestore(
+  command: Subcommand<'snapshot restore'>,
+  path: string | undefined,
+  { configuration, progress }: RestoreRequest,
+): Promise<Preview> {
+  await checkedTarget({ configuration, isDryRun: true })
+  const { name, dataDirectory } = configuration
+  const { revision } =
+    path === undefined
+      ? await (await import('./archive-restore.js')).plannedEnd(command)
+      : await withSnapshotFiles(path, progress, (files) => readStatus(path, files, progress))
+  return {
+    action: `restore up to revision ${revision} for member ${name} into ${dataDirectory}`,
+    fields: { name, dataDirectory, maxRevision: revision },
+  }
 }
 
 async function restoreFile(path: string, request: RestoreRequest): Promise<RestoreReport> {

@@ -9,12 +9,13 @@ import {
   saveBackup,
 } from '../../topics/backup/index.js'
 import { TopicsService } from '../../wire/generated/services.js'
+import { type Preview, printPreview } from '../output/dry-run.js'
 import { counted, printLine, printProblem } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
-import type { Subcommand } from '../parsing/command-definition.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags, stopSignal } from './client-flags.js'
-import { saveBackupTo } from './snapshot-objects.js'
+import { existsAt, saveBackupTo } from './snapshot-objects.js'
 
 /** For one page of records. Outlasts the server's wait for a partition leader. */
 const timeoutMs = 30_000
@@ -23,13 +24,17 @@ const timeoutMs = 30_000
  * Runs `metastore snapshot save`.
  * @throws MetastoreError with a user-facing message
  */
-export async function saveSnapshot(command: Subcommand, process: CommandProcess): Promise<void> {
+export async function saveSnapshot(
+  command: Subcommand<'snapshot save'>,
+  process: CommandProcess,
+): Promise<void> {
   const [path = ''] = command.operands
   const flags = new ClientFlags(command.flags, process.env)
   const progress = new ProgressLine(process.stderr)
   const [endpoints, options] = [flags.endpoints(), flags.connectOptions()]
+  if (command.flags['dry-run']) return printPreview(await previewSave(path), command, process)
   const signal = stopSignal(process)
-  const store = flags.has('include-records')
+  const store = command.flags['include-records']
     ? connectStore(endpoints, { timeoutMs, ...options })
     : undefined
   let records = 0
@@ -58,8 +63,15 @@ export async function saveSnapshot(command: Subcommand, process: CommandProcess)
     progress.clear()
     store?.close()
   })
-  printResult(saved, path, process, flags.has('json'))
+  printResult(saved, path, process, command.flags.json)
   printWarnings(saved, path, process)
+}
+
+async function previewSave(path: string): Promise<Preview> {
+  const replaced: string[] = []
+  for (const each of [path, recordsPathOf(path)]) if (await existsAt(each)) replaced.push(each)
+  const loss = replaced.length > 0 ? `, in place of ${replaced.join(' and ')}` : ''
+  return { action: `save a snapshot to ${path}${loss}`, fields: { path, replaced } }
 }
 
 function printResult(

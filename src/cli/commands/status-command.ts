@@ -3,7 +3,7 @@ import { escapeControls } from '../../base/encoding/quoting.js'
 import { systemClock } from '../../base/time/clock.js'
 import { type ClusterStatus, readStatus } from '../../client/index.js'
 import { drained, formatTable, printLine, printProblem } from '../output/printing.js'
-import type { Subcommand } from '../parsing/command-definition.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { withStore } from './client-flags.js'
 
@@ -21,12 +21,15 @@ const header = [
 ]
 
 /** Runs `metastore status`, and returns exit code 1 if the cluster is unhealthy. */
-export async function runStatus(command: Subcommand, process: CommandProcess): Promise<number> {
+export async function runStatus(
+  command: Subcommand<'status'>,
+  process: CommandProcess,
+): Promise<number> {
   const status = await withStore(command, process, (rpc, flags) => {
     const timeoutMs = flags.duration('command-timeout') ?? flags.duration('dial-timeout')
     return readStatus({ rpc, clock: systemClock }, { timeoutMs })
   })
-  const lines = command.flags.has('json')
+  const lines = command.flags.json
     ? [JSON.stringify(status)]
     : [...tableOf(status), ...archiveLines(status)]
   for (const line of lines) printLine(process.stdout, line)

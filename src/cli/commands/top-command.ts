@@ -19,8 +19,8 @@ import {
   screenOfTop,
   type Top,
 } from '../output/top-printing.js'
-import type { Subcommand } from '../parsing/command-definition.js'
 import { countOf } from '../parsing/request-flags.js'
+import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { stopSignal, withStore } from './client-flags.js'
 
@@ -47,9 +47,9 @@ interface Query {
 }
 
 /** Runs `metastore top`. */
-export function runTop(command: Subcommand, process: CommandProcess): Promise<void> {
+export function runTop(command: Subcommand<'top'>, process: CommandProcess): Promise<void> {
   const query = queryOf(command)
-  const isJson = command.flags.has('json')
+  const isJson = command.flags.json
   const run = async (store: RemoteStore) => {
     if (!isJson && process.stdout.isTTY && process.env.TERM !== 'dumb') {
       return refresh(store, query, process)
@@ -63,8 +63,8 @@ export function runTop(command: Subcommand, process: CommandProcess): Promise<vo
   return withStore(command, process, run, defaultTimeoutMs)
 }
 
-function queryOf(command: Subcommand): Query {
-  const sort = command.flags.get('sort') ?? 'time'
+function queryOf(command: Subcommand<'top'>): Query {
+  const sort = command.flags.sort ?? 'time'
   const order = orders.get(sort)
   if (order === undefined) {
     const names = [...orders.keys()].join(', ')

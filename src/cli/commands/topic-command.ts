@@ -15,15 +15,18 @@ import {
   type Topic,
   TopicConfig,
 } from '../../wire/index.js'
+import { type Preview, printPreview } from '../output/dry-run.js'
 import { KeyOutput } from '../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import { jsonOfImpaired, jsonOfReplica, jsonOfSummary, jsonOfTopic } from '../output/topic-json.js'
-import type { Subcommand } from '../parsing/command-definition.js'
-import type { TopicVerb } from '../parsing/topic-verbs.js'
+import type { CommandName, Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
-import { type ClientFlags, stopSignal, withStore } from './client-flags.js'
+import { ClientFlags, stopSignal, withStore } from './client-flags.js'
+import type { TopicPreview } from './topic-preview.js'
 import { isLost, TopicReader } from './topic-reader.js'
+
+type TopicSubcommand = Subcommand<Extract<CommandName, `topic ${string}`>>
 
 /** Sized for topic creation, the slowest request. */
 const timeoutMs = 45_000
@@ -35,70 +38,65 @@ const maxBatchBytes = 1024 * 1024
  * Runs `metastore topic`.
  * @throws MetastoreError with a user-facing message
  */
-export async function runTopic(subcommand: Subcommand, process: CommandProcess): Promise<void> {
-  const verb = subcommand.path[1] as TopicVerb
-  const [name = '', ...operands] = subcommand.operands
-  await withStore(
-    subcommand,
-    process,
-    (store, flags) => new TopicCommand(store, flags, process, name).run(verb, operands),
-    timeoutMs,
-  )
+export async function runTopic(command: TopicSubcommand, process: CommandProcess): Promise<void> {
+  const run = (store: RemoteStore) => new TopicCommand(store, command, process).run()
+  await withStore(command, process, run, timeoutMs)
   // A read has already drained its output, and must not block again after a signal.
-  if (verb !== 'read') await drained(process.stdout)
+  if (command.name !== 'topic read') await drained(process.stdout)
 }
 
 class TopicCommand {
   readonly #store: RemoteStore
-  readonly #flags: ClientFlags
+  readonly #command: TopicSubcommand
   readonly #process: CommandProcess
   readonly #name: string
   /** Makes retried appends idempotent. */
   readonly #producerId = randomBytes(8).readBigUInt64LE()
   #appends = 0
 
-  constructor(store: RemoteStore, flags: ClientFlags, process: CommandProcess, name: string) {
+  constructor(store: RemoteStore, command: TopicSubcommand, process: CommandProcess) {
     this.#store = store
-    this.#flags = flags
+    this.#command = command
     this.#process = process
-    this.#name = name
+    this.#name = command.operands[0] ?? ''
   }
 
-  run(verb: TopicVerb, operands: readonly string[]): Promise<void> {
-    switch (verb) {
-      case 'create':
-        return this.#create()
-      case 'list':
+  async run(): Promise<void> {
+    const command = this.#command
+    switch (command.name) {
+      case 'topic create':
+        return this.#create(command)
+      case 'topic list':
         return this.#list()
-      case 'describe':
+      case 'topic describe':
         return this.#describe()
-      case 'delete':
-        return this.#delete()
-      case 'append':
-        return operands.length > 0 ? this.#append(operands) : this.#appendLines()
-      case 'read':
-        return this.#read()
-      case 'alter':
-        return this.#alter(operands)
-      case 'reassign':
-        return this.#reassign(operands)
-      case 'reassignments':
+      case 'topic delete':
+        return this.#delete(command)
+      case 'topic append':
+        return this.#append(command)
+      case 'topic read':
+        return this.#read(command)
+      case 'topic alter':
+        return this.#alter(command)
+      case 'topic reassign':
+        return this.#reassign(command)
+      case 'topic reassignments':
         return this.#listReassignments()
-      case 'elect':
-        return this.#elect()
-      case 'quorum':
+      case 'topic elect':
+        return this.#elect(command)
+      case 'topic quorum':
         return this.#printQuorum()
-      case 'accept-loss':
-        return this.#acceptLoss()
+      case 'topic accept-loss':
+        return this.#acceptLoss(command)
     }
   }
 
-  async #create(): Promise<void> {
+  async #create({ flags }: Subcommand<'topic create'>): Promise<void> {
     const request = {
       name: this.#name,
-      partitions: this.#number('partitions', 1),
-      replicationFactor: this.#number('replicas', 1),
-      dryRun: this.#flags.has('dry-run'),
+      partitions: this.#number(flags, 'partitions') ?? 1,
+      replicationFactor: this.#number(flags, 'replicas') ?? 1,
+      dryRun: flags['dry-run'],
     }
     const { topic, warnings } = await this.#showing('waiting for partition leaders', () =>
       this.#retried(TopicsService.createTopic, request),
@@ -113,7 +111,7 @@ class TopicCommand {
       const request = { after, linearizable: true }
       const { topics, more } = await this.#retried(TopicsService.listTopics, request)
       for (const topic of topics) this.#print(summaryOf(topic))
-      if (this.#flags.has('json')) summaries.push(...topics.map(jsonOfSummary))
+      if (this.#command.flags.json) summaries.push(...topics.map(jsonOfSummary))
       after = topics.at(-1)?.name ?? ''
       if (!more) return this.#printJson(summaries)
     }
@@ -125,7 +123,8 @@ class TopicCommand {
     if (topic !== undefined) this.#printTopic(topic)
   }
 
-  async #delete(): Promise<void> {
+  async #delete({ flags }: Subcommand<'topic delete'>): Promise<void> {
+    if (flags['dry-run']) return this.#preview((topic) => topic.delete())
     const { partitionsDeleted, raftGroupsStopped, failures } = await this.#showing(
       'waiting for the partitions to stop',
       () => this.#store.call(TopicsService.deleteTopic, { name: this.#name }),
@@ -139,9 +138,9 @@ class TopicCommand {
     }
   }
 
-  async #alter(settings: readonly string[]): Promise<void> {
+  async #alter({ flags, operands: [, ...settings] }: Subcommand<'topic alter'>): Promise<void> {
     const name = this.#name
-    const partitions = this.#number('partitions', 0)
+    const partitions = this.#number(flags, 'partitions') ?? 0
     if (partitions === 0 && settings.length === 0) {
       throw configurationError(
         'topic alter: requires --partitions or a setting such as retention.ms=1000',
@@ -153,6 +152,7 @@ class TopicCommand {
         throw configurationError(`topic alter: expected NAME=VALUE, not ${excerpt(setting)}`)
       return TopicConfig.create({ name: setting.slice(0, end), value: setting.slice(end + 1) })
     })
+    if (flags['dry-run']) return this.#preview((topic) => topic.alter(partitions, config))
     if (config.length > 0) {
       await this.#retried(TopicsService.alterTopicConfig, { name, config })
     }
@@ -165,11 +165,15 @@ class TopicCommand {
     await this.#describe()
   }
 
-  async #reassign(brokers: readonly string[]): Promise<void> {
-    if (this.#flags.has('cancel') !== (brokers.length === 0)) {
+  async #reassign({
+    flags,
+    operands: [, ...brokers],
+  }: Subcommand<'topic reassign'>): Promise<void> {
+    if (flags.cancel !== (brokers.length === 0)) {
       throw configurationError('topic reassign: requires either a list of brokers or --cancel')
     }
-    const partition = this.#number('partition', 0)
+    const partition = this.#number(flags, 'partition') ?? 0
+    if (flags['dry-run']) return this.#preview((topic) => topic.reassign(partition, brokers))
     const replicas = brokers.map((name) => Broker.create({ name }))
     const reassignments = [Reassignment.create({ partition, replicas })]
     const request = { name: this.#name, reassignments }
@@ -184,7 +188,8 @@ class TopicCommand {
     if (topics.length === 0) this.#print('no reassignments in progress')
   }
 
-  async #elect(): Promise<void> {
+  async #elect({ flags }: Subcommand<'topic elect'>): Promise<void> {
+    if (flags['dry-run']) return this.#preview((topic) => topic.elect())
     const { topic } = await this.#showing('waiting for partition leaders', () =>
       this.#retried(TopicsService.electPreferredLeaders, { name: this.#name }),
     )
@@ -209,8 +214,17 @@ class TopicCommand {
     for (const failure of failures) printProblem(this.#process.stderr, failure)
   }
 
-  async #append(texts: readonly string[]): Promise<void> {
-    const partition = this.#number('partition', 0)
+  async #append({ flags, operands: [, ...texts] }: Subcommand<'topic append'>): Promise<void> {
+    const partition = this.#number(flags, 'partition') ?? 0
+    let count = 0
+    for await (const batch of texts.length > 0 ? [texts] : this.#inputBatches()) {
+      if (flags['dry-run']) count += batch.length
+      else await this.#appendBatch(partition, batch)
+    }
+    if (flags['dry-run']) await this.#preview((topic) => topic.append(partition, count))
+  }
+
+  async #appendBatch(partition: number, texts: readonly string[]): Promise<void> {
     const records = texts.map((text) => Buffer.from(text))
     const origin = { producerId: this.#producerId, sequence: this.#appends++ }
     const request = { topic: this.#name, partition, records, ...origin }
@@ -220,34 +234,32 @@ class TopicCommand {
     this.#print(`partition ${partition}, offset ${baseOffset}${offsets}`)
   }
 
-  async #appendLines(): Promise<void> {
+  async *#inputBatches(): AsyncGenerator<string[]> {
     const lines = createInterface({ input: this.#process.stdin })
     try {
-      for await (const batch of batchesOf(lines[Symbol.asyncIterator]())) await this.#append(batch)
+      yield* batchesOf(lines[Symbol.asyncIterator]())
     } finally {
       lines.close()
     }
   }
 
-  #read(): Promise<void> {
-    const given = (flag: string) =>
-      this.#flags.get(flag) === undefined ? undefined : this.#number(flag, 0)
+  #read({ flags }: Subcommand<'topic read'>): Promise<void> {
     const reader = new TopicReader({
       store: this.#store,
       process: this.#process,
       topic: this.#name,
-      partition: given('partition'),
-      from: given('from'),
-      isJson: this.#flags.has('json'),
+      partition: this.#number(flags, 'partition'),
+      from: this.#number(flags, 'from'),
+      isJson: this.#command.flags.json,
     })
-    return this.#flags.has('follow') ? reader.follow(stopSignal(this.#process)) : reader.read()
+    return flags.follow ? reader.follow(stopSignal(this.#process)) : reader.read()
   }
 
-  async #acceptLoss(): Promise<void> {
-    if (this.#flags.get('partition') === undefined) {
-      throw configurationError('topic accept-loss: requires --partition')
-    }
-    const request = { name: this.#name, partition: this.#number('partition', 0) }
+  async #acceptLoss({ flags }: Subcommand<'topic accept-loss'>): Promise<void> {
+    const partition = this.#number(flags, 'partition')
+    if (partition === undefined) throw configurationError('topic accept-loss: requires --partition')
+    if (flags['dry-run']) return this.#preview((topic) => topic.acceptLoss(partition))
+    const request = { name: this.#name, partition }
     const nameOf = await this.#brokerNames()
     const { lost, firstOffset, endOffset } = await this.#showing('restarting the partition', () =>
       this.#store.call(TopicsService.acceptDataLoss, request),
@@ -265,6 +277,13 @@ class TopicCommand {
         : '  no records survive',
     )
     this.#print(`  the next record gets offset ${endOffset}, which a lost record may have had`)
+  }
+
+  async #preview(describe: (topic: TopicPreview) => Preview | Promise<Preview>): Promise<void> {
+    // Imported lazily because it loads the server's validation rules.
+    const previews = await import('./topic-preview.js')
+    const topic = await previews.TopicPreview.read(this.#retried, this.#name)
+    await printPreview(await describe(topic), this.#command, this.#process)
   }
 
   /** Names the topic's brokers. Unlike ListBrokers, this needs only permission on the topic. */
@@ -313,21 +332,25 @@ class TopicCommand {
   }
 
   /** @throws MetastoreError `configuration-invalid` */
-  #number(flag: string, otherwise: number): number {
-    const text = this.#flags.get(flag)
-    const value = Number(text ?? otherwise)
+  #number<Name extends string>(
+    flags: Readonly<Record<NoInfer<Name>, string | undefined>>,
+    flag: Name,
+  ): number | undefined {
+    const text = new ClientFlags<Name>(flags, this.#process.env).get(flag)
+    if (text === undefined) return undefined
+    const value = Number(text)
     if (Number.isSafeInteger(value) && text !== '') return value
-    throw configurationError(`--${flag}: must be an integer, not ${excerpt(text ?? '')}`)
+    throw configurationError(`--${flag}: must be an integer, not ${excerpt(text)}`)
   }
 
   /** Prints a line of the text form, unless `--json` is set. */
   #print(line: string): void {
-    if (!this.#flags.has('json')) printLine(this.#process.stdout, line)
+    if (!this.#command.flags.json) printLine(this.#process.stdout, line)
   }
 
   /** Prints the JSON form, if `--json` is set. */
   #printJson(result: object): void {
-    if (!this.#flags.has('json')) return
+    if (!this.#command.flags.json) return
     const output = new KeyOutput(this.#process.stdout)
     if (Array.isArray(result)) {
       for (const element of result) output.element(element)

@@ -1,6 +1,5 @@
 import { maskDiff } from '../../base/secrets.js'
 import type { Change } from '../../transfer/index.js'
-import type { Subcommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { printProblem } from './printing.js'
 
@@ -10,9 +9,9 @@ export class SecretScreen {
   readonly #isActive: boolean
   #hasMasked = false
 
-  constructor(flags: Subcommand['flags'], { stdout, stderr }: CommandProcess) {
+  constructor(flags: { readonly 'show-secrets': boolean }, { stdout, stderr }: CommandProcess) {
     this.#stderr = stderr
-    this.#isActive = stdout.isTTY === true && !flags.has('show-secrets')
+    this.#isActive = stdout.isTTY === true && !flags['show-secrets']
   }
 
   mask(change: Change): Change {

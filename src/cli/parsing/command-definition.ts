@@ -1,25 +1,9 @@
-import { Option } from 'commander'
-import type { CommandProcess } from '../serve/serve.js'
-
-/** A parsed subcommand, such as `topic create orders --partitions 3`. */
-export interface Subcommand {
-  readonly kind: 'subcommand'
-  /** The command's words, such as `['topic', 'create']`. */
-  readonly path: readonly string[]
-  readonly operands: readonly string[]
-  /** Values by flag name. A flag without a value has `true`. */
-  readonly flags: ReadonlyMap<string, string>
-}
-
-/**
- * Runs a command, and resolves with its exit code or with nothing for 0. An error is printed and
- * gives exit code 1, or 2 if it is `configuration-invalid`.
- */
-type Handler = (command: Subcommand, process: CommandProcess) => Promise<number> | Promise<void>
+import type { Option } from 'commander'
+import { type FlagValues, flag } from './flag.js'
 
 export type Operand = readonly [syntax: string, description: string, rule?: 'not-empty']
 
-/** Defines a command for parsing, running, the help and the flag reference. */
+/** Defines a command for parsing, its handler's argument type, the help and the flag reference. */
 export interface CommandDefinition {
   readonly name: string
   readonly summary: string
@@ -28,27 +12,34 @@ export interface CommandDefinition {
   readonly operands?: readonly Operand[]
   readonly flags?: readonly Option[]
   readonly commands?: readonly CommandDefinition[]
-  /**
-   * Whether the commands of this group ignore each other's flags and an empty extra operand, so
-   * that a script can pass the same arguments to all of them.
-   */
-  readonly sharesArguments?: boolean
-  /** Imports the handler, so that only the selected command's code is loaded. Defaults to the group's. */
-  readonly load?: () => Promise<Handler>
+  /** Flags of the group's other commands that get a warning instead of an error, for old scripts. */
+  readonly ignoredFlags?: readonly string[]
+  /** Whether surplus empty operands, which unset shell variables leave, get only a warning. */
+  readonly ignoresEmptyOperands?: boolean
 }
 
-export const flag = (syntax: string, description: string) => new Option(syntax, description)
-
-const choices = new WeakMap<Option, readonly string[]>()
-
-/** Declares the values that the shell completes. The command's handler validates the value. */
-export function withChoices(option: Option, values: readonly string[]): Option {
-  choices.set(option, values)
-  return option
+/** A parsed command, such as `topic create orders --partitions 3`. */
+export interface ParsedCommand<Flags, Name extends string = string> {
+  readonly kind: 'subcommand'
+  /** The command's words, such as `topic create`. */
+  readonly name: Name
+  readonly operands: readonly string[]
+  readonly flags: Flags
+  /** One for each argument that is ignored. */
+  readonly warnings: readonly string[]
 }
 
-export const choicesOf = (option: Option): readonly string[] => choices.get(option) ?? []
+/** The parsed form of a definition, or of each command in a group. */
+export type Parsed<Definition, Group extends string = ''> = Definition extends CommandDefinition
+  ? Definition extends { readonly commands: readonly (infer Child)[] }
+    ? Parsed<Child, `${Group}${Definition['name']} `>
+    : ParsedCommand<
+        FlagValues<Definition['flags'] extends readonly Option[] ? Definition['flags'] : []>,
+        `${Group}${Definition['name']}`
+      >
+  : never
 
+export const dryRunFlag = flag('--dry-run', 'Print what would change, and change nothing')
 export const prefixFlag = flag('--prefix', 'Select all keys that start with the given key')
 export const ignoredPrefixFlag = flag('--prefix', 'Has no effect').hideHelp()
 export const jsonFlag = flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64')
@@ -63,26 +54,31 @@ export const atFlag = flag(
   'Read as of this time, such as 15m (ago), 2026-03-01T14:30 or a revision',
 )
 
-/** Returns etcdctl's credential flags with an optional prefix, such as `from-`. */
-export function connectionFlags(heading: string, prefix = ''): Option[] {
-  return [
+/** Returns etcdctl's credential flags with a prefix, such as `from-`. */
+export function connectionFlags<Prefix extends '' | 'from-' | 'to-'>(
+  heading: string,
+  prefix: Prefix,
+) {
+  const flags = [
     flag(`--${prefix}cacert <path>`, 'CA certificates (PEM) for verifying the server'),
     flag(`--${prefix}cert <path>`, 'Client certificate (PEM)'),
     flag(`--${prefix}key <path>`, 'Private key (PEM) of the client certificate'),
     flag(`--${prefix}user <name:password>`, 'Credentials, if authentication is enabled'),
     flag(`--${prefix}password <password>`, `Password, if --${prefix}user has only a name`),
-  ].map((option) => option.helpGroup(heading))
+  ]
+  for (const option of flags) option.helpGroup(heading)
+  return flags
 }
 
-const connection = 'Connection (also read from variables such as ETCDCTL_ENDPOINTS):'
+export const connectionHeading = 'Connection (also read from variables such as ETCDCTL_ENDPOINTS):'
 
 /** The flags of every command that connects to one cluster. */
-export const clientFlags: readonly Option[] = [
+export const clientFlags = [
   flag('--endpoints <urls>', 'Cluster endpoints (default: 127.0.0.1:2379)')
     // Repeated flags add up. The last is tried first, for scripts that use it as an override.
     .argParser((value, earlier?: string) => (earlier ? `${value},${earlier}` : value))
-    .helpGroup(connection),
-  ...connectionFlags(connection),
+    .helpGroup(connectionHeading),
+  ...connectionFlags(connectionHeading, ''),
   ...[
     flag('--dial-timeout <duration>', 'Time to reach a server for the first time'),
     flag('--command-timeout <duration>', 'Timeout for each request, including retries'),
@@ -100,5 +96,5 @@ export const clientFlags: readonly Option[] = [
     flag('--max-recv-bytes <number>', 'Has no effect').hideHelp(),
     flag('--keepalive-time <duration>', 'Has no effect').hideHelp(),
     flag('--keepalive-timeout <duration>', 'Has no effect').hideHelp(),
-  ].map((option) => option.helpGroup(connection)),
+  ].map((option) => option.helpGroup(connectionHeading)),
 ]

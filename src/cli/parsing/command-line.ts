@@ -9,13 +9,14 @@ import {
   type ServerSetup,
   suggestion,
 } from '../../member/configuration/index.js'
-import { type CommandDefinition, clientFlags, type Subcommand } from './command-definition.js'
+import { type CommandDefinition, clientFlags, type ParsedCommand } from './command-definition.js'
 import { completionScript } from './completion.js'
 import { etcdctlAdvice, fromEtcdctlSyntax, outputFlags } from './etcdctl-syntax.js'
+import { valueOfFlag } from './flag.js'
 import { fromGoSyntax } from './go-flags.js'
 import { groupFlag, overview, serverHelpFooter, serverTopic } from './help.js'
 import { serverFlags } from './server-flags.js'
-import { definitionsOf, subcommands } from './subcommands.js'
+import { commandSections, definitionsOf, type Subcommand, subcommands } from './subcommands.js'
 
 /** The action requested on the command line. */
 export type Invocation =
@@ -93,7 +94,7 @@ function subcommandOf(definition: CommandDefinition, isNeeded = true): Command {
 
 /**
  * Parses the command line and, for the server, reads its configuration. The last value of a
- * repeated flag wins, except for `--endpoints`.
+ * repeated flag wins, unless it is declared as repeatable.
  * @throws MetastoreError `configuration-invalid`, whose message has a line for each error
  */
 export function readInvocation(sources: InvocationSources): Invocation {
@@ -110,12 +111,12 @@ export function readInvocation(sources: InvocationSources): Invocation {
   if (command !== root) {
     const invocation = readSubcommand(command, words)
     if (first === 'version')
-      return { kind: 'print', text: versionText(flagsOf(command).has('json')) }
+      return { kind: 'print', text: versionText(command.getOptionValue('json') === true) }
     if (first === 'completion') {
       return { kind: 'print', text: completionScript(command.args[0] ?? '', commandTree()) }
     }
     if (first !== 'help') return invocation
-    if (command.args.length === 0) return { kind: 'print', text: overview(subcommands) }
+    if (command.args.length === 0) return { kind: 'print', text: overview(commandSections) }
     const topic = command.args[0] === serverTopic ? [] : command.args
     return readInvocation({ environment, readFile, words: [...topic, '--help'] })
   }
@@ -124,7 +125,7 @@ export function readInvocation(sources: InvocationSources): Invocation {
     throw configurationError('--config: unknown flag (did you mean --config-file?)')
   }
   if (stray !== undefined) throw strayError(stray, environment)
-  const flags = flagsOf(root)
+  const flags = givenFlagsOf(root)
   if (flags.has('help')) return { kind: 'print', text: root.helpInformation() + serverHelpFooter }
   if (flags.has('version')) return { kind: 'print', text: versionText() }
   return {
@@ -215,7 +216,8 @@ function parse(root: Command, words: readonly string[]): { command: Command; isH
 
 function readSubcommand(command: Command, words: readonly string[]): Invocation {
   const path = pathOf(command)
-  const fail = (problem: string) => configurationError(`${path.join(' ')}: ${problem}`)
+  const name = path.join(' ')
+  const fail = (problem: string) => configurationError(`${name}: ${problem}`)
   const { args: operands, registeredArguments: expected } = command
   if (command.commands.length > 0) {
     if (operands[0] === undefined) return printHelp(command)
@@ -224,9 +226,8 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
       `${command.name()} ${excerpt(operands[0])}: ${unknownCommand(operands[0], names)}`,
     )
   }
-  const definitions = definitionsOf(path)
-  const sharesArguments = definitions[0]?.sharesArguments === true
-  for (const [index, [, description, rule]] of (definitions.at(-1)?.operands ?? []).entries()) {
+  const definition = definitionsOf(path).at(-1)
+  for (const [index, [, description, rule]] of (definition?.operands ?? []).entries()) {
     if (rule === 'not-empty' && operands[index] === '') {
       throw fail(`missing ${description.toLowerCase()}`)
     }
@@ -235,16 +236,33 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
   if (path[0] === 'run' && operands.length >= words.length - beforeTerminator(words).length) {
     throw fail(`put -- before ${quote(operands[0] ?? '')}`)
   }
-  const stray = expected.at(-1)?.variadic ? undefined : operands[expected.length]
-  if (stray !== undefined && !(sharesArguments && stray === '')) {
-    throw fail(`unexpected argument ${excerpt(stray)}`)
+  const warnings: string[] = []
+  const ignore = (argument: string) => warnings.push(`warning: ${name} ignores ${argument}`)
+  for (const stray of expected.at(-1)?.variadic ? [] : operands.slice(expected.length)) {
+    if (stray === '' && definition?.ignoresEmptyOperands) ignore('an empty argument')
+    else throw fail(`unexpected argument ${excerpt(stray) || '""'}`)
   }
   const parser = (path.length > 1 && command.parent) || command
-  const flags = flagsOf(parser)
-  const foreign = [...flags.keys()].find((name) => !optionOf(command, `--${name}`))
-  if (foreign !== undefined && !sharesArguments) throw fail(`unexpected argument --${foreign}`)
+  for (const given of givenFlagsOf(parser).keys()) {
+    if (optionOf(command, `--${given}`) !== undefined) continue
+    if (definition?.ignoredFlags?.includes(given)) ignore(`--${given}`)
+    else throw fail(`unexpected argument --${given}; see "metastore help ${name}"`)
+  }
   if (!takesServerFlags(command)) rejectFlagsAsValues(parser, beforeTerminator(words))
-  return { kind: 'subcommand', path, operands, flags }
+  const flags = Object.fromEntries(
+    command.options.map((option) => [
+      option.name(),
+      valueOfFlag(option, parser.getOptionValue(option.attributeName())),
+    ]),
+  )
+  // The type and these values come from the same definition.
+  return {
+    kind: 'subcommand',
+    name,
+    operands,
+    flags,
+    warnings,
+  } as ParsedCommand<unknown> as Subcommand
 }
 
 /** Commander would read `--prefix --overwrite` as a prefix, but the value was probably forgotten. */
@@ -272,7 +290,7 @@ function versionText(isJson = false): string {
   ].join('\n')
 }
 
-function flagsOf(command: Command): Map<string, string> {
+function givenFlagsOf(command: Command): Map<string, string> {
   const flags = new Map<string, string>()
   for (const option of command.options) {
     const value: unknown = command.getOptionValue(option.attributeName())

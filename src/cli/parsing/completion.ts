@@ -1,7 +1,8 @@
 import type { Command, Option } from 'commander'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
-import { choicesOf, clientFlags } from './command-definition.js'
+import { clientFlags } from './command-definition.js'
+import { choicesOf } from './flag.js'
 import { serverTopic } from './help.js'
 import { serverFlags } from './server-flags.js'
 

@@ -24,12 +24,21 @@ Topics: metastore topic --help
 Backups: metastore snapshot --help
 Copy a running etcd or metastore: metastore mirror --help`
 
+interface Section {
+  readonly title: string
+  readonly summary: string
+  readonly commands: readonly CommandDefinition[]
+}
+
 /** Returns the output of `metastore help`, which must fit in 24 lines of 80 columns. */
-export function overview(commands: readonly CommandDefinition[]): string {
-  const width = Math.max(...commands.map(({ name }) => name.length))
+export function overview(sections: readonly Section[]): string {
   return [
     'Usage: metastore <command> [flags]',
-    ...commands.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`),
+    '',
+    ...sections.flatMap(({ title, summary, commands }) => [
+      `${title}: ${summary}`,
+      `  ${commands.map(({ name }) => name).join(', ')}`,
+    ]),
     '',
     'Without a command, metastore runs the server: metastore --data-dir ./data',
     `For flags, run "metastore help <command>" or "metastore help ${serverTopic}".`,

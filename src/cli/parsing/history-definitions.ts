@@ -1,28 +1,32 @@
 import {
   type CommandDefinition,
   clientFlags,
-  flag,
+  connectionHeading,
+  dryRunFlag,
   ignoredPrefixFlag,
   jsonFlag,
   prefixFlag,
   reasonFlag,
   showSecretsFlag,
 } from './command-definition.js'
+import { type Flag, flag, repeatable } from './flag.js'
 
 const times =
   'A time is a duration ago (15m, 1h30m, 2d), a local time (2026-03-01 14:30), RFC 3339 or a revision.'
-const prefix = ['[prefix]', 'Key prefix; "" selects all keys. Required without --key'] as const
+const prefix = ['[prefix]', 'Key prefix; "" selects all keys. With --exact, one key'] as const
 
-/** Joins repeated values with NUL, which no argument can contain. */
-const keyFlag = flag(
-  '--key <key>',
-  'Select this one key instead of a prefix. Next to a prefix, or as a second --key that names a ' +
-    'file, it is the private key (PEM) of the client certificate',
-).argParser((value, earlier?: string) => (earlier === undefined ? value : `${earlier}\0${value}`))
-const otherClientFlags = clientFlags.filter(({ long }) => long !== keyFlag.long)
+const exactFlag = flag('--exact', 'Select only the key with this name, instead of a prefix')
+
+/** `--key` keeps all its values, because without an operand it is the old spelling of `--exact`. */
+const scopedClientFlags = [
+  ...clientFlags.filter((each): each is Exclude<typeof each, Flag<'key'>> => each.name() !== 'key'),
+  repeatable(flag('--key <path>', 'Private key (PEM) of the client certificate')).helpGroup(
+    connectionHeading,
+  ),
+]
 
 /** The commands that show and undo changes. */
-export const historyCommands: readonly CommandDefinition[] = [
+export const historyCommands = [
   {
     name: 'history',
     summary: 'Print who changed a key or a prefix, when and why',
@@ -38,7 +42,6 @@ export const historyCommands: readonly CommandDefinition[] = [
       jsonFlag,
       ...clientFlags,
     ],
-    load: async () => (await import('../commands/history/history-command.js')).runHistory,
   },
   {
     name: 'diff',
@@ -46,15 +49,14 @@ export const historyCommands: readonly CommandDefinition[] = [
     details: times,
     operands: [prefix],
     flags: [
-      keyFlag,
+      exactFlag,
       flag('--since <time>', 'The earlier time (required)'),
       flag('--until <time>', 'The later time (default: now)'),
       showSecretsFlag,
       flag('--json', 'Print an array with the entry before and after for each key'),
       ignoredPrefixFlag,
-      ...otherClientFlags,
+      ...scopedClientFlags,
     ],
-    load: async () => (await import('../commands/history/diff-command.js')).runDiff,
   },
   {
     name: 'rollback',
@@ -64,18 +66,17 @@ export const historyCommands: readonly CommandDefinition[] = [
       `attached to leases, and fails if keys change after the preview. ${times}`,
     operands: [prefix],
     flags: [
-      keyFlag,
+      exactFlag,
       flag('--to <time>', 'The time to roll back to (required)'),
       flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),
-      flag('--dry-run', 'Print the changes without making them'),
+      dryRunFlag,
       flag('--force', 'Roll back even if keys have changed since the preview'),
       flag('--all', 'Allow an empty prefix together with --yes'),
       showSecretsFlag,
       flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
       reasonFlag,
       ignoredPrefixFlag,
-      ...otherClientFlags,
+      ...scopedClientFlags,
     ],
-    load: async () => (await import('../commands/history/rollback-command.js')).runRollback,
   },
-]
+] as const satisfies readonly CommandDefinition[]

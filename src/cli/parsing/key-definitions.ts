@@ -2,14 +2,14 @@ import {
   atFlag,
   type CommandDefinition,
   clientFlags,
-  flag,
+  dryRunFlag,
   ignoredPrefixFlag,
   jsonFlag,
   prefixFlag,
   reasonFlag,
 } from './command-definition.js'
+import { flag } from './flag.js'
 
-const handlers = () => import('../commands/key-commands.js')
 const pageFlags = [
   flag('--rev <number>', 'Read at this revision (default: the latest)'),
   atFlag,
@@ -17,7 +17,7 @@ const pageFlags = [
 ]
 
 /** The commands for everyday work with keys. */
-export const keyCommands: readonly CommandDefinition[] = [
+export const keyCommands = [
   {
     name: 'get',
     summary: 'Print the value of a key, or the keys and values under a prefix',
@@ -33,7 +33,6 @@ export const keyCommands: readonly CommandDefinition[] = [
       flag('--print-value-only', 'Print only values, each followed by a newline'),
       ...clientFlags,
     ],
-    load: async () => (await handlers()).runGet,
   },
   {
     name: 'put',
@@ -42,8 +41,12 @@ export const keyCommands: readonly CommandDefinition[] = [
       ['<key>', 'Key', 'not-empty'],
       ['[value]', 'Value; put -- before one that starts with a dash'],
     ],
-    flags: [flag('--json', 'Print the new revision as JSON'), reasonFlag, ...clientFlags],
-    load: async () => (await handlers()).runPut,
+    flags: [
+      flag('--json', 'Print the new revision as JSON'),
+      dryRunFlag,
+      reasonFlag,
+      ...clientFlags,
+    ],
   },
   {
     name: 'del',
@@ -52,18 +55,17 @@ export const keyCommands: readonly CommandDefinition[] = [
     flags: [
       prefixFlag,
       flag('--all', 'Allow an empty prefix, which deletes every key'),
+      dryRunFlag,
       flag('--json', 'Print the number of deleted keys and the revision as JSON'),
       reasonFlag,
       ...clientFlags,
     ],
-    load: async () => (await handlers()).runDelete,
   },
   {
     name: 'ls',
     summary: 'List the keys under a prefix',
     operands: [['[prefix]', 'Key prefix (default: all keys)']],
     flags: [ignoredPrefixFlag, jsonFlag, ...pageFlags, ...clientFlags],
-    load: async () => (await handlers()).runList,
   },
   {
     name: 'watch',
@@ -76,6 +78,5 @@ export const keyCommands: readonly CommandDefinition[] = [
       flag('--rev <number>', 'First revision to print (default: the next)'),
       ...clientFlags,
     ],
-    load: async () => (await handlers()).runWatch,
   },
-]
+] as const satisfies readonly CommandDefinition[]

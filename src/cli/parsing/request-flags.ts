@@ -6,13 +6,22 @@ import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { requireReason } from '../../base/reason.js'
 import { type PointInTime, parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, revisionOf as resolve } from '../../client/index.js'
-import type { Subcommand } from './command-definition.js'
+import type { ParsedCommand } from './command-definition.js'
+
+/** A command that declares the named flag, with a value. */
+type WithFlag<Name extends string> = ParsedCommand<
+  Readonly<Record<NoInfer<Name>, string | undefined>>
+>
 
 type Selection = { readonly key: Buffer; readonly rangeEnd?: Buffer }
 
-export function selectionOf({ path, operands: [key = ''], flags }: Subcommand): Selection {
-  if (flags.has('prefix')) return rangeOf(key)
-  if (key === '') throw configurationError(`${path.join(' ')}: missing key`)
+export function selectionOf({
+  name,
+  operands: [key = ''],
+  flags,
+}: ParsedCommand<{ readonly prefix: boolean }>): Selection {
+  if (flags.prefix) return rangeOf(key)
+  if (key === '') throw configurationError(`${name}: missing key`)
   return { key: Buffer.from(key) }
 }
 
@@ -21,24 +30,30 @@ export function rangeOf(prefix: string): Required<Selection> {
 }
 
 /** Returns a flag's number, or 0 if it is absent. */
-export function countOf({ flags }: Subcommand, name: string): number {
-  const text = flags.get(name) ?? '0'
+export function countOf<Name extends string>({ flags }: WithFlag<Name>, name: Name): number {
+  const text = flags[name] ?? '0'
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text)
   throw configurationError(`--${name}: must be a non-negative integer, not ${quote(text)}`)
 }
 
-export function reasonOf({ flags }: Subcommand): string | undefined {
-  return parseFlag(flags, 'reason', requireReason)
+export function reasonOf({ flags }: WithFlag<'reason'>): string | undefined {
+  return parseFlag(flags.reason, 'reason', requireReason)
 }
 
-export function pointOf({ flags }: Subcommand, name: string): PointInTime | undefined {
-  return parseFlag(flags, name, (text) => parsePointInTime(text, Date.now()))
+export function pointOf<Name extends string>(
+  { flags }: WithFlag<Name>,
+  name: Name,
+): PointInTime | undefined {
+  return parseFlag(flags[name], name, (text) => parsePointInTime(text, Date.now()))
 }
 
-export function requiredPointOf(command: Subcommand, name: string): PointInTime {
+export function requiredPointOf<Name extends string>(
+  command: WithFlag<Name>,
+  name: Name,
+): PointInTime {
   const point = pointOf(command, name)
   if (point !== undefined) return point
-  throw configurationError(`${command.path.join(' ')}: missing --${name}, such as --${name} 15m`)
+  throw configurationError(`${command.name}: missing --${name}, such as --${name} 15m`)
 }
 
 /** Returns 0, the latest revision, without a point. Only a time needs a request. */
@@ -50,11 +65,10 @@ export async function revisionOf(
 }
 
 function parseFlag<T>(
-  flags: Subcommand['flags'],
+  text: string | undefined,
   name: string,
   parse: (text: string) => T,
 ): T | undefined {
-  const text = flags.get(name)
   try {
     return text === undefined ? undefined : parse(text)
   } catch (error) {

@@ -1,7 +1,7 @@
-import { type CommandDefinition, clientFlags, flag, withChoices } from './command-definition.js'
-import { repeatable } from './repeatable-flags.js'
+import { type CommandDefinition, clientFlags } from './command-definition.js'
+import { flag, repeatable, withChoices } from './flag.js'
 
-export const runDefinition: CommandDefinition = {
+export const runDefinition = {
   name: 'run',
   summary: 'Run a program with keys as environment variables',
   details:
@@ -29,5 +29,4 @@ export const runDefinition: CommandDefinition = {
     ),
     ...clientFlags,
   ],
-  load: async () => (await import('../commands/run/run-command.js')).runProgram,
-}
+} as const satisfies CommandDefinition

@@ -8,7 +8,7 @@ import {
   settings,
   wordsOf,
 } from '../../member/configuration/index.js'
-import { withChoices } from './command-definition.js'
+import { withChoices } from './flag.js'
 
 /** The flags that configure a member, including the etcd flags that are ignored or rejected. */
 export const serverFlags: readonly Option[] = [

@@ -3,49 +3,48 @@ import {
   type CommandDefinition,
   clientFlags,
   connectionFlags,
-  flag,
+  dryRunFlag,
+  type Parsed,
   resultJsonFlag,
-  withChoices,
 } from './command-definition.js'
+import { flag, withChoices } from './flag.js'
 import { historyCommands } from './history-definitions.js'
 import { keyCommands } from './key-definitions.js'
 import { runDefinition } from './run-definition.js'
 import { serverFlags } from './server-flags.js'
-import { topicCommands, topicName } from './topic-verbs.js'
+import { topicCommands } from './topic-verbs.js'
 import { transferCommands } from './transfer-definitions.js'
 
 const file = ['<file>', 'File name or s3://bucket/key'] as const
 const fileKinds =
   'The file is a metastore or etcd snapshot, or the member/snap/db file of a stopped etcd.'
-const bumpRevision = '--bump-revision <number>'
 
-const snapshot: CommandDefinition = {
+const snapshot = {
   name: 'snapshot',
   summary: 'Save, verify and restore backups',
   commands: [
     {
       name: 'save',
-      load: async () => (await import('../commands/snapshot-save.js')).saveSnapshot,
       summary: 'Save a snapshot of a running server',
       details: 'Uses the first endpoint to respond. Authentication requires the root role.',
       operands: [file],
       flags: [
         flag('--include-records', 'Also save topic records, in <file>.records'),
+        dryRunFlag,
         resultJsonFlag,
         ...clientFlags,
       ],
     },
     {
       name: 'status',
-      load: async () => (await import('../commands/snapshot-command.js')).printStatus,
       summary: 'Verify a snapshot and print a summary',
       details: fileKinds,
       operands: [file],
-      flags: [resultJsonFlag, flag(bumpRevision, 'Has no effect').hideHelp()],
+      flags: [resultJsonFlag],
+      ignoredFlags: ['bump-revision'],
     },
     {
       name: 'restore',
-      load: async () => (await import('../commands/snapshot-restore.js')).restoreSnapshot,
       summary: "Create a new member's data directory from a snapshot or a continuous backup",
       details:
         `${fileKinds} To restore a cluster, restore every member from the same file. ` +
@@ -66,18 +65,18 @@ const snapshot: CommandDefinition = {
         ),
         flag('--timeline <id>', 'With --from, the timeline to restore if there are several'),
         flag(
-          bumpRevision,
+          '--bump-revision <number>',
           'Amount to add to the restored revision, so that revisions cached by clients are older ' +
             'than any in the new cluster. History is compacted; 0 preserves revisions and history ' +
             '(default: 1000000000)',
         ),
+        dryRunFlag,
         resultJsonFlag,
         ...serverFlags.map(({ flags }) => new Option(flags).hideHelp()),
       ],
     },
     {
       name: 'list',
-      load: async () => (await import('../commands/archive/snapshot-list.js')).listArchive,
       summary: 'Show the periods that a continuous backup can restore',
       details:
         'Prints the timelines, periods and gaps, with revisions and times that restore --to and ' +
@@ -92,23 +91,16 @@ const snapshot: CommandDefinition = {
       ],
     },
   ],
-}
+} as const satisfies CommandDefinition
 
-const topic: CommandDefinition = {
+const topic = {
   name: 'topic',
-  load: async () => (await import('../commands/topic-command.js')).runTopic,
-  sharesArguments: true,
   summary: 'Manage topics, and append and read records',
-  commands: topicCommands.map((command: CommandDefinition) => ({
-    operands: [topicName],
-    ...command,
-    flags: [...(command.flags ?? []), resultJsonFlag, ...clientFlags],
-  })),
-}
+  commands: topicCommands,
+} as const satisfies CommandDefinition
 
-const mirror: CommandDefinition = {
+const mirror = {
   name: 'mirror',
-  load: async () => (await import('../commands/mirror-command.js')).runMirror,
   summary: 'Copy a running etcd or metastore cluster to another one',
   details:
     'Copies all keys, then replicates changes until interrupted. The destination assigns its own ' +
@@ -122,26 +114,25 @@ const mirror: CommandDefinition = {
       'Overwrite existing keys and delete those missing from the source; also required to resume ' +
         'an earlier mirror',
     ),
+    dryRunFlag,
     flag('--max-txn-ops <number>', 'Maximum operations per destination transaction (default: 128)'),
     flag('--json', 'Print progress as JSON, one object per line'),
     ...connectionFlags('Source connection:', 'from-'),
     ...connectionFlags('Destination connection:', 'to-'),
   ],
-}
+} as const satisfies CommandDefinition
 
-const status: CommandDefinition = {
+const status = {
   name: 'status',
-  load: async () => (await import('../commands/status-command.js')).runStatus,
   summary: 'Show the Raft status of every member',
   details:
     'Exits with code 1 if a member is unreachable or has no leader, if members disagree on the ' +
     'leader, or if an alarm is active.',
   flags: [flag('--json', 'Print the status as JSON'), ...clientFlags],
-}
+} as const satisfies CommandDefinition
 
-const top: CommandDefinition = {
+const top = {
   name: 'top',
-  load: async () => (await import('../commands/top-command.js')).runTop,
   summary: 'Show the largest prefixes and the busiest clients',
   details:
     'Covers the whole cluster, and its clients over the last minute. Refreshes in a terminal until ' +
@@ -160,10 +151,9 @@ const top: CommandDefinition = {
     flag('--json', 'Print once, as JSON'),
     ...clientFlags,
   ],
-}
+} as const satisfies CommandDefinition
 
-/** `command.ts` loads its handler, which parses the member's command line and so imports this file. */
-const healthcheck: CommandDefinition = {
+const healthcheck = {
   name: 'healthcheck',
   summary: 'Check that the member in this container is ready',
   details:
@@ -178,49 +168,62 @@ const healthcheck: CommandDefinition = {
     flag('--key <path>', 'Private key (PEM) of the client certificate; also ETCDCTL_KEY'),
     resultJsonFlag,
   ],
-}
+} as const satisfies CommandDefinition
 
 /** These three need no handler: the parser prints their output. */
-const completion: CommandDefinition = {
+const completion = {
   name: 'completion',
   summary: 'Print a shell completion script for bash or zsh',
   details:
     'To enable it, add "source <(metastore completion bash)" to ~/.bashrc, or ' +
     '"source <(metastore completion zsh)" to ~/.zshrc after compinit.',
   operands: [['<shell>', 'Shell name (bash or zsh)']],
-}
-const help: CommandDefinition = {
+} as const satisfies CommandDefinition
+const help = {
   name: 'help',
   summary: 'List the commands, or print the help for one',
   operands: [['[command...]', 'Command, such as get or topic create, or serve for the server']],
-}
-const version: CommandDefinition = {
+} as const satisfies CommandDefinition
+const version = {
   name: 'version',
   summary: 'Print the version',
   flags: [resultJsonFlag],
-}
+} as const satisfies CommandDefinition
+
+/** The sections of `metastore help`. */
+export const commandSections = [
+  { title: 'Keys', summary: 'Read, write and watch keys', commands: keyCommands },
+  { title: 'History', summary: 'See who changed what, and undo it', commands: historyCommands },
+  {
+    title: 'Config',
+    summary: 'Use keys as files or environment variables',
+    commands: [...transferCommands, runDefinition],
+  },
+  { title: 'Cluster', summary: 'Check health and load', commands: [status, top, healthcheck] },
+  { title: 'Backup', summary: 'Save, restore or copy a cluster', commands: [snapshot, mirror] },
+  { title: 'Topics', summary: topic.summary, commands: [topic] },
+  {
+    title: 'Other',
+    summary: 'Set up your shell and get help',
+    commands: [completion, help, version],
+  },
+] as const
 
 /** Every top-level command, in the order of the help. */
-export const subcommands: readonly CommandDefinition[] = [
-  ...keyCommands,
-  ...historyCommands,
-  ...transferCommands,
-  runDefinition,
-  status,
-  top,
-  healthcheck,
-  snapshot,
-  topic,
-  mirror,
-  completion,
-  help,
-  version,
-]
+export const subcommands = commandSections.flatMap<CommandDefinition>(({ commands }) => commands)
+
+type AnyCommand = Parsed<(typeof commandSections)[number]['commands'][number]>
+
+/** The commands that have a handler. */
+export type CommandName = Exclude<AnyCommand['name'], 'completion' | 'help' | 'version'>
+
+/** A handler's argument, such as `Subcommand<'topic create'>`. It has only that command's flags. */
+export type Subcommand<Name extends CommandName = CommandName> = Extract<AnyCommand, { name: Name }>
 
 /** Returns the definitions along a command's path, starting with the top-level one. */
 export function definitionsOf(
   [name, ...rest]: readonly string[],
-  among = subcommands,
+  among: readonly CommandDefinition[] = subcommands,
 ): CommandDefinition[] {
   const found = among.find((each) => each.name === name)
   return found === undefined ? [] : [found, ...definitionsOf(rest, found.commands ?? [])]

@@ -1,6 +1,13 @@
-import { type CommandDefinition, flag, type Operand } from './command-definition.js'
+import {
+  type CommandDefinition,
+  clientFlags,
+  dryRunFlag,
+  type Operand,
+  resultJsonFlag,
+} from './command-definition.js'
+import { flag } from './flag.js'
 
-export const topicName: Operand = ['<name>', 'Topic name', 'not-empty']
+const topicName: Operand = ['<name>', 'Topic name', 'not-empty']
 const topicFlags = {
   partitions: flag('--partitions <number>', 'Total number of partitions (default for create: 1)'),
   replicas: flag('--replicas <number>', 'Replication factor (default: 1)'),
@@ -13,55 +20,92 @@ const topicFlags = {
   cancel: flag('--cancel', 'Cancel the reassignment (omit the brokers)'),
 }
 
+const commonFlags = [resultJsonFlag, ...clientFlags]
+
+/**
+ * Scripts pass the same arguments to every topic command, so each one ignores its siblings' flags.
+ * The exceptions are the `narrowing` ones, which would appear to limit what the command destroys.
+ */
+function topicDefaults(
+  ...narrowing: ReturnType<(typeof topicFlags)[keyof typeof topicFlags]['name']>[]
+) {
+  const names = Object.values(topicFlags).map((each) => each.name())
+  return {
+    operands: [topicName],
+    flags: commonFlags,
+    ignoredFlags: names.filter((name) => !narrowing.includes(name)),
+    ignoresEmptyOperands: true,
+  }
+}
+
 export const topicCommands = [
   {
+    ...topicDefaults(),
     name: 'create',
     summary: 'Create a topic',
-    flags: [topicFlags.partitions, topicFlags.replicas, topicFlags.dryRun],
+    flags: [topicFlags.partitions, topicFlags.replicas, topicFlags.dryRun, ...commonFlags],
   },
-  { name: 'list', summary: 'List topics', operands: [] },
-  { name: 'describe', summary: 'Show the leader, replicas and health of each partition' },
-  { name: 'delete', summary: 'Delete a topic and all its records' },
+  { ...topicDefaults(), name: 'list', summary: 'List topics', operands: [] },
   {
+    ...topicDefaults(),
+    name: 'describe',
+    summary: 'Show the leader, replicas and health of each partition',
+  },
+  {
+    ...topicDefaults('partition', 'partitions', 'replicas', 'from', 'cancel'),
+    name: 'delete',
+    summary: 'Delete a topic and all its records',
+    flags: [dryRunFlag, ...commonFlags],
+  },
+  {
+    ...topicDefaults('partition', 'from', 'cancel'),
     name: 'alter',
     summary: "Change a topic's partition count or retention",
     details:
       'retention.ms=86400000 sets how long to retain records (-1 means forever), and ' +
       'retention.bytes=1000000 how many bytes to retain per partition.',
     operands: [topicName, ['[setting...]', 'Settings of the form NAME=VALUE']],
-    flags: [topicFlags.partitions],
+    flags: [topicFlags.partitions, dryRunFlag, ...commonFlags],
   },
   {
+    ...topicDefaults(),
     name: 'append',
     summary: 'Append the given records, or one per line of standard input',
     operands: [topicName, ['[record...]', 'Records; put -- before any that start with a dash']],
-    flags: [topicFlags.partition],
+    flags: [topicFlags.partition, dryRunFlag, ...commonFlags],
   },
   {
+    ...topicDefaults(),
     name: 'read',
     summary: 'Print records, one per line',
-    flags: [topicFlags.readPartition, topicFlags.from, topicFlags.follow],
+    flags: [topicFlags.readPartition, topicFlags.from, topicFlags.follow, ...commonFlags],
   },
   {
+    ...topicDefaults('partitions', 'from'),
     name: 'reassign',
     summary: 'Move a partition to other brokers',
     operands: [topicName, ['[broker...]', 'Broker names; the first is the preferred leader']],
-    flags: [topicFlags.partition, topicFlags.cancel],
+    flags: [topicFlags.partition, topicFlags.cancel, dryRunFlag, ...commonFlags],
   },
   {
+    ...topicDefaults(),
     name: 'reassignments',
     summary: 'List reassignments in progress',
     operands: [['[name]', 'Topic name (default: all topics)']],
   },
-  { name: 'elect', summary: "Elect each partition's preferred leader, if it is online" },
-  { name: 'quorum', summary: 'Show the offsets and lag of each replica' },
   {
+    ...topicDefaults(),
+    name: 'elect',
+    summary: "Elect each partition's preferred leader, if it is online",
+    flags: [dryRunFlag, ...commonFlags],
+  },
+  { ...topicDefaults(), name: 'quorum', summary: 'Show the offsets and lag of each replica' },
+  {
+    ...topicDefaults('replicas', 'from', 'cancel'),
     name: 'accept-loss',
     summary: 'Restart a lost partition from the records that survive',
     details:
       'Only for a partition that cannot be rebuilt from other replicas. This cannot be undone.',
-    flags: [topicFlags.lostPartition],
+    flags: [topicFlags.lostPartition, dryRunFlag, ...commonFlags],
   },
 ] as const satisfies readonly CommandDefinition[]
-
-export type TopicVerb = (typeof topicCommands)[number]['name']

@@ -2,14 +2,14 @@ import {
   atFlag,
   type CommandDefinition,
   clientFlags,
-  flag,
+  dryRunFlag,
   reasonFlag,
   resultJsonFlag,
   showSecretsFlag,
-  withChoices,
 } from './command-definition.js'
+import { flag, withChoices } from './flag.js'
 
-export const transferCommands: readonly CommandDefinition[] = [
+export const transferCommands = [
   {
     name: 'export',
     summary: 'Write a prefix as JSON, YAML, TOML, .properties or .env',
@@ -31,6 +31,7 @@ export const transferCommands: readonly CommandDefinition[] = [
       flag('--typed', 'Read values as JSON, reversing import --typed'),
       flag('--yaml', 'Same as --format yaml'),
       flag('--output <file>', 'Replace this file atomically, unless it is already current'),
+      flag('--dry-run', 'Print whether the output file would change, and run no command'),
       flag('--watch', 'Keep the output file current until interrupted'),
       flag(
         '--check <command>',
@@ -40,7 +41,6 @@ export const transferCommands: readonly CommandDefinition[] = [
       flag('--json', 'With --output, print events as JSON; otherwise the same as --format json'),
       ...clientFlags,
     ],
-    load: async () => (await import('../commands/transfer/export-watch.js')).routeExport,
   },
   {
     name: 'import',
@@ -53,7 +53,7 @@ export const transferCommands: readonly CommandDefinition[] = [
     operands: [['<file>', 'File name, or - for standard input', 'not-empty']],
     flags: [
       flag('--prefix <text>', "Prefix for the file's keys; replaces the prefix of an export"),
-      flag('--dry-run', 'Print the changes without making them'),
+      dryRunFlag,
       flag('--prune', 'Delete the keys under the prefix that the file lacks'),
       flag('--typed', 'Store each value as JSON, so that "1" and 1 stay distinct'),
       flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
@@ -73,6 +73,5 @@ export const transferCommands: readonly CommandDefinition[] = [
       flag('--max-request-bytes <number>', "The server's limit on request size (default: 1572864)"),
       ...clientFlags,
     ],
-    load: async () => (await import('../commands/transfer/import-command.js')).runImport,
   },
-]
+] as const satisfies readonly CommandDefinition[]

@@ -55,6 +55,8 @@ export type MirrorProgress =
   /** The full comparison and copy is restarting. */
   | { readonly kind: 'restarting'; readonly error: Error }
 
+type Difference = 'added' | 'changed' | 'deleted'
+
 /** Per transaction. Servers accept 1.5 MiB by default. */
 const maxBatchBytes = 1024 * 1024
 const backoff = { firstMs: 50, maxMs: 1000 }
@@ -92,7 +94,8 @@ export class Mirror {
       await this.#requireRoom()
       for (;;) {
         try {
-          await this.#copy()
+          await this.#compare((operation) => this.#batch.add([operation]))
+          await this.#batch.flush()
           return await this.#follow()
         } catch (error) {
           if (!hasCode(error, 'compacted', 'cluster-mismatch')) throw error
@@ -103,6 +106,14 @@ export class Mirror {
     } catch (error) {
       if (!signal.aborted) throw error
     }
+  }
+
+  /** Counts what the first copy would change in the destination, and writes nothing. */
+  async preview(): Promise<Record<Difference, number>> {
+    const counts = { added: 0, changed: 0, deleted: 0 }
+    await this.#requireRoom()
+    await this.#compare((_, difference) => counts[difference]++)
+    return counts
   }
 
   async #requireRoom(): Promise<void> {
@@ -116,8 +127,8 @@ export class Mirror {
     }
   }
 
-  /** Syncs the destination to a single source revision. */
-  async #copy(): Promise<void> {
+  /** Passes on the operations that sync the destination to a single source revision. */
+  async #compare(apply: (operation: RequestOp, difference: Difference) => unknown): Promise<void> {
     const { source, destination, range, onProgress } = this.#options
     const { header } = await this.#read(source, { ...range, countOnly: true })
     const revision = header?.revision ?? 0
@@ -130,18 +141,18 @@ export class Mirror {
     let keys = 0
     for await (const { key, value } of this.#keys(source, revision)) {
       while (!other.done && Buffer.compare(other.value.key, key) < 0) {
-        await this.#batch.add([deletion(other.value.key)])
+        await apply(deletion(other.value.key), 'deleted')
         other = await present.next()
       }
       const isPresent = !other.done && other.value.key.equals(key)
-      if (!isPresent || !other.value?.value.equals(value)) await this.#batch.add([put(key, value)])
+      if (!isPresent) await apply(put(key, value), 'added')
+      else if (!other.value?.value.equals(value)) await apply(put(key, value), 'changed')
       if (isPresent) other = await present.next()
       if (++keys % 1000 === 0) onProgress({ kind: 'copying', keys })
     }
     for (; !other.done; other = await present.next()) {
-      await this.#batch.add([deletion(other.value.key)])
+      await apply(deletion(other.value.key), 'deleted')
     }
-    await this.#batch.flush()
   }
 
   /** Yields keys in order. Revision 0 reads each page at the latest revision. */

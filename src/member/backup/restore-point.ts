@@ -74,7 +74,11 @@ export async function planPoint(
   return { catalogue: current, plan, choice, isFollowed: true, finish }
 }
 
-function planWithin(catalogue: Catalogue, { target, point, timeline }: PointRequest): Plan {
+/** Plans a restore for one member alone. Writes nothing. */
+export function planWithin(
+  catalogue: Catalogue,
+  { target, point, timeline }: Pick<PointRequest, 'target' | 'point' | 'timeline'>,
+): Plan {
   if (catalogue.timelines.length + catalogue.problems.length === 0) {
     const newest = catalogue.snapshots.at(-1)
     const advice = newest

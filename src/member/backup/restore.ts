@@ -114,7 +114,7 @@ export function restoreDataDirectory(
 
 /** Checks that the member's directories are new, and derives its identity. */
 export async function checkedTarget(
-  options: Pick<RestoreOptions, 'configuration' | 'identity'>,
+  options: Pick<RestoreOptions, 'configuration' | 'identity'> & { readonly isDryRun?: boolean },
 ): Promise<{ target: RestoreTarget; identity: MemberIdentity }> {
   const { configuration } = options
   const { dataDirectory, walDirectory } = configuration
@@ -124,7 +124,7 @@ export async function checkedTarget(
       ? configuredIdentity(configuration)
       : { identity: options.identity, source: undefined }
   const directories = { disk: systemDisk, dataDirectory, walDirectory, configured }
-  await DataDirectory.finishSettingAside(directories)
+  if (!options.isDryRun) await DataDirectory.finishSettingAside(directories)
   const target = new RestoreTarget(directories)
   await target.check()
   return { target, identity: configured.identity }

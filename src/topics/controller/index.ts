@@ -17,4 +17,6 @@ export {
   withReplicas,
 } from './metadata/metadata-schema.js'
 export { substitute } from './placement/healer.js'
+export { checkTopic } from './placement/placement.js'
+export { readConfig } from './retention.js'
 export { Topics } from './topics.js'

@@ -7,5 +7,28 @@ export interface Exception {
   readonly reason: string
 }
 
+const parsedFlags = "Uses the parser's private result, whose flags are no longer a Map"
+
 /** The tests of each release that must fail against the current build. */
-export const exceptions: Readonly<Record<string, readonly Exception[]>> = {}
+export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
+  e39657e: [
+    { file: 'cli/run.test.ts', reason: 'Imports a private helper that split repeated flags' },
+    { file: 'cli/command-line.test.ts', test: 'parses ', reason: parsedFlags },
+    {
+      file: 'cli/command-line.test.ts',
+      test: 'help lists every command',
+      reason: 'Help text may change; it now groups the commands',
+    },
+    { file: 'cli/connection.slow.test.ts', test: '--discovery-srv takes', reason: parsedFlags },
+    {
+      file: 'cli/history-commands.slow.test.ts',
+      test: '--key can still name',
+      reason: parsedFlags,
+    },
+    {
+      file: 'cli/history-commands.slow.test.ts',
+      test: '--key selects one key',
+      reason: 'A warning on standard error now suggests --exact; --key works as before',
+    },
+  ],
+}

@@ -2,19 +2,19 @@ import { endNotice, replayArchive, withTemporaryWorkspace } from '../../../archi
 import type { PointInTime } from '../../../base/time/point-in-time.js'
 import { RangeRequest, RangeResponse, ResponseHeader } from '../../../wire/index.js'
 import { printProblem } from '../../output/printing.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import type { RangeStore } from '../stored-entries.js'
 import { archivePointOf, withArchive, withTemporaryDirectory } from './open-archive.js'
 
 /** Replays the archive that `--from` names up to a point, and lets `work` read its keys. */
 export function withArchivedKeys<T>(
-  { flags }: Subcommand,
+  { flags }: Subcommand<'export'>,
   point: PointInTime | undefined,
   process: CommandProcess,
   work: (source: { store: RangeStore; at: number; signal: AbortSignal }) => Promise<T>,
 ): Promise<T> {
-  return withArchive(flags.get('from') ?? '', process, ({ progress, ...archive }) =>
+  return withArchive(flags.from ?? '', process, ({ progress, ...archive }) =>
     withTemporaryDirectory(process, (directory) =>
       withTemporaryWorkspace(directory, async (workspace) => {
         const { signal } = archive
@@ -23,7 +23,7 @@ export function withArchivedKeys<T>(
           workspace,
           point: archivePointOf(point),
           nowMs: Date.now(),
-          timeline: flags.get('timeline'),
+          timeline: flags.timeline,
           onProgress: (done, total) => progress.showBar('replaying', done, total),
           onDownload: (done, total) => progress.showBar('reading snapshot', done, total),
         })

@@ -7,17 +7,17 @@ import {
 import { escapeControls } from '../../../base/encoding/quoting.js'
 import { formatLocalTime } from '../../../base/time/point-in-time.js'
 import { counted, drained, formatTable, printLine, printProblem } from '../../output/printing.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { type OpenArchive, withArchive, withTemporaryDirectory } from './open-archive.js'
 
 /** Runs `metastore snapshot list`. With `--verify`, returns exit code 1 if there is any problem. */
 export function listArchive(
-  { operands: [location = ''], flags }: Subcommand,
+  { operands: [location = ''], flags }: Subcommand<'snapshot list'>,
   process: CommandProcess,
 ): Promise<number> {
   const { stdout, stderr } = process
-  const isJson = flags.has('json')
+  const isJson = flags.json
   return withArchive(location, process, async (archive) => {
     const { target, catalogue, signal, progress } = archive
     const problems = new Set<string>()
@@ -29,7 +29,7 @@ export function listArchive(
     }
     if (!isJson) for (const line of linesOf(catalogue)) printLine(stdout, line)
     for (const problem of catalogue.problems) report(problem)
-    const verified = flags.has('verify') ? await verify(archive, process, report) : undefined
+    const verified = flags.verify ? await verify(archive, process, report) : undefined
     progress.clear()
     if (isJson) {
       const result = { location: target.locate(), ...jsonOf(catalogue), problems: [...problems] }

@@ -8,8 +8,8 @@ import { ChangeCount, printDiff } from '../../output/diff-printing.js'
 import { jsonOf, KeyOutput } from '../../output/key-output.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
 import { SecretScreen } from '../../output/secret-screen.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
 import { pointOf, requiredPointOf, revisionOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import { entryOf } from '../stored-entries.js'
@@ -18,10 +18,10 @@ import { PrefixCheck, scopeOf } from './diff-scope.js'
 const pageSize = 1000
 
 /** Runs `metastore diff`. */
-export function runDiff(command: Subcommand, process: CommandProcess): Promise<void> {
+export function runDiff(command: Subcommand<'diff'>, process: CommandProcess): Promise<void> {
   const scope = scopeOf(command)
   const [since, until] = [requiredPointOf(command, 'since'), pointOf(command, 'until')]
-  const isJson = command.flags.has('json')
+  const isJson = command.flags.json
   const output = new KeyOutput(process.stdout)
   const secrets = new SecretScreen(command.flags, process)
   return withStore(scope.connection, process, async (store) => {

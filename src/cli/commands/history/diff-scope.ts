@@ -1,55 +1,49 @@
-// Selects the keys of `diff` and `rollback`: a prefix, or the one key that `--key` names.
+// Selects the keys of `diff` and `rollback`: a prefix, or with `--exact` one key.
 
 import { existsSync } from 'node:fs'
-import { quote, shellWord } from '../../../base/encoding/quoting.js'
+import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import type { KeyDiff } from '../../../wire/index.js'
 import { counted } from '../../output/printing.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
 import { rangeOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+
+type ScopedCommand = Subcommand<'diff' | 'rollback'>
 
 export interface Scope {
   readonly name: string
   readonly isKey: boolean
   readonly range: { readonly key: Buffer; readonly rangeEnd?: Buffer }
   /** The command to connect with. Its `--key`, if any, is the TLS private key. */
-  readonly connection: Subcommand
+  readonly connection: ScopedCommand
 }
 
-/**
- * `--key` is also etcdctl's flag for the TLS private key, which it always is next to a prefix.
- * @throws MetastoreError `configuration-invalid`
- */
-export function scopeOf(command: Subcommand): Scope {
-  const fail = (problem: string) => configurationError(`${command.path.join(' ')}: ${problem}`)
-  const values = command.flags.get('key')?.split('\0') ?? []
-  const connectionWith = (privateKey: string | undefined) => {
-    const flags = new Map(command.flags)
-    if (privateKey === undefined) flags.delete('key')
-    else flags.set('key', privateKey)
-    return { ...command, flags }
+/** @throws MetastoreError `configuration-invalid` */
+export function scopeOf(command: ScopedCommand): Scope {
+  const [operand] = command.operands
+  if (operand !== undefined && !command.flags.exact) {
+    return { name: operand, isKey: false, range: rangeOf(operand), connection: command }
   }
-  const [prefix] = command.operands
-  if (prefix !== undefined) {
-    const connection = connectionWith(values.at(-1))
-    return { name: prefix, isKey: false, range: rangeOf(prefix), connection }
+  const { name, connection } = command.flags.exact
+    ? { name: operand, connection: command }
+    : fromKeyFlag(command)
+  if (!name) throw configurationError(`${command.name}: missing key`)
+  if (command.flags.prefix) {
+    throw configurationError(`${command.name}: a single key cannot be combined with --prefix`)
   }
-  if (values.length === 0) throw fail('missing prefix, or --key for a single key')
-  if (command.flags.has('prefix')) throw fail('--key cannot be combined with --prefix')
-  const privateKey = values.length === 2 ? values.find((value) => existsSync(value)) : undefined
-  const [name = '', ...others] = values.filter((value) => value !== privateKey)
-  if (others.length > 0 || (privateKey !== undefined && existsSync(name))) {
-    throw fail('--key selects only one key; pass a TLS private key in ETCDCTL_KEY')
-  }
-  if (name === '') throw fail('missing key')
-  const range = { key: Buffer.from(name) }
-  return { name, isKey: true, range, connection: connectionWith(privateKey) }
+  return { name, isKey: true, range: { key: Buffer.from(name) }, connection }
 }
 
-/** Returns the arguments that select one key. */
-export function keyArguments(name: string): string[] {
-  return name.startsWith('-') ? [`--key=${name}`] : ['--key', name]
+/** Reads the deprecated `--key KEY`. Of two values, the one that names a file is the TLS key. */
+function fromKeyFlag<Command extends ScopedCommand>(command: Command) {
+  const fail = (problem: string) => configurationError(`${command.name}: ${problem}`)
+  const values = command.flags.key
+  if (values.length === 0) throw fail('missing prefix, or a key with --exact')
+  const files = values.length === 2 ? values.filter((value) => existsSync(value)) : []
+  const names = values.filter((value) => !files.includes(value))
+  if (names.length !== 1) throw fail('only one key can be selected; use KEY --exact')
+  return { name: names[0], connection: { ...command, flags: { ...command.flags, key: files } } }
 }
 
 /** Detects a prefix that was probably meant as a key, such as `app/db` next to `app/db-replica`. */
@@ -75,8 +69,7 @@ export class PrefixCheck {
     if (!this.#hasOwnChange && (await store.range(request)).count === 0) return undefined
     return (
       `warning: ${quote(name)} is a key, but as a prefix it also selects ` +
-      `${counted(this.#others, 'other changed key')}; for that key alone, use ` +
-      keyArguments(name).map(shellWord).join(' ')
+      `${counted(this.#others, 'other changed key')}; for that key alone, add --exact`
     )
   }
 }

@@ -16,8 +16,8 @@ import { describeKey, describeValue } from '../../output/diff-printing.js'
 import { jsonOf, KeyOutput } from '../../output/key-output.js'
 import { drained, printProblem } from '../../output/printing.js'
 import { SecretScreen } from '../../output/secret-screen.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
 import { countOf, pointOf, selectionOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import { changeOf } from './diff-command.js'
@@ -35,10 +35,10 @@ const kindNames: Readonly<Record<number, string>> = {
 }
 
 /** Runs `metastore history`. */
-export function runHistory(command: Subcommand, process: CommandProcess): Promise<void> {
+export function runHistory(command: Subcommand<'history'>, process: CommandProcess): Promise<void> {
   const request = requestOf(command)
   const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
-  const isJson = command.flags.has('json')
+  const isJson = command.flags.json
   const output = new KeyOutput(process.stdout)
   const secrets = new SecretScreen(command.flags, process)
   return withStore(command, process, async (store) => {
@@ -75,8 +75,8 @@ export function runHistory(command: Subcommand, process: CommandProcess): Promis
   })
 }
 
-function requestOf(command: Subcommand): ListHistoryRequest {
-  const author = command.flags.get('author')
+function requestOf(command: Subcommand<'history'>): ListHistoryRequest {
+  const author = command.flags.author
   // To the server, an empty author means all of them.
   if (author === '') throw configurationError('--author: must not be empty')
   const request = ListHistoryRequest.create({ ...selectionOf(command), author: author ?? '' })

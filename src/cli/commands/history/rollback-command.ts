@@ -14,12 +14,12 @@ import {
 import { dataField } from '../../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { SecretScreen } from '../../output/secret-screen.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
 import { reasonOf, requiredPointOf, revisionOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import { changeOf, readDiff } from './diff-command.js'
-import { keyArguments, PrefixCheck, type Scope, scopeOf } from './diff-scope.js'
+import { PrefixCheck, type Scope, scopeOf } from './diff-scope.js'
 
 interface Preview {
   readonly count: ChangeCount
@@ -30,16 +30,19 @@ interface Preview {
 }
 
 /** Runs `metastore rollback`. */
-export function runRollback(command: Subcommand, process: CommandProcess): Promise<void> {
+export function runRollback(
+  command: Subcommand<'rollback'>,
+  process: CommandProcess,
+): Promise<void> {
   const { flags } = command
   const scope = scopeOf(command)
   const [point, reason] = [requiredPointOf(command, 'to'), reasonOf(command)]
   // An empty prefix is usually an unset shell variable.
-  if (scope.name === '' && flags.has('yes') && !flags.has('all')) {
+  if (scope.name === '' && flags.yes && !flags.all) {
     throw configurationError('rollback: an empty prefix selects every key; add --all to confirm')
   }
-  const [isJson, dryRun] = [flags.has('json'), flags.has('dry-run')]
-  if (isJson && !dryRun && !flags.has('yes')) {
+  const [isJson, dryRun] = [flags.json, flags['dry-run']]
+  if (isJson && !dryRun && !flags.yes) {
     throw configurationError('rollback: --json shows no preview to confirm; add --yes or --dry-run')
   }
   const report = (line: string) => {
@@ -70,10 +73,10 @@ export function runRollback(command: Subcommand, process: CommandProcess): Promi
     if (count.total === 0) return finish(`${summary} (nothing to roll back)`, count.toJSON())
     if (dryRun) return finish(`${summary} (dry run: nothing was written)`, count.toJSON())
     await report(summary)
-    if (!flags.has('yes')) {
+    if (!flags.yes) {
       await confirm(`Roll back ${quote(scope.name)} to revision ${targetRevision}?`, process)
     }
-    const ifUnchangedSince = flags.has('force') ? 0 : preview.revision
+    const ifUnchangedSince = flags.force ? 0 : preview.revision
     const request = { ...scope.range, targetRevision, ifUnchangedSince }
     const { header, recreated, restored, deleted } = await callHistory(
       { rpc: store },
@@ -165,10 +168,12 @@ async function confirm(question: string, { stdin, stderr }: CommandProcess): Pro
 
 /** Repeats the endpoints, so that the command reaches the same cluster, but no credentials. */
 function rollbackCommand({ name, isKey, connection }: Scope, revision: number): string {
-  const options = ['--to', String(revision)]
-  const endpoints = connection.flags.get('endpoints')
+  const { exact } = connection.flags
+  const options = [...(exact ? ['--exact'] : []), '--to', String(revision)]
+  const endpoints = connection.flags.endpoints
   if (endpoints !== undefined) options.push('--endpoints', endpoints)
   const prefixWords = name.startsWith('-') ? [...options, '--', name] : [name, ...options]
-  const words = isKey ? [...keyArguments(name), ...options] : prefixWords
+  const keyWords = name.startsWith('-') ? [`--key=${name}`] : ['--key', name]
+  const words = isKey && !exact ? [...keyWords, ...options] : prefixWords
   return `metastore rollback ${words.map(shellWord).join(' ')}`
 }

@@ -4,8 +4,7 @@ import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
 import { printProblem } from '../../output/printing.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
-import { valuesOf } from '../../parsing/repeatable-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../client-flags.js'
 import { ChildProgram, exitCodeOf } from './child-program.js'
@@ -24,19 +23,22 @@ const forwardedSignals: readonly NodeJS.Signals[] =
     : [...fatalSignals, 'SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH']
 
 /** Runs `metastore run`, and resolves with the program's exit code. */
-export async function runProgram(command: Subcommand, process: CommandProcess): Promise<number> {
+export async function runProgram(
+  command: Subcommand<'run'>,
+  process: CommandProcess,
+): Promise<number> {
   const { flags, operands } = command
-  const prefixes = valuesOf(command, 'prefix')
+  const prefixes = flags.prefix
   if (prefixes.length === 0)
     throw configurationError('run: missing --prefix, such as --prefix web/')
-  const cacheFile = flags.get('cache-file')
+  const cacheFile = flags['cache-file']
   if (cacheFile === '') throw configurationError('--cache-file: requires a value')
-  const onChange = parseOnChange(flags.get('on-change') ?? 'none')
+  const onChange = parseOnChange(flags['on-change'] ?? 'none')
   const killTimeoutMs = new ClientFlags(flags, {}).duration('kill-timeout') ?? defaultKillTimeoutMs
   const options = {
     inherited: process.env,
-    allowed: valuesOf(command, 'allow-env'),
-    isTyped: flags.has('typed'),
+    allowed: flags['allow-env'],
+    isTyped: flags.typed,
   }
   // A closed log pipe must not leave the program without its supervisor.
   process.stderr.on('error', () => {})

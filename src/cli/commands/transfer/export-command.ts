@@ -14,20 +14,23 @@ import {
 } from '../../../transfer/index.js'
 import { counted, drained, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { readPrefix } from '../stored-entries.js'
 import { configFileText, exportFormatOf, forTerminal } from './export-format.js'
 import { type ExportSource, withExportSource } from './export-source.js'
 
 /** Runs `metastore export`. */
-export async function runExport(command: Subcommand, process: CommandProcess): Promise<void> {
+export async function runExport(
+  command: Subcommand<'export'>,
+  process: CommandProcess,
+): Promise<void> {
   const format = exportFormatOf(command)
   try {
     await withExportSource(command, process, (source) => write(source, format, command, process))
   } catch (error) {
     // With --at, running it again would not help.
-    if (command.flags.has('at') || !hasCode(error, 'compacted')) throw error
+    if (command.flags.at !== undefined || !hasCode(error, 'compacted')) throw error
     const message = 'the export is incomplete because its revision was compacted; run it again'
     throw new MetastoreError('compacted', message)
   }
@@ -36,7 +39,7 @@ export async function runExport(command: Subcommand, process: CommandProcess): P
 async function write(
   { store, at, signal }: ExportSource,
   format: ExportFormat | ConfigFormat,
-  command: Subcommand,
+  command: Subcommand<'export'>,
   { stdout, stderr }: CommandProcess,
 ): Promise<void> {
   const prefixText = command.operands[0] ?? ''

@@ -12,7 +12,7 @@ import {
   type StoredEntry,
 } from '../../../transfer/index.js'
 import { isFolderMarker } from '../../../transfer/keys/index.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { configFileText, exportFormatOf } from './export-format.js'
 import type { Rendering } from './file-updater.js'
@@ -27,21 +27,21 @@ export class ExportContent {
   /** The prefix, or with `--format raw` the key. */
   readonly prefix: ByteString
   readonly #format: ReturnType<typeof exportFormatOf> | 'raw'
-  readonly #command: Subcommand
+  readonly #command: Subcommand<'export'>
   readonly #stderr: CommandProcess['stderr']
   /** Those of the last rendering, which `--watch` does not repeat. */
   readonly #warnings = new Set<string>()
 
   /** @throws MetastoreError `configuration-invalid` */
-  constructor(command: Subcommand, stderr: CommandProcess['stderr']) {
+  constructor(command: Subcommand<'export'>, stderr: CommandProcess['stderr']) {
     const { flags, operands } = command
     this.prefix = fromText(operands[0] ?? '')
-    this.#format = flags.get('format') === 'raw' ? 'raw' : exportFormatOf(command)
+    this.#format = flags.format === 'raw' ? 'raw' : exportFormatOf(command)
     this.#command = command
     this.#stderr = stderr
     if (!this.isSingleKey) return
     if (this.prefix === '') throw configurationError('--format raw: the key must not be empty')
-    const other = ['yaml', 'typed'].find((name) => flags.has(name))
+    const other = (['yaml', 'typed'] as const).find((name) => flags[name])
     if (other !== undefined) throw configurationError(`--format raw cannot be used with --${other}`)
   }
 

@@ -10,24 +10,24 @@ import {
   writeConfigFile,
 } from '../../../transfer/index.js'
 import { printProblem } from '../../output/printing.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 
 /** Reads `--format`, and rejects the flags that contradict it. */
-export function exportFormatOf({ flags }: Subcommand): ExportFormat | ConfigFormat {
-  const format = flags.get('format') ?? (flags.has('yaml') ? 'yaml' : 'json')
+export function exportFormatOf({ flags }: Subcommand<'export'>): ExportFormat | ConfigFormat {
+  const format = flags.format ?? (flags.yaml ? 'yaml' : 'json')
   const others = configFormats.join(', ')
   if (format !== 'json' && format !== 'yaml' && !isConfigFormat(format)) {
     throw configurationError(
       `--format must be one of json, yaml, ${others}, raw, not ${quote(format)}`,
     )
   }
-  for (const shorthand of ['json', 'yaml']) {
-    if (flags.has(shorthand) && format !== shorthand) {
+  for (const shorthand of ['json', 'yaml'] as const) {
+    if (flags[shorthand] && format !== shorthand) {
       throw configurationError(`export: choose either --${shorthand} or --format ${format}`)
     }
   }
-  if (flags.has('typed') && !isConfigFormat(format)) {
+  if (flags.typed && !isConfigFormat(format)) {
     throw configurationError(`--typed requires --format with one of ${others}`)
   }
   return format
@@ -38,11 +38,11 @@ export async function configFileText(
   entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
   format: ConfigFormat,
   prefix: ByteString,
-  { flags }: Subcommand,
+  { flags }: Subcommand<'export'>,
   stderr: CommandProcess['stderr'],
   printed = new Set<string>(),
 ): Promise<string> {
-  const file = await writeConfigFile(entries, { format, prefix, isTyped: flags.has('typed') })
+  const file = await writeConfigFile(entries, { format, prefix, isTyped: flags.typed })
   const fresh = file.warnings.filter((warning) => !printed.has(warning))
   for (const warning of fresh) printProblem(stderr, `warning: ${warning}`)
   printed.clear()

@@ -1,5 +1,5 @@
-import type { Subcommand } from '../../parsing/command-definition.js'
 import { pointOf, revisionOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import type { RangeStore } from '../stored-entries.js'
@@ -14,12 +14,12 @@ export interface ExportSource {
 }
 
 export async function withExportSource<T>(
-  command: Subcommand,
+  command: Subcommand<'export'>,
   process: CommandProcess,
   work: (source: ExportSource) => Promise<T>,
 ): Promise<T> {
   const point = pointOf(command, 'at')
-  if (command.flags.has('from')) {
+  if (command.flags.from !== undefined) {
     const { withArchivedKeys } = await import('../archive/archived-keys.js')
     return withArchivedKeys(command, point, process, work)
   }

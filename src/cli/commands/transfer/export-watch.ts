@@ -7,8 +7,10 @@ import { configurationError, hasCode, messageOf } from '../../../base/errors/err
 import { systemClock as clock, pause } from '../../../base/time/clock.js'
 import { isOutage, LivePrefixes, type RemoteStore } from '../../../client/index.js'
 import type { StoredEntry } from '../../../transfer/index.js'
+import { type Preview, printPreview } from '../../output/dry-run.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
+import { isGiven } from '../../parsing/flag.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withoutCredentials, withStore } from '../client-flags.js'
 import { entryOf, readPrefix } from '../stored-entries.js'
@@ -22,32 +24,35 @@ const reconnectMs = 1000
 /** How long a reload may go on after a stop signal. The next start would not know that it is due. */
 const reloadGraceMs = 5000
 
-const fileFlags = ['output', 'watch', 'check', 'reload']
+const fileFlags = ['output', 'watch', 'check', 'reload', 'dry-run'] as const
 const settingsFileName = /^\.env\.|\.(?:env|properties|toml|ya?ml|conf|cfg|ini|xml)$/i
 
 /** Runs `metastore export`, and leaves an export of a prefix to standard output to `runExport`. */
-export async function routeExport(command: Subcommand, process: CommandProcess): Promise<number> {
+export async function routeExport(
+  command: Subcommand<'export'>,
+  process: CommandProcess,
+): Promise<number> {
   const { flags } = command
-  const path = flags.get('output')
-  for (const name of fileFlags.filter((each) => flags.has(each))) {
+  const path = flags.output
+  for (const name of fileFlags.filter((each) => isGiven(flags[each]))) {
     if (path === undefined) throw configurationError(`--${name} requires --output`)
-    if (!flags.get(name)?.trim()) throw configurationError(`--${name}: must not be empty`)
+    if (!String(flags[name]).trim()) throw configurationError(`--${name}: must not be empty`)
   }
-  for (const name of ['at', 'from'].filter((each) => flags.has(each))) {
-    if (flags.has('watch')) throw configurationError(`--watch cannot be used with --${name}`)
+  for (const name of (['at', 'from'] as const).filter((each) => isGiven(flags[each]))) {
+    if (flags.watch) throw configurationError(`--watch cannot be used with --${name}`)
   }
-  if (flags.get('from') === '') throw configurationError('--from: must not be empty')
-  if (flags.has('timeline') && !flags.has('from')) {
+  if (flags.from === '') throw configurationError('--from: must not be empty')
+  if (flags.timeline !== undefined && flags.from === undefined) {
     throw configurationError('--timeline requires --from')
   }
   if (path !== undefined) return exportToFile(new OutputFile(path), command, process)
-  if (flags.get('format') === 'raw') await printValue(command, process)
+  if (flags.format === 'raw') await printValue(command, process)
   else await (await import('./export-command.js')).runExport(command, process)
   return 0
 }
 
-async function printValue(command: Subcommand, process: CommandProcess): Promise<void> {
-  if (command.flags.has('json')) throw configurationError('--format raw cannot be used with --json')
+async function printValue(command: Subcommand<'export'>, process: CommandProcess): Promise<void> {
+  if (command.flags.json) throw configurationError('--format raw cannot be used with --json')
   const source = new ExportContent(command, process.stderr)
   await withExportSource(command, process, async (from) => {
     const { content } = await source.render(await read(from, source))
@@ -77,19 +82,23 @@ async function read({ store, at }: ExportSource, source: ExportContent): Promise
 
 async function exportToFile(
   file: OutputFile,
-  command: Subcommand,
+  command: Subcommand<'export'>,
   process: CommandProcess,
 ): Promise<number> {
   const { flags } = command
   // With --output, --json is about the result, and goes with any format.
-  const formatFlags = new Map([...flags].filter(([name]) => name !== 'json'))
-  const source = new ExportContent({ ...command, flags: formatFlags }, process.stderr)
+  const source = new ExportContent({ ...command, flags: { ...flags, json: false } }, process.stderr)
   await file.locate()
   // The default format would replace a program's settings with a file that it cannot read.
-  if (!flags.has('format') && !flags.has('yaml') && settingsFileName.test(basename(file.path))) {
+  if (flags.format === undefined && !flags.yaml && settingsFileName.test(basename(file.path))) {
     throw configurationError(
       `--output ${quote(file.path)} requires --format, such as env, nested-yaml or raw, because the default is a JSON export file`,
     )
+  }
+  if (flags['dry-run']) {
+    const keys = await withExportSource(command, process, (from) => read(from, source))
+    await printPreview(await previewOf(file, source, keys), command, process)
+    return 0
   }
   // Until this runs, a signal can end the process at once: there is no temporary file.
   const update = async (from: { keys: Keys } | { store: RemoteStore }) => {
@@ -101,7 +110,7 @@ async function exportToFile(
       ...hooksOf(file, command, process, stop),
       render: () => source.render(keys as Keys),
       significant: (content) => source.significant(content),
-      onEvent: (event) => report(event, file.path, flags.has('json'), process),
+      onEvent: (event) => report(event, file.path, flags.json, process),
     })
     try {
       if ('keys' in from) return (await updater.update()) ? 0 : 1
@@ -119,7 +128,7 @@ async function exportToFile(
     printProblem(process.stderr, `${file.path} was replaced but not reloaded; reload it manually`)
     return 1
   }
-  if (flags.has('watch')) return withStore(command, process, (store) => update({ store }))
+  if (flags.watch) return withStore(command, process, (store) => update({ store }))
   return withExportSource(command, process, async (from) => {
     const keys = await read(from, source)
     from.signal?.throwIfAborted()
@@ -127,14 +136,26 @@ async function exportToFile(
   })
 }
 
+async function previewOf(file: OutputFile, source: ExportContent, keys: Keys): Promise<Preview> {
+  const { content, revision } = await source.render(keys)
+  const significant = (bytes: Buffer) => Buffer.concat(source.significant(bytes))
+  const old = await file.read()
+  const isCurrent = old !== undefined && significant(old).equals(significant(content))
+  const verb = (await file.locate()).old === undefined ? 'create' : 'replace'
+  return {
+    action: `${isCurrent ? 'keep' : verb} ${file.path} at revision ${revision}`,
+    fields: { path: file.path, state: isCurrent ? 'unchanged' : 'updated', revision },
+  }
+}
+
 function hooksOf(
   file: OutputFile,
-  { flags }: Subcommand,
+  { flags }: Subcommand<'export'>,
   process: CommandProcess,
   stop: AbortSignal,
 ) {
   const env = withoutCredentials(process.env)
-  const check = flags.get('check')
+  const check = flags.check
   // A lone word is a script, which can read the variable itself.
   if (check?.trim().includes(' ') && !check.includes(fileVariable)) {
     const warning = `--check does not mention $${fileVariable}, so it may be checking the old file`
@@ -143,7 +164,7 @@ function hooksOf(
   const overdue = new AbortController()
   stop.addEventListener('abort', () => clock.schedule(reloadGraceMs, () => overdue.abort()))
   const hook = (name: 'check' | 'reload', signal: AbortSignal) => {
-    const command = flags.get(name)
+    const command = flags[name]
     if (command === undefined) return undefined
     return (path = resolve(file.path)) => runHook({ name, command, env, clock }, path, signal)
   }

@@ -21,8 +21,8 @@ import { ChangeCount, printDiff, printJsonWithChanges } from '../../output/diff-
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import { SecretScreen } from '../../output/secret-screen.js'
-import type { Subcommand } from '../../parsing/command-definition.js'
 import { reasonOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../client-flags.js'
 import { readKeys, readPrefix, type TransferStore } from '../stored-entries.js'
@@ -38,13 +38,16 @@ const hints = {
 const driftExitCode = 3
 
 /** Runs `metastore import`. */
-export async function runImport(command: Subcommand, process: CommandProcess): Promise<number> {
+export async function runImport(
+  command: Subcommand<'import'>,
+  process: CommandProcess,
+): Promise<number> {
   const run = new ImportRun(command, process)
   try {
     const file = await run.readFile()
     const schema = await run.readSchema()
     const changes = await withStore(command, process, (store) => run.load(file, schema, store))
-    return changes > 0 && command.flags.has('exit-code') ? driftExitCode : 0
+    return changes > 0 && command.flags['exit-code'] ? driftExitCode : 0
   } catch (error) {
     if (error instanceof ImportError) {
       throw new Error(`${run.source}: ${error.message}${error.option ? hints[error.option] : ''}`)
@@ -59,12 +62,12 @@ export async function runImport(command: Subcommand, process: CommandProcess): P
 class ImportRun {
   readonly progress: ProgressLine
   readonly #path: string
-  readonly #flags: Subcommand['flags']
+  readonly #flags: Subcommand<'import'>['flags']
   readonly #process: CommandProcess
   readonly #limits: TransactionLimits
   readonly #reason: string | undefined
 
-  constructor(command: Subcommand, process: CommandProcess) {
+  constructor(command: Subcommand<'import'>, process: CommandProcess) {
     this.progress = new ProgressLine(process.stderr)
     this.#path = command.operands[0] ?? ''
     this.#flags = command.flags
@@ -74,11 +77,11 @@ class ImportRun {
       maxOperations: this.#positive('max-txn-ops', defaultTransactionLimits.maxOperations),
       maxBytes: this.#positive('max-request-bytes', defaultTransactionLimits.maxBytes),
     }
-    if (this.#flags.has('exit-code') && !this.#flags.has('dry-run')) {
+    if (this.#flags['exit-code'] && !this.#flags['dry-run']) {
       throw configurationError('--exit-code needs --dry-run')
     }
     // An unset shell variable must not turn validation off.
-    if (this.#flags.get('schema') === '') throw configurationError('--schema must not be empty')
+    if (this.#flags.schema === '') throw configurationError('--schema must not be empty')
   }
 
   get source(): string {
@@ -86,11 +89,11 @@ class ImportRun {
   }
 
   async readFile(): Promise<ImportFile> {
-    const [format, prefix] = [this.#flags.get('format'), this.#flags.get('prefix')]
+    const [format, prefix] = [this.#flags.format, this.#flags.prefix]
     if (format !== undefined && !isImportFormat(format)) {
       throw configurationError(`--format must be one of ${formats}, not ${quote(format)}`)
     }
-    const document = this.#flags.has('document') ? this.#positive('document', 1) : undefined
+    const document = this.#flags.document !== undefined ? this.#positive('document', 1) : undefined
     const bytes = await readBytes(
       this.#path === '-' ? this.#process.stdin : createReadStream(this.#path),
       importLimits.bytes,
@@ -100,12 +103,12 @@ class ImportRun {
       name: this.#path,
       format,
       document,
-      typed: this.#flags.has('typed'),
+      typed: this.#flags.typed,
       prefix: prefix && fromText(prefix),
     } as const
     const file = await readImportFile(bytes, options)
     // An unset shell variable must not select every key.
-    if (this.#flags.has('prune') && (file.prefix === undefined || prefix === '')) {
+    if (this.#flags.prune && (file.prefix === undefined || prefix === '')) {
       throw configurationError('--prune needs a non-empty --prefix, or an export without --prefix')
     }
     for (const warning of file.warnings) this.#warn(warning)
@@ -113,7 +116,7 @@ class ImportRun {
   }
 
   async readSchema(): Promise<ValidateFunction | undefined> {
-    const path = this.#flags.get('schema')
+    const path = this.#flags.schema
     if (path === undefined) return undefined
     const { compileSchema } = await import('./schema-file.js')
     return compileSchema(path, {
@@ -129,7 +132,7 @@ class ImportRun {
     store: TransferStore,
   ): Promise<number> {
     const limits = this.#limits
-    const prune = this.#flags.has('prune')
+    const prune = this.#flags.prune
     // Pruning and validation depend on the whole prefix.
     const prefix = prune ? pruningPrefix(file) : schema && (file.prefix ?? '')
     const keys = file.entries.map(({ key }) => key)
@@ -153,7 +156,7 @@ class ImportRun {
       )
     }
     let written: number | undefined
-    if (!this.#flags.has('dry-run') && changes.length > 0) {
+    if (!this.#flags['dry-run'] && changes.length > 0) {
       written = await applyImport(store, plan, {
         limits,
         pruned: prune && prefix !== undefined ? { prefix, revision } : undefined,
@@ -171,10 +174,7 @@ class ImportRun {
   #validate(schema: ValidateFunction, file: ImportFile, kept: readonly StoredEntry[]): void {
     const problems = schemaProblems(schema, file.prefix ?? '', [...kept, ...file.entries])
     if (problems.length === 0) return
-    if (
-      !this.#flags.has('typed') &&
-      problems.some((text) => /^line .* must be string$/.test(text))
-    ) {
+    if (!this.#flags.typed && problems.some((text) => /^line .* must be string$/.test(text))) {
       problems.push('without --typed, text such as "123" or "true" is read as JSON')
     }
     const lines = ['the result would not match the schema', ...problems, 'nothing was imported']
@@ -184,10 +184,10 @@ class ImportRun {
   async #print(plan: ImportPlan, written: number | undefined): Promise<void> {
     const { stdout } = this.#process
     const { changes } = plan
-    const dryRun = this.#flags.has('dry-run')
+    const dryRun = this.#flags['dry-run']
     this.progress.clear()
     const count = new ChangeCount().add(changes)
-    if (this.#flags.has('json')) {
+    if (this.#flags.json) {
       const result = { ...count.toJSON(), unchanged: plan.unchanged, dryRun, revision: written }
       // Only a dry run shows values, as in the text form: they may be secrets.
       if (dryRun) return printJsonWithChanges(result, changes, this.#process)
@@ -208,8 +208,8 @@ class ImportRun {
     await drained(stdout)
   }
 
-  #positive(name: string, fallback: number): number {
-    const value = Number(this.#flags.get(name) ?? fallback)
+  #positive(name: 'document' | 'max-txn-ops' | 'max-request-bytes', fallback: number): number {
+    const value = Number(this.#flags[name] ?? fallback)
     if (Number.isSafeInteger(value) && value > 0) return value
     throw configurationError(`--${name} must be a positive integer`)
   }

@@ -1,0 +1,53 @@
+import type { CommandName, Subcommand } from './parsing/subcommands.js'
+import type { CommandProcess } from './serve/serve.js'
+
+/**
+ * Runs a command, and resolves with its exit code or with nothing for 0. An error is printed and
+ * gives exit code 1, or 2 if it is `configuration-invalid`.
+ */
+type Handler<Name extends CommandName> = (
+  command: Subcommand<Name>,
+  process: CommandProcess,
+) => Promise<number> | Promise<void>
+
+const keys = () => import('./commands/key-commands.js')
+const topic = async () => (await import('./commands/topic-command.js')).runTopic
+
+const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } = {
+  get: async () => (await keys()).runGet,
+  put: async () => (await keys()).runPut,
+  del: async () => (await keys()).runDelete,
+  ls: async () => (await keys()).runList,
+  watch: async () => (await keys()).runWatch,
+  history: async () => (await import('./commands/history/history-command.js')).runHistory,
+  diff: async () => (await import('./commands/history/diff-command.js')).runDiff,
+  rollback: async () => (await import('./commands/history/rollback-command.js')).runRollback,
+  export: async () => (await import('./commands/transfer/export-watch.js')).routeExport,
+  import: async () => (await import('./commands/transfer/import-command.js')).runImport,
+  run: async () => (await import('./commands/run/run-command.js')).runProgram,
+  status: async () => (await import('./commands/status-command.js')).runStatus,
+  top: async () => (await import('./commands/top-command.js')).runTop,
+  healthcheck: async () => (await import('./commands/health-check.js')).runHealthCheck,
+  'snapshot save': async () => (await import('./commands/snapshot-save.js')).saveSnapshot,
+  'snapshot status': async () => (await import('./commands/snapshot-command.js')).printStatus,
+  'snapshot restore': async () => (await import('./commands/snapshot-restore.js')).restoreSnapshot,
+  'snapshot list': async () => (await import('./commands/archive/snapshot-list.js')).listArchive,
+  mirror: async () => (await import('./commands/mirror-command.js')).runMirror,
+  'topic create': topic,
+  'topic list': topic,
+  'topic describe': topic,
+  'topic delete': topic,
+  'topic alter': topic,
+  'topic append': topic,
+  'topic read': topic,
+  'topic reassign': topic,
+  'topic reassignments': topic,
+  'topic elect': topic,
+  'topic quorum': topic,
+  'topic accept-loss': topic,
+}
+
+/** Imports only the selected command's code. */
+export function loadHandler<Name extends CommandName>(name: Name): Promise<Handler<Name>> {
+  return loaders[name]()
+}
