@@ -179,7 +179,7 @@ test('leases count down and show their election', async () => {
   const first = Number(await meter.getAttribute('value'))
   expect(first).toBeGreaterThan(200)
   await expect.poll(async () => Number(await meter.getAttribute('value'))).toBeLessThan(first)
-  await page.getByRole('button', { name: 'Revoke' }).click()
+  await page.getByRole('button', { name: 'Revoke' }).dblclick()
   expect((await store.leaseLeases()).leases).toHaveLength(1)
   await page.getByRole('button', { name: 'Revoke and delete 1 key?' }).click()
   await page.getByText('No leases.').waitFor()
@@ -278,6 +278,11 @@ test('users and roles created in the web UI can log in', async () => {
   await dialog.getByLabel('Key', { exact: true }).fill('a/')
   await dialog.getByRole('button', { name: 'Add' }).click()
   await dialog.getByRole('button', { name: 'Remove a/…' }).waitFor()
+  await dialog.locator('input:invalid').press('Enter')
+  await dialog.getByLabel('Match type').selectOption('all keys')
+  await dialog.getByRole('button', { name: 'Add' }).click()
+  await dialog.getByRole('button', { name: 'Remove all keys' }).click()
+  await hear('Removed all keys.')
   await done()
   for (const [name, role] of [
     ['ann', 'readers'],

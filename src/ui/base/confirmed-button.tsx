@@ -15,7 +15,9 @@ export function ConfirmedButton({ title, question, run }: ConfirmedButtonProps) 
       type="button"
       class="danger"
       onBlur={() => setIsAsking(false)}
-      onClick={({ currentTarget }) => {
+      onClick={({ currentTarget, detail }) => {
+        // The second click of a double click is not a confirmation.
+        if (detail > 1) return
         setIsAsking(!isAsking)
         if (isAsking) run({ currentTarget })
       }}

@@ -44,11 +44,11 @@ export function RoleDialog({
 
 function NewPermission({ onAdd }: { onAdd(permission: object): Promise<boolean> }) {
   const [access, setAccess] = useState<string>('READWRITE')
-  const [isPrefix, setIsPrefix] = useState(true)
+  const [match, setMatch] = useState('prefix')
   const [text, setText] = useState('')
   const add = async () => {
-    const key = bytesOf(text)
-    const range = isPrefix ? prefixRange(key) : { key: toBase64(key) }
+    const key = match === 'all' ? '' : bytesOf(text)
+    const range = match === 'key' ? { key: toBase64(key) } : prefixRange(key)
     if (await onAdd({ permType: access, ...range })) setText('')
   }
   return (
@@ -72,20 +72,21 @@ function NewPermission({ onAdd }: { onAdd(permission: object): Promise<boolean> 
       </select>
       <select
         aria-label="Match type"
-        value={String(isPrefix)}
-        onChange={({ currentTarget }) => setIsPrefix(currentTarget.value === 'true')}
+        value={match}
+        onChange={({ currentTarget }) => setMatch(currentTarget.value)}
       >
-        <option value="true">keys with prefix</option>
-        <option value="false">single key</option>
+        <option value="prefix">keys with prefix</option>
+        <option value="key">single key</option>
+        <option value="all">all keys</option>
       </select>
       <input
         class="mono"
         aria-label="Key"
-        required={!isPrefix}
-        placeholder={isPrefix ? 'all keys' : undefined}
+        required
+        disabled={match === 'all'}
         spellcheck={false}
         autocapitalize="off"
-        value={text}
+        value={match === 'all' ? '' : text}
         onInput={({ currentTarget }) => setText(currentTarget.value)}
       />
       <button type="submit">Add</button>
