@@ -14,6 +14,11 @@ interface Opened {
 }
 
 export function Users() {
+  // After a login, the previous user's list must not stay on screen.
+  return <UsersAndRoles key={useSurroundings().server.user} />
+}
+
+function UsersAndRoles() {
   const { server, mayEdit } = useSurroundings()
   const { value, error, reload } = useLoaded(() => readAccess(server), [server])
   const [opened, setOpened] = useState<Opened>()
