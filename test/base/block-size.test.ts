@@ -1,4 +1,3 @@
-import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test, vi } from 'vitest'
 import { BlockSizes } from '../../src/base/disk/block-size.js'
@@ -27,8 +26,4 @@ test.each([
     Array(3).fill(expected),
   )
   expect(query).toHaveBeenCalledOnce()
-})
-
-test("reads the unit from the system's stat", async () => {
-  expect(await new BlockSizes('linux').of(tmpdir(), virtiofs)).toBe(statfsSync(tmpdir()).bsize)
 })

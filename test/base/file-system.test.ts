@@ -11,10 +11,6 @@ test('creates a directory recursively and idempotently', async () => {
   expect(await systemFileSystem.list(path)).toEqual([])
 })
 
-test('fails instead of looping when the parent cannot contain directories', async () => {
-  await expect(systemFileSystem.makeDirectory('/proc/metastore/data')).rejects.toThrow('mkdir')
-})
-
 test('synced writes are sequential, and close waits for one in flight', async () => {
   await using folder = await temporaryFolder('files')
   const path = `${folder.path}/file`
@@ -26,13 +22,6 @@ test('synced writes are sequential, and close waits for one in flight', async ()
   await file.close()
   await written
   expect((await readFile(path)).equals(Buffer.concat([...pieces, last]))).toBe(true)
-})
-
-test('a failed synced write rejects, and the file still closes', async () => {
-  const file = await systemFileSystem.open('/dev/full', 'read-write')
-  await expect(file.writeSynced(Buffer.from('a'), 0)).rejects.toMatchObject({ code: 'ENOSPC' })
-  await expect(file.writeSynced(Buffer.from('b'), 0)).rejects.toMatchObject({ code: 'ENOSPC' })
-  await file.close()
 })
 
 test('concurrent synced writes are an error', async () => {

@@ -274,6 +274,18 @@ describe('the tests', () => {
     expect(impatient.map(({ path }) => path)).toEqual([])
   })
 
+  test('those of `npm test` name no file that only Linux has', () => {
+    const otherSuites =
+      /\.slow\.test\.ts$|^test\/(?:compat|browser|kubernetes|package|power-loss|s3)\//
+    const withFakeFiles = /^test\/member\/system\/(?:io-thread-count|memory-limit)\./
+    const linuxFile = /['"`]\/(?:proc|sys|dev)\/(?!null\b)/
+    const naming = suites.filter(
+      ({ path, text }) =>
+        !otherSuites.test(path) && !withFakeFiles.test(path) && linuxFile.test(text),
+    )
+    expect(naming.map(({ path }) => path)).toEqual([])
+  })
+
   test('only those excluded from `npm test` measure time', () => {
     const clocks = /\bperformance\.now\(|\bprocess\.(?:cpuUsage|hrtime)\b/
     const measuring = suites.filter(

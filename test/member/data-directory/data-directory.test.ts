@@ -282,13 +282,14 @@ describe('rejects in one line and leaves unchanged', () => {
 
   test('a read-only directory', async () => {
     await make()
-    for (const name of [root, join(root, 'deep'), path]) await chmod(name, 0o555)
+    const folders = [root, join(root, 'deep'), path]
+    for (const name of folders) await chmod(name, 0o555)
     await chmod(join(path, 'member.json'), 0o444)
     const reason = 'permission denied: it must be readable and writable'
     expect(await rejection({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
     path = join(root, 'deep', 'another')
     expect(await rejection({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
-    for (const name of [root, join(root, 'deep')]) await chmod(name, 0o755)
+    for (const name of folders) await chmod(name, 0o755)
   })
 })
 

@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { cgroupLimit, memoryBytes, resourceLimit } from '../../../src/member/system/memory-limit.js'
 
 const v2 = '30 25 0:26 / /cg rw - cgroup2 cgroup2 rw\n'
@@ -78,11 +78,6 @@ test('resource limits count if they are set', () => {
     `Max data size   ${data}   unlimited   bytes\nMax stack size   8   unlimited   bytes\n`
   expect(resourceLimit(() => limits('700'))).toBe(700)
   expect(resourceLimit(() => limits('unlimited'))).toBe(Number.POSITIVE_INFINITY)
-})
-
-test("Node's idea of the limit is not used on Linux", () => {
-  using _reservation = vi.spyOn(process, 'constrainedMemory').mockReturnValue(1024)
-  expect(memoryBytes()).toBeGreaterThan(1024)
 })
 
 test('the available memory is at most the physical memory', () => {
