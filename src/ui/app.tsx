@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useMemo, useState } from 'preact/hooks'
 import { shown } from './base/bytes.js'
+import { useConfirmation } from './base/confirmation.js'
 import { useKeptFocus } from './base/focus.js'
 import { type Surroundings, SurroundingsContext } from './base/hooks.js'
 import { Icon } from './base/icon.js'
@@ -41,12 +42,13 @@ export function App() {
     setWantsLogIn(false)
   }, [route.page, route.key])
   const tell = useCallback<Surroundings['tell']>((text, undo) => setSaid({ text, undo }), [])
+  const { confirm, dialog } = useConfirmation()
   const revision = status?.header.revision ?? '0'
   // The server enforces write permissions.
   const mayEdit = isUnlocked || loggedInAs !== undefined
   const surroundings = useMemo(
-    () => ({ server, status, revision, mayEdit, tell }),
-    [server, status, revision, mayEdit, tell],
+    () => ({ server, status, revision, mayEdit, tell, confirm }),
+    [server, status, revision, mayEdit, tell, confirm],
   )
   return (
     <SurroundingsContext.Provider value={surroundings}>
@@ -94,6 +96,7 @@ export function App() {
           </div>
         )}
       </main>
+      {dialog}
       <Toast said={said} onGone={() => setSaid(undefined)} />
     </SurroundingsContext.Provider>
   )

@@ -80,12 +80,8 @@ async function inDialog(name: string | RegExp) {
   const dialog = page.getByRole('dialog')
   await page.getByRole('button', { name }).first().press('Enter')
   await exerciseAll(dialog)
-  // The close event comes a frame after the dialog is hidden, and would close the next one.
-  const closing = await dialog.evaluateHandle((element) => ({
-    done: new Promise((resolve) => element.addEventListener('close', () => resolve(true))),
-  }))
   await press('Escape')
-  await closing.evaluate(({ done }) => done)
+  await dialog.waitFor({ state: 'hidden' })
 }
 
 /** Makes the page poll now. */

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 
 export interface DialogProps {
   readonly title: string
@@ -10,12 +10,17 @@ export interface DialogProps {
 /** A modal dialog. Close it with {@link closeDialog}. */
 export function Dialog({ title, children, onClose }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null)
-  useEffect(() => dialog.current?.showModal(), [])
+  const isClosed = useRef(false)
+  useLayoutEffect(() => dialog.current?.showModal(), [])
   return (
     <dialog
       ref={dialog}
       aria-label={title}
+      // A file input's cancel event bubbles.
+      onCancel={(event) => event.target === event.currentTarget && closeDialog(event)}
       onClose={() => {
+        if (isClosed.current) return
+        isClosed.current = true
         onClose()
         // The previously focused element may have been removed.
         if (document.activeElement === document.body) document.querySelector('main')?.focus()
@@ -29,5 +34,8 @@ export function Dialog({ title, children, onClose }: DialogProps) {
 
 /** The browser restores the previous focus. */
 export function closeDialog({ currentTarget }: { readonly currentTarget: Element }): void {
-  currentTarget.closest('dialog')?.close()
+  const dialog = currentTarget.closest('dialog')
+  dialog?.close()
+  // The browser's own event comes a frame later, when the user may have opened the next dialog.
+  dialog?.dispatchEvent(new Event('close'))
 }

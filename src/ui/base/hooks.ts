@@ -1,5 +1,6 @@
 import { createContext } from 'preact'
 import { useCallback, useContext, useEffect, useRef, useState } from 'preact/hooks'
+import type { Confirm } from './confirmation.js'
 import type { Status } from './messages.js'
 import type { Server } from './server.js'
 
@@ -13,6 +14,7 @@ export interface Surroundings {
   readonly mayEdit: boolean
   /** Shows a toast, optionally with an undo action. */
   readonly tell: (text: string, undo?: () => Promise<void>) => void
+  readonly confirm: Confirm
 }
 
 export const SurroundingsContext = createContext<Surroundings | undefined>(undefined)

@@ -31,6 +31,7 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
   const [typedFolder, setTypedFolder] = useState<string>()
   const [typedPoint, setTypedPoint] = useState(point)
   const [isKey, setIsKey] = useState(false)
+  const [isAll, setIsAll] = useState(false)
   const [isForced, setIsForced] = useState(false)
   const [isRunning, setIsRunning] = useState(false)
   const [failure, setFailure] = useState<{ readonly of: Choice; readonly text: string }>()
@@ -38,8 +39,8 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
   // An unedited folder name keeps its bytes, which may not be text.
   const name = typedFolder === undefined ? folder : bytesOf(typedFolder)
   const request = useMemo(
-    () => ({ scope: { name, isKey }, point: typedPoint, nowMs: Date.now() }),
-    [name, isKey, typedPoint],
+    () => ({ scope: { name, isKey }, isAll, point: typedPoint, nowMs: Date.now() }),
+    [name, isKey, isAll, typedPoint],
   )
   const { preview, problem, reload } = usePreview(request)
   const count = preview?.changes.length ?? 0
@@ -50,7 +51,7 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
       (error: Error) =>
         tell(`Undo failed: ${error.message}. To retry, roll back to revision ${undo.target}.`),
     )
-  const run = async (previewed: RollbackPreview, button: Element) => {
+  const run = async (previewed: RollbackPreview, button: HTMLElement) => {
     setFailure(undefined)
     setIsRunning(true)
     try {
@@ -63,6 +64,8 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
       const text = `Rollback failed: ${(error as Error).message}`
       if (!button.isConnected) tell(text)
       setFailure({ of: request, text: `${text}. The preview has been refreshed.` })
+      // A repeated Enter must not apply the new preview.
+      button.blur()
       reload()
     }
     setIsRunning(false)
@@ -76,7 +79,7 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
         <fieldset class="fields" disabled={isRunning}>
           <TextField
             label={isKey ? 'Key' : 'Folder or prefix'}
-            placeholder={isKey ? '' : 'all keys'}
+            placeholder=""
             value={typedFolder ?? shown(folder)}
             onChange={setTypedFolder}
           />
@@ -86,6 +89,9 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
             value={typedPoint}
             onChange={setTypedPoint}
           />
+          {name === '' && !isKey && (
+            <CheckField label="All keys" checked={isAll} onChange={setIsAll} />
+          )}
           <CheckField label="Single key, not a prefix" checked={isKey} onChange={setIsKey} />
           <CheckField
             label="Force: also roll back changes made after this preview"
@@ -173,6 +179,8 @@ interface CheckFieldProps {
 
 interface Choice {
   readonly scope: Scope
+  /** Whether the user has chosen all keys. An empty field alone does not select them. */
+  readonly isAll: boolean
   readonly point: string
   /** Fixed, so that a refreshed preview of `15m` has the same target. */
   readonly nowMs: number
@@ -197,6 +205,9 @@ function usePreview(request: Choice): Previewed & { reload(): void } {
     const load = async () => {
       const point = parsePointInTime(settled.point, settled.nowMs)
       if (settled.scope.isKey && settled.scope.name === '') throw new Error('enter a key')
+      if (settled.scope.name === '' && !settled.isAll) {
+        throw new Error('enter a folder, or select All keys')
+      }
       return previewRollback(server, settled.scope, point, outdated.signal)
     }
     load().then(

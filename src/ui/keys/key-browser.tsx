@@ -34,6 +34,10 @@ export function KeyBrowser({ text, layout, selected, onChoose, onEnter }: Listin
     [server, text, layout],
   )
   const { error } = useLoaded(() => listing.refresh(), [listing], revision)
+  const { value: revealed } = useLoaded(
+    async () => (listing instanceof KeyTree && selected ? listing.reveal(selected) : -1),
+    [listing, selected],
+  )
   const { rows } = listing
   if (error !== undefined && rows.length === 0) {
     return <LoadError error={error} onChoose={onChoose} />
@@ -52,6 +56,7 @@ export function KeyBrowser({ text, layout, selected, onChoose, onEnter }: Listin
       rows={rows}
       selected={selected}
       siblingsOf={(row) => listing.siblingsOf(row)}
+      revealed={revealed}
       onToggle={toggle}
       onSeen={(first, last) => listing.see(first, last).catch(() => {})}
     />

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import { type Bytes, shown, textOf, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
+import { useOneWrite } from '../base/repeats.js'
 import { CallError, type Server } from '../base/server.js'
 import { SecretsBar, useSecrets } from '../diff/secrets.js'
 import { Authorship } from '../history/authorship.js'
@@ -135,6 +136,7 @@ async function readReplaced(server: Server, change: Change): Promise<Version | u
 function ShownChange(props: ShownChangeProps) {
   const { name, latest, reason, change, previous, onRolledBack, onRollBackFolder } = props
   const { server, mayEdit, tell } = useSurroundings()
+  const writeOnce = useOneWrite(latest.modRevision)
   const { revision } = change
   const isListed = previous !== undefined || change.put?.version === '1'
   const { value: fetched, error } = useLoaded(
@@ -157,8 +159,11 @@ function ShownChange(props: ShownChangeProps) {
       tell(isWritten ? 'Rolled back.' : 'Rollback failed: the key was modified by another client.')
     } catch (error) {
       tell(`Rollback failed: ${(error as Error).message}`)
+      return false
+    } finally {
+      onRolledBack()
     }
-    onRolledBack()
+    return true
   }
   return (
     <div class="value">
@@ -180,7 +185,7 @@ function ShownChange(props: ShownChangeProps) {
             Roll back folder to this point…
           </button>
           {canRollBack && (
-            <button type="button" class="main" onClick={() => rollBack(target)}>
+            <button type="button" class="main" onClick={() => writeOnce(() => rollBack(target))}>
               {change.put === undefined ? 'Re-create key' : 'Roll back to this value'}
             </button>
           )}

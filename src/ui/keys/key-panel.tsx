@@ -4,6 +4,7 @@ import { type Bytes, shown } from '../base/bytes.js'
 import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
+import { useOneWrite } from '../base/repeats.js'
 import { linkToKey } from '../base/route.js'
 import { Authorship } from '../history/authorship.js'
 import { type Reason, useReason } from '../history/reason.js'
@@ -101,6 +102,7 @@ interface ChangeProps {
 
 function DeleteButton({ name, latest, reason, onDone }: ChangeProps & { onDone(): void }) {
   const { server, mayEdit, tell } = useSurroundings()
+  const writeOnce = useOneWrite(latest.modRevision)
   if (!mayEdit || latest.modRevision === '0') return null
   const undo = async () => {
     try {
@@ -119,11 +121,14 @@ function DeleteButton({ name, latest, reason, onDone }: ChangeProps & { onDone()
       } else tell('Delete failed: the key was modified by another client.')
     } catch (error) {
       tell(`Delete failed: ${(error as Error).message}`)
+      return false
+    } finally {
+      onDone()
     }
-    onDone()
+    return true
   }
   return (
-    <button type="button" class="danger" onClick={run}>
+    <button type="button" class="danger" onClick={() => writeOnce(run)}>
       Delete
     </button>
   )

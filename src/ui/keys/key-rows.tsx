@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { type Bytes, shown } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { Icon } from '../base/icon.js'
@@ -9,6 +9,8 @@ import type { Row, Rows } from './key-tree.js'
 export interface KeyRowsProps {
   readonly rows: Rows
   readonly selected: Bytes | undefined
+  /** The row to scroll to, or -1. */
+  readonly revealed?: number | undefined
   /** The number of sibling rows, if known. */
   readonly siblingsOf: (row: Row) => number | undefined
   /** Opens or closes a folder. */
@@ -18,8 +20,12 @@ export interface KeyRowsProps {
 }
 
 /** Key and folder rows with mouse and keyboard navigation. */
-export function KeyRows({ rows, selected, siblingsOf, onToggle, onSeen }: KeyRowsProps) {
+export function KeyRows(props: KeyRowsProps) {
+  const { rows, selected, revealed = -1, siblingsOf, onToggle, onSeen } = props
   const [active, setActive] = useActiveRow(rows)
+  useEffect(() => {
+    if (revealed >= 0) setActive(revealed)
+  }, [revealed])
   const choose = (row: Row) => {
     if (row.entry.count > 0) onToggle(row)
     else location.hash = linkToKey(row.entry.name)

@@ -33,6 +33,8 @@ const pageSize = 200
 const maxPageSize = 1000
 /** Prefetch distance in rows. */
 const rowsAhead = 500
+/** How many entries of one folder are loaded to reveal a key. */
+const maxRevealedEntries = 50_000
 
 export interface Rows {
   readonly length: number
@@ -71,6 +73,32 @@ export class KeyTree {
 
   async open(folder: Bytes): Promise<void> {
     await this.#load(folder, pageSize)
+  }
+
+  /** Opens the folders that lead to `key`. Returns its row, or -1. */
+  async reveal(key: Bytes): Promise<number> {
+    if (!key.startsWith(this.#prefix)) return -1
+    let parent = this.#prefix
+    for (const part of key.slice(parent.length).split('/').slice(0, -1)) {
+      const child = `${parent}${part}/`
+      await this.#loadThrough(parent, child)
+      parent = child
+    }
+    await this.#loadThrough(parent, key)
+    return this.#rows.findIndex(({ entry }) => entry.name === key && entry.count === 0)
+  }
+
+  async #loadThrough(prefix: Bytes, name: Bytes): Promise<void> {
+    const known = this.#folders.get(prefix)
+    let { entries, next } = known ?? (await this.#read(prefix, undefined, pageSize))
+    while (next !== undefined && next < name && entries.length < maxRevealedEntries) {
+      const page = await this.#read(prefix, next, maxPageSize)
+      entries = entries.concat(page.entries)
+      next = page.next
+    }
+    if (entries === known?.entries) return
+    this.#folders.set(prefix, { entries, next })
+    this.#changed()
   }
 
   close(folder: Bytes): void {

@@ -1,20 +1,19 @@
 import { useMemo } from 'preact/hooks'
 import { type Bytes, shown, shownValue } from '../base/bytes.js'
-import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatBytes } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { SecretsBar, useSecrets } from '../diff/secrets.js'
 import { type Reason, ReasonField } from '../history/reason.js'
 import { languageOf, tidied } from './format.js'
 import { LazyEditor } from './lazy-editor.js'
-import { type DraftOptions, type Objection, useDraft } from './use-draft.js'
+import { type DraftOptions, useDraft } from './use-draft.js'
 
 /** The value editor. On a conflict it also shows a diff, and stays editable. */
 export function Value(props: DraftOptions & { readonly isInView: boolean }) {
   const { name, latest, reason } = props
   const { mayEdit } = useSurroundings()
   const draft = useDraft(props)
-  const { current, text, isEdited, isOvertaken, objection } = draft
+  const { current, text, isEdited, isOvertaken } = draft
   // Parsing a large value on every keystroke would slow down typing.
   const settled = useSettled(text ?? '')
   const isUntidy = useMemo(() => tidied(settled) !== undefined, [settled])
@@ -59,16 +58,15 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
             <Action title={isOvertaken ? 'Discard my changes' : 'Discard'} run={draft.discard} />
           )}
           {(isEdited || isNew) && (
-            <Action title={isOvertaken ? 'Overwrite' : saveTitle} isMain run={draft.save} />
+            // A new button, so that a repeated Enter on Save cannot choose Overwrite.
+            <Action
+              key={isOvertaken}
+              title={isOvertaken ? 'Overwrite' : saveTitle}
+              isMain
+              run={draft.save}
+            />
           )}
         </div>
-      )}
-      {objection !== undefined && (
-        <SaveConfirmation
-          key={objection.problem === 'lease'}
-          {...objection}
-          onClose={draft.dismiss}
-        />
       )}
     </div>
   )
@@ -77,38 +75,6 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
 function describeConflict({ isGone, wasLeased }: { isGone: boolean; wasLeased: boolean }): string {
   if (!isGone) return 'Another client modified this key.'
   return `Another client deleted this key${wasLeased ? ', or its lease expired' : ''}.`
-}
-
-function SaveConfirmation({ problem, proceed, onClose }: Objection & { onClose(): void }) {
-  const isLease = problem === 'lease'
-  return (
-    <Dialog
-      title={isLease ? 'Save without a lease?' : `Save invalid ${problem.language}?`}
-      onClose={onClose}
-    >
-      <p class="failure" role="alert">
-        {isLease
-          ? 'The lease of this key expired or was revoked. Without a lease, the key is permanent.'
-          : problem.message}
-      </p>
-      {!isLease && <p>{`The value that you are replacing is valid ${problem.language}.`}</p>}
-      <div class="actions">
-        <button type="button" onClick={closeDialog}>
-          Keep editing
-        </button>
-        <button
-          type="button"
-          class="danger"
-          onClick={(event) => {
-            closeDialog(event)
-            proceed()
-          }}
-        >
-          {isLease ? 'Save as a permanent key' : 'Save anyway'}
-        </button>
-      </div>
-    </Dialog>
-  )
 }
 
 interface ActionProps {

@@ -4,6 +4,7 @@ import { useSettled, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
 import { TransferButtons } from '../import-export/transfer-buttons.js'
+import { DeleteFolder } from './delete-folder.js'
 import { FoundKeys, KeyBrowser, type Layout } from './key-browser.js'
 import { KeyPanel } from './key-panel.js'
 
@@ -30,6 +31,7 @@ export function Keys({ selected, showsHistory }: KeysProps) {
   const listing = `${view} ${settled}`
   const [entered, setEntered] = useState<{ listing: string; folder: Bytes }>()
   const filter = view === 'search' ? '' : bytesOf(text)
+  const folder = (entered?.listing === listing && entered.folder) || filter
   const dialog = useRef<HTMLDialogElement>(null)
   const hint = views.find(([name]) => name === view)?.[2]
   const shownKeys = {
@@ -72,7 +74,10 @@ export function Keys({ selected, showsHistory }: KeysProps) {
         )}
         {view === 'search' && settled === '' && <p class="hint">Enter a search term.</p>}
         {view === 'search' && settled !== '' && <FoundKeys key={settled} {...shownKeys} />}
-        <TransferButtons folder={(entered?.listing === listing && entered.folder) || filter} />
+        <div class="folder-actions">
+          <TransferButtons folder={folder} />
+          <DeleteFolder folder={folder} />
+        </div>
       </section>
       {selected === undefined ? (
         <section class="panel empty">

@@ -1,23 +1,37 @@
 import { type Document, isCollection, isScalar, LineCounter, parseAllDocuments, visit } from 'yaml'
-import { bareText, jsonError, languageOf } from './format.js'
+import type { Question } from '../base/confirmation.js'
+import { bareText, jsonError } from './format.js'
 
-export interface SyntaxProblem {
-  readonly language: 'JSON' | 'YAML'
-  readonly message: string
-}
+const action = 'Save anyway'
 
 /**
- * Returns the error in `after` if `before` is a valid JSON or YAML collection. Scalars do not
- * count, because almost any text is one.
+ * Returns what to ask before `after` replaces `before`, if that may break the value's readers. A
+ * YAML scalar does not count as YAML, because almost any text is one.
  */
-export function brokenSyntax(before: string, after: string): SyntaxProblem | undefined {
-  if (languageOf(before) === 'json') {
-    const message = jsonError(after)
-    return message === undefined ? undefined : { language: 'JSON', message }
+export function questionAbout(before: string, after: string): Question | undefined {
+  if (jsonError(before) === undefined) {
+    return invalid('JSON', jsonError(after)) ?? changedType(jsonType(before), jsonType(after))
   }
   const { hasCollection, error } = readYaml(before)
-  const message = hasCollection && error === undefined ? readYaml(after).error : undefined
-  return message === undefined ? undefined : { language: 'YAML', message }
+  return hasCollection && error === undefined ? invalid('YAML', readYaml(after).error) : undefined
+}
+
+function invalid(language: string, error: string | undefined): Question | undefined {
+  if (error === undefined) return undefined
+  const consequence = `${error}. The current value is valid ${language}, so programs that parse it may fail.`
+  return { title: `Save invalid ${language}?`, consequence, action }
+}
+
+function changedType(from: string, to: string): Question | undefined {
+  if (from === to) return undefined
+  const consequence = `The JSON type changes from ${from} to ${to}, so programs that read the value may fail.`
+  return { title: "Change the value's type?", consequence, action }
+}
+
+function jsonType(text: string): string {
+  const value: unknown = JSON.parse(bareText(text))
+  if (value === null) return 'null'
+  return Array.isArray(value) ? 'array' : typeof value
 }
 
 function readYaml(text: string): { hasCollection: boolean; error: string | undefined } {

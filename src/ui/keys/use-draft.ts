@@ -1,10 +1,10 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { type Bytes, bytesOf, textOf } from '../base/bytes.js'
+import type { Question } from '../base/confirmation.js'
 import { useSurroundings } from '../base/hooks.js'
 import { useLeaveGuard } from '../base/unsaved.js'
 import type { Reason } from '../history/reason.js'
 import { isLeaseGone, type Version, writeKey } from './key-store.js'
-import type { SyntaxProblem } from './syntax.js'
 
 export interface DraftOptions {
   readonly name: Bytes
@@ -14,19 +14,19 @@ export interface DraftOptions {
   readonly onWritten: (saved: Version | undefined) => void
 }
 
-/** A save that waits for the user's confirmation. */
-export interface Objection {
-  readonly problem: SyntaxProblem | 'lease'
-  readonly proceed: () => void
+const saveWithoutLease: Question = {
+  title: 'Save without a lease?',
+  consequence:
+    'The lease of this key expired or was revoked. Without a lease, the key is permanent.',
+  action: 'Save as a permanent key',
 }
 
 /** The edited text of a key. It survives concurrent changes, and can change while it is saved. */
 export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
-  const { tell } = useSurroundings()
+  const { tell, confirm } = useSurroundings()
   const current = useMemo(() => textOf(latest.value), [latest.value])
   const [draft, setDraft] = useState<{ readonly text: string; readonly seen: Version }>()
   const [isSaving, setIsSaving] = useState(false)
-  const [objection, setObjection] = useState<Objection>()
   const seen = draft?.seen ?? latest
   const isGone = latest.modRevision === '0' && seen.modRevision !== '0'
   const isEdited = draft !== undefined && (isSaving || isGone || draft.text !== current)
@@ -36,17 +36,7 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
   }, [draft, isEdited])
   useLeaveGuard(name, isEdited)
 
-  const attempt = async (step: () => Promise<void>) => {
-    setIsSaving(true)
-    try {
-      await step()
-    } catch (error) {
-      tell(`Save failed: ${(error as Error).message}`)
-      onWritten(undefined)
-    }
-    setIsSaving(false)
-  }
-  const write = async (lease: string) => {
+  const write = async (lease: string): Promise<void> => {
     try {
       const saved = await writeKey(reason.server, name, bytesOf(text ?? ''), latest, lease)
       if (saved !== undefined) {
@@ -57,14 +47,20 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
       onWritten(saved)
     } catch (error) {
       if (!isLeaseGone(error)) throw error
-      setObjection({ problem: 'lease', proceed: () => attempt(() => write('0')) })
+      if (await confirm(saveWithoutLease)) await write('0')
     }
   }
-  const checkAndWrite = async () => {
-    const { brokenSyntax } = await import('./syntax.js')
-    const problem = brokenSyntax(textOf((isGone ? seen : latest).value) ?? '', text ?? '')
-    if (problem === undefined) await write(seen.lease)
-    else setObjection({ problem, proceed: () => attempt(() => write(seen.lease)) })
+  const save = async () => {
+    setIsSaving(true)
+    try {
+      const { questionAbout } = await import('./syntax.js')
+      const question = questionAbout(textOf((isGone ? seen : latest).value) ?? '', text ?? '')
+      if (question === undefined || (await confirm(question))) await write(seen.lease)
+    } catch (error) {
+      tell(`Save failed: ${(error as Error).message}`)
+      onWritten(undefined)
+    }
+    setIsSaving(false)
   }
   return {
     /** The stored value, or undefined if it is binary. */
@@ -75,11 +71,9 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
     wasLeased: seen.lease !== '0',
     /** While saving, a newer version may be this draft's own. */
     isOvertaken: isEdited && !isSaving && seen.modRevision !== latest.modRevision,
-    objection,
-    dismiss: () => setObjection((shown) => (shown === objection ? undefined : shown)),
     change: (typed: string) => setDraft((last) => ({ text: typed, seen: last?.seen ?? latest })),
     discard: () => setDraft(undefined),
     /** Replaces the latest version that the user was shown. */
-    save: () => isSaving || attempt(checkAndWrite),
+    save: () => isSaving || save(),
   }
 }

@@ -2,8 +2,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { maskSecrets } from '../../base/secrets.js'
 import { formatSeconds } from '../../base/time/durations.js'
 import { shown } from '../base/bytes.js'
-import { ConfirmedButton } from '../base/confirmed-button.js'
-import { formatCount, formatId } from '../base/format.js'
+import { formatCount, formatCounted, formatId } from '../base/format.js'
 import { useRepeated, useSurroundings } from '../base/hooks.js'
 import { linkToKey } from '../base/route.js'
 import { type Lease, type Leases, type Place, readLeases, revokeLease } from './lease-store.js'
@@ -94,10 +93,16 @@ function PlaceRow({ place, isFirst }: { readonly place: Place; readonly isFirst:
 }
 
 function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Promise<void> }) {
-  const { server, mayEdit, tell } = useSurroundings()
+  const { server, mayEdit, tell, confirm } = useSurroundings()
   const seconds = useSecondsTo(lease.endsAtMs)
   const { id, keys, keyCount, grantedSeconds } = lease
   const revoke = async () => {
+    const isConfirmed = await confirm({
+      title: `Revoke lease ${formatId(id)}?`,
+      consequence: `This deletes the ${formatCounted(keyCount, 'key')} attached to it. Its client loses any lock or leadership that depends on it.`,
+      action: 'Revoke lease',
+    })
+    if (!isConfirmed) return
     try {
       await revokeLease(server, id)
     } catch (error) {
@@ -116,15 +121,9 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Pr
       />
       <span class="quiet mono">{formatId(id)}</span>
       {mayEdit && (
-        <ConfirmedButton
-          title="Revoke"
-          question={
-            keyCount === 0
-              ? 'Confirm revoke'
-              : `Revoke and delete ${formatCount(keyCount)} ${keyCount === 1 ? 'key' : 'keys'}?`
-          }
-          run={revoke}
-        />
+        <button type="button" class="danger" onClick={revoke}>
+          Revoke
+        </button>
       )}
       {keys.length > 0 && (
         <ul>

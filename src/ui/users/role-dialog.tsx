@@ -13,7 +13,17 @@ export function RoleDialog({
   const { change, said } = useChange(onChanged)
   const remove = (permission: Permission) => {
     const range = { key: toBase64(permission.key), range_end: toBase64(permission.end) }
-    return change('role/revoke', { role: name, ...range }, `Removed ${describeKeys(permission)}.`)
+    const keys = describeKeys(permission)
+    return change('role/revoke', { role: name, ...range }, `Removed ${keys}.`, {
+      title: `Remove a permission from ${name}?`,
+      consequence: `The role will no longer give its users access to ${keys}`,
+      action: 'Remove permission',
+    })
+  }
+  const grantAll = {
+    title: `Grant ${name} access to all keys?`,
+    consequence: 'Users with this role get this access to every key, including those added later.',
+    action: 'Grant all keys',
   }
   return (
     <Dialog title={`Role ${name}`} onClose={onClose}>
@@ -32,24 +42,34 @@ export function RoleDialog({
         ))}
         {permissions.length === 0 && <li class="quiet">No permissions yet.</li>}
       </ul>
-      <NewPermission onAdd={(perm) => change('role/grant', { name, perm }, 'Added.')} />
+      <NewPermission
+        onAdd={(perm, isAll) =>
+          change('role/grant', { name, perm }, 'Added.', isAll ? grantAll : undefined)
+        }
+      />
       {said}
       <DialogEnd
         title="Delete role"
-        run={() => change('role/delete', { role: name }, `Deleted ${name}.`)}
+        run={() =>
+          change('role/delete', { role: name }, `Deleted ${name}.`, {
+            title: `Delete role ${name}?`,
+            consequence: 'Users with this role lose its permissions. This cannot be undone.',
+            action: 'Delete role',
+          })
+        }
       />
     </Dialog>
   )
 }
 
-function NewPermission({ onAdd }: { onAdd(permission: object): Promise<boolean> }) {
+function NewPermission({ onAdd }: { onAdd(permission: object, isAll: boolean): Promise<boolean> }) {
   const [access, setAccess] = useState<string>('READWRITE')
   const [match, setMatch] = useState('prefix')
   const [text, setText] = useState('')
   const add = async () => {
     const key = match === 'all' ? '' : bytesOf(text)
     const range = match === 'key' ? { key: toBase64(key) } : prefixRange(key)
-    if (await onAdd({ permType: access, ...range })) setText('')
+    if (await onAdd({ permType: access, ...range }, key === '')) setText('')
   }
   return (
     <form

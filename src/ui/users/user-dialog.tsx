@@ -1,5 +1,5 @@
-import { useState } from 'preact/hooks'
-import { ConfirmedButton } from '../base/confirmed-button.js'
+import { useRef, useState } from 'preact/hooks'
+import type { Question } from '../base/confirmation.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { useSurroundings } from '../base/hooks.js'
 import type { User } from './user-store.js'
@@ -12,10 +12,19 @@ export interface ChangingProps {
 
 /** Sends auth changes and tracks the latest outcome. */
 export function useChange(onChanged: () => void) {
-  const { server } = useSurroundings()
+  const { server, confirm } = useSurroundings()
+  const pending = useRef(new Set<string>()).current
   const [outcome, setOutcome] = useState<{ readonly text: string; readonly failed: boolean }>()
-  /** Returns whether the change succeeded. */
-  const change = async (path: string, request: object, done: string): Promise<boolean> => {
+  /** Asks the question, if there is one. Returns whether the change was made. */
+  const change = async (
+    path: string,
+    request: object,
+    done: string,
+    question?: Question,
+  ): Promise<boolean> => {
+    const id = JSON.stringify([path, request])
+    if (pending.has(id) || (question !== undefined && !(await confirm(question)))) return false
+    pending.add(id)
     try {
       await server.call(`auth/${path}`, request)
       setOutcome({ text: done, failed: false })
@@ -24,6 +33,7 @@ export function useChange(onChanged: () => void) {
       setOutcome({ text: `Failed: ${(error as Error).message}.`, failed: true })
       return false
     } finally {
+      pending.delete(id)
       onChanged()
     }
   }
@@ -49,10 +59,24 @@ export function UserDialog({
 }: UserDialogProps) {
   const { change, said } = useChange(onChanged)
   const [password, setPassword] = useState('')
+  const grantRoot = {
+    title: `Grant role root to ${name}?`,
+    consequence: `${name} will have full access to all keys, users and members.`,
+    action: 'Grant root',
+  }
   const setRole = (role: string, isGranted: boolean) =>
     isGranted
-      ? change('user/grant', { user: name, role }, `Granted role ${role} to ${name}.`)
-      : change('user/revoke', { name, role }, `Revoked role ${role} from ${name}.`)
+      ? change(
+          'user/grant',
+          { user: name, role },
+          `Granted role ${role} to ${name}.`,
+          role === 'root' ? grantRoot : undefined,
+        )
+      : change('user/revoke', { name, role }, `Revoked role ${role} from ${name}.`, {
+          title: `Revoke role ${role} from ${name}?`,
+          consequence: `Clients that log in as ${name} lose the role's permissions immediately.`,
+          action: 'Revoke role',
+        })
   return (
     <Dialog title={`User ${name}`} onClose={onClose}>
       <fieldset>
@@ -75,7 +99,12 @@ export function UserDialog({
         class="line"
         onSubmit={async (event) => {
           event.preventDefault()
-          if (await change('user/changepw', { name, password }, 'Password changed.')) {
+          const question = {
+            title: `Change the password of ${name}?`,
+            consequence: 'Clients that use the current password will be unable to log in.',
+            action: 'Change password',
+          }
+          if (await change('user/changepw', { name, password }, 'Password changed.', question)) {
             setPassword('')
           }
         }}
@@ -86,7 +115,13 @@ export function UserDialog({
       {said}
       <DialogEnd
         title="Delete user"
-        run={() => change('user/delete', { name }, `Deleted ${name}.`)}
+        run={() =>
+          change('user/delete', { name }, `Deleted ${name}.`, {
+            title: `Delete user ${name}?`,
+            consequence: `Clients that log in as ${name} lose all access. This cannot be undone.`,
+            action: 'Delete user',
+          })
+        }
       />
     </Dialog>
   )
@@ -101,13 +136,15 @@ interface DialogEndProps {
 export function DialogEnd({ title, run }: DialogEndProps) {
   return (
     <div class="actions spread">
-      <ConfirmedButton
-        title={title}
-        question="Confirm delete"
-        run={async (event) => {
-          if (await run()) closeDialog(event)
+      <button
+        type="button"
+        class="danger"
+        onClick={async ({ currentTarget }) => {
+          if (await run()) closeDialog({ currentTarget })
         }}
-      />
+      >
+        {title}
+      </button>
       <button type="button" class="main" onClick={closeDialog}>
         Done
       </button>

@@ -1,5 +1,4 @@
 import { useState } from 'preact/hooks'
-import { ConfirmedButton } from '../base/confirmed-button.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
 import { PermissionText } from './permission-text.js'
@@ -100,10 +99,15 @@ interface LogInRuleProps {
 
 /** Shows and toggles authentication. */
 function LogInRule({ access: { isEnabled }, mayChange, onChanged }: LogInRuleProps) {
-  const { server, tell } = useSurroundings()
-  const turn = async (path: string) => {
+  const { server, tell, confirm } = useSurroundings()
+  const action = isEnabled ? 'Disable authentication' : 'Enable authentication'
+  const toggle = async () => {
+    const consequence = isEnabled
+      ? 'Anyone who can connect will be able to read, change and delete all keys and users.'
+      : 'Requests without credentials will be rejected, including those of running services.'
+    if (!(await confirm({ title: `${action}?`, consequence, action }))) return
     try {
-      await server.call(path)
+      await server.call(isEnabled ? 'auth/disable' : 'auth/enable')
     } catch (error) {
       tell(`Update failed: ${(error as Error).message}.`)
     }
@@ -122,15 +126,9 @@ function LogInRule({ access: { isEnabled }, mayChange, onChanged }: LogInRulePro
         )}
       </p>
       {mayChange && (
-        <ConfirmedButton
-          title={isEnabled ? 'Disable authentication' : 'Enable authentication'}
-          question={
-            isEnabled
-              ? 'Allow access without a password?'
-              : 'All clients will need credentials. Continue?'
-          }
-          run={() => turn(isEnabled ? 'auth/disable' : 'auth/enable')}
-        />
+        <button type="button" class="danger" onClick={toggle}>
+          {action}
+        </button>
       )}
     </div>
   )
