@@ -1,12 +1,8 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { listFiles, projectRoot } from '../tidy/source-tree.js'
-
-const isPage = (name: string) => name.endsWith('.md')
-const manual = listFiles('docs', isPage)
-const shipped = [...readdirSync(projectRoot).filter(isPage), ...manual]
-const pages = [...shipped, ...listFiles('src', isPage), ...listFiles('test', isPage)]
+import { projectRoot } from '../tidy/source-tree.js'
+import { manual, pages, shipped } from './pages.js'
 
 function prose(page: string): string {
   return readFileSync(join(projectRoot, page), 'utf8').replace(/^ *```.*?^ *```/gms, '')

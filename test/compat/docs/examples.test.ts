@@ -5,7 +5,7 @@ import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
-import { codeBlocks, linkPackage, projectRoot } from './manual.js'
+import { codeBlocks, linkPackage, projectRoot, shellCommands } from './manual.js'
 
 const readme = await readFile(join(projectRoot, 'README.md'), 'utf8')
 const usePages = /^\| Use \|.*/m.exec(readme)?.[0].match(/docs\/[\w-]+\.md/g) ?? []
@@ -67,10 +67,9 @@ async function runExample(project, code: string) {
   }
 }
 
-async function runCommand(project, line: string) {
-  const [command, expected = / > \S+$/.test(line) ? '' : undefined] = line.split(/ +# => /)
-  if (readmeCommands.includes(command.replace(/ +#.*/, ''))) return
-  expect(expected, `"${command}" has no "# => output" comment`).toBeDefined()
+async function runCommand(project, command: string, expected: string | undefined) {
+  if (readmeCommands.includes(command)) return
+  if (expected === undefined) throw new Error(`add "The output includes" after "${command}"`)
   const isStream = / -N | --follow| --watch/.test(command)
   // npx does not forward signals, so a stream that must be stopped runs the command directly.
   const script = isStream ? `exec ${command.replace('npx ', 'node_modules/.bin/')}` : command
@@ -97,7 +96,7 @@ async function runCommand(project, line: string) {
 /** A JSON block is a sample export file. */
 async function importExample(project, text: string) {
   await writeFile(join(project.path, 'example.json'), text)
-  await runCommand(project, 'metastore import example.json # => added')
+  await runCommand(project, 'metastore import example.json', 'added')
 }
 
 describe('the manual', () => {
@@ -124,13 +123,17 @@ describe('the manual', () => {
       if (fileName !== undefined) await writeFile(join(project.path, fileName), code)
       else if (block.language === 'ts') await runExample(project, code)
       else if (block.language === 'json') await importExample(project, code)
-      else for (const line of code.trimEnd().split('\n')) await runCommand(project, line)
+      else {
+        for (const { command, expected } of shellCommands(code, block.outputs)) {
+          await runCommand(project, command, expected)
+        }
+      }
     }
   })
 
   test('starts the README with the commands to install, run and test', async () => {
     const [first] = await codeBlocks('README.md')
-    expect(first.code.replace(/ +#.*/g, '').trimEnd().split('\n')).toEqual(readmeCommands)
+    expect(first.code.trimEnd().split('\n')).toEqual(readmeCommands)
   })
 })
 

@@ -3,11 +3,28 @@ import { join } from 'node:path'
 
 export const projectRoot = join(import.meta.dirname, '..', '..', '..')
 
+/** `outputs` holds the quotes of a paragraph after the block that starts with "The output includes". */
 export async function codeBlocks(page: string) {
   const text = await readFile(join(projectRoot, page), 'utf8')
-  return [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)].map(([, language, code]) => ({
+  const blocks = text.matchAll(/^```(\w+)\n(.*?)^```(\n\nThe output includes(?:[^\n]+\n)+)?/gms)
+  return [...blocks].map(([, language, code, paragraph = '']) => ({
     language,
     code,
+    outputs: [...paragraph.matchAll(/`(.+?)`/g)].map(([, quote]) => quote),
+  }))
+}
+
+/** Pairs a shell block's commands with its outputs, if any. A command that writes to a file has none. */
+export function shellCommands(code: string, outputs: readonly string[]) {
+  const commands: string[] = code.match(/.*<<'(\w+)'\n[\s\S]*?\n\1$|.+/gm) ?? []
+  const prints = (command: string) => !/ > \S+$/.test(command)
+  if (outputs.length > 0 && outputs.length !== commands.filter(prints).length) {
+    throw new Error(`quote one output for each command of this block:\n${code}`)
+  }
+  const remaining = [...outputs]
+  return commands.map((command) => ({
+    command,
+    expected: prints(command) ? remaining.shift() : '',
   }))
 }
 

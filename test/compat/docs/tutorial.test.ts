@@ -5,7 +5,7 @@ import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
-import { codeBlocks, linkPackage } from './manual.js'
+import { codeBlocks, linkPackage, shellCommands } from './manual.js'
 
 const pagePorts = /\b(?:[123]23(?:79|80)|8080)\b/g
 /** Read-only commands that show a state which takes a moment to arrive. Others run once. */
@@ -13,35 +13,44 @@ const repeatable = /^(?:curl|metastore status)\b/
 
 const withoutTimes = (text: string) => text.replace(/\d{4}-\d\d-\d\dT\S+Z/g, 'TIME')
 
-/** One Bash session, as the reader has. Its background jobs die with it. */
-async function openShell(cwd: string) {
-  const bash = await StartedProcess.start({
-    command: 'bash',
-    args: [],
+const shells = [
+  { name: 'bash', args: [], setup: "trap 'kill -9 $(jobs -pr); wait' EXIT" },
+  {
+    name: 'zsh',
+    // Interactive, but without the line editor and job control, which would take the developer's terminal.
+    args: ['-f', '-i', '-s', '--no-zle', '--no-monitor', '--no-bg-nice', '--no-prompt-cr'],
+    setup: `PS1= PS2=; trap exit HUP; trap 'for job in \${(k)jobstates}; do kill -9 %$job; done; wait' EXIT`,
+  },
+]
+
+/** One shell session, as the reader has. Its background jobs die with it. */
+async function openShell({ name, args, setup }: (typeof shells)[number], cwd: string) {
+  const shell = await StartedProcess.start({
+    command: name,
+    args,
     cwd,
     env: { no_proxy: '127.0.0.1', npm_config_update_notifier: 'false' },
     stdin: 'pipe',
     readyText: '',
   })
-  bash.write("exec 2>&1; trap 'kill -9 $(jobs -pr); wait' EXIT\n")
+  shell.write(`exec 2>&1; ${setup}\n`)
   return {
-    output: () => bash.output,
+    output: () => shell.output,
     async run(command: string) {
-      const start = bash.output.length
-      bash.write(`{ ${command}\n} </dev/null; echo "[exit $?]"\n`)
-      const result = () => /^(.*)\[exit (\d+)\]\n/s.exec(bash.output.slice(start))
+      const start = shell.output.length
+      shell.write(`{ ${command}\n} </dev/null; echo "[exit $?]"\n`)
+      const result = () => /^(.*)\[exit (\d+)\]\n/s.exec(shell.output.slice(start))
       await waitFor(command, () => result() !== null)
       const [, output, code] = result() ?? []
       return { output, code: Number(code) }
     },
     async [Symbol.asyncDispose]() {
-      await bash.stop()
+      await shell.stop('SIGHUP')
     },
   }
 }
 
-async function runLine(shell, line: string) {
-  const [command, expected = ''] = line.split(/ +# => /)
+async function runCommand(shell, command: string, expected = '') {
   const result = {
     output: expect.stringContaining(expected),
     code: expected === 'unreachable' ? 1 : 0,
@@ -56,30 +65,30 @@ async function blocksOnFreePorts() {
   const blocks = await codeBlocks('docs/tutorial.md')
   const named = [...new Set(blocks.flatMap(({ code }) => code.match(pagePorts) ?? []))]
   const free = await freePorts(named.length)
-  return blocks.map(({ language, code }) => ({
-    language,
+  return blocks.map(({ code, ...block }) => ({
+    ...block,
     code: code.replace(pagePorts, (port) => `${free[named.indexOf(port)]}`),
   }))
 }
 
-test('the tutorial works as written, from an empty directory to the rollback', async () => {
+test.each(shells)('the tutorial works as written in $name', async (kind) => {
   await using folder = await temporaryFolder('tutorial')
-  await using shell = await openShell(folder.path)
+  await using shell = await openShell(kind, folder.path)
   const project = join(folder.path, 'shop')
 
-  for (const { language, code } of await blocksOnFreePorts()) {
+  for (const { language, code, outputs } of await blocksOnFreePorts()) {
     if (language === 'text') {
       expect(withoutTimes(shell.output())).toContain(withoutTimes(code))
       continue
     }
-    const file = /^(?:#|\/\/) (\w+\.\w+)\n/.exec(code)?.[1]
+    const file = /^\/\/ (\w+\.\w+)\n/.exec(code)?.[1]
     if (file !== undefined) {
       await writeFile(join(project, file), code)
       continue
     }
-    for (const line of code.trimEnd().split('\n')) {
-      if (line.startsWith('npm install ')) await linkPackage(project)
-      else await runLine(shell, line)
+    for (const { command, expected } of shellCommands(code, outputs)) {
+      if (command.startsWith('npm install ')) await linkPackage(project)
+      else await runCommand(shell, command, expected)
     }
   }
 
