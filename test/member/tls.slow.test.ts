@@ -143,7 +143,7 @@ test.each([
   await expect
     .poll(() => rejections(server.lines).map(({ message }) => message))
     .toEqual([
-      'rejected TLS connection: the remote side is not using TLS; its URL must start with https://',
+      'rejected TLS connection: the remote side is not using TLS; use http:// on both sides, or https:// on both',
     ])
 })
 

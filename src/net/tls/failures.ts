@@ -27,7 +27,7 @@ const required = 'the remote side requires a client certificate'
 const handshakeProblems: readonly (readonly [RegExp, string])[] = [
   [
     /^ERR_SSL_(HTTP_REQUEST|WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTPS_PROXY_REQUEST)$/,
-    'the remote side is not using TLS; its URL must start with https://',
+    'the remote side is not using TLS; use http:// on both sides, or https:// on both',
   ],
   [/^ERR_TLS_HANDSHAKE_TIMEOUT$/, timedOut],
   [/ALERT_CERTIFICATE_REQUIRED$/, required],

@@ -101,7 +101,7 @@ test('a plaintext server is reported as such', async () => {
       .end('HTTP/1.1 400\r\n'),
   )
   expect(await failure(plain)).toBe(
-    'the remote side is not using TLS; its URL must start with https://',
+    'the remote side is not using TLS; use http:// on both sides, or https:// on both',
   )
 })
 
