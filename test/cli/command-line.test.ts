@@ -19,7 +19,7 @@ test.each<[string, string, string[], object]>([
   ['snapshot restore f -name=a --debug', 'snapshot restore', ['f'], { name: 'a', debug: 'true' }],
   ['snapshot restore -data-dir d f', 'snapshot restore', ['f'], { 'data-dir': 'd' }],
   ['--endpoints e --user=get get k', 'get', ['k'], { endpoints: 'e', user: 'get' }],
-  ['--endpoints a get k --endpoints b,c', 'get', ['k'], { endpoints: 'b,c,a' }],
+  ['--endpoints a get k --endpoints b,c', 'get', ['k'], { endpoints: 'b,c\0a' }],
   ['snapshot --endpoints a save f', 'snapshot save', ['f'], { endpoints: 'a' }],
   ['--password -name get k', 'get', ['k'], { password: '-name' }],
   ['--debug -d x get k', 'get', ['k'], { debug: 'true', 'discovery-srv': 'x' }],

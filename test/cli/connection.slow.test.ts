@@ -54,12 +54,34 @@ test.each([
   '--user ann:a:b --password=',
   '--user ann:a:b --password other',
   '--user team:bob --password his',
-  '--user ann:a:b --endpoints ADDRESS --endpoints CLOSED',
+  '--user ann:a:b --endpoints CLOSED --endpoints ADDRESS',
   '--user ann:a:b --endpoints HTTP://ADDRESS/v3 --cacert package.json',
   '--user ann:a:b --dial-timeout 0 --command-timeout 10000h',
   '--user ann:a:b --dial-timeout -1s --insecure-transport=T --debug --max-recv-bytes 0',
 ])('connects with %s', async (flags) => {
   expect(await run(`${flags} get app/k`)).toBe('0 v')
+})
+
+const overridden = '--user root:secret --dial-timeout 300ms --endpoints ADDRESS --endpoints CLOSED'
+
+test.each(['del app/ --prefix', 'put app/k w', 'topic create t', 'del app/k --dry-run'])(
+  '%s does not fall back to an overridden cluster',
+  async (line) => {
+    expect(await run(`${line} ${overridden}`)).toMatch(/^1 .*ignoring the earlier.*cannot reach/s)
+    expect(await run('get app/k --user root:secret')).toBe('0 v')
+  },
+)
+
+test('a read falls back to an earlier --endpoints with a warning', async () => {
+  expect(await run(`get app/k ${overridden}`)).toMatch(/^0 .*may be another cluster.*\nv$/)
+})
+
+test('a watch cannot fail over to an overridden cluster', async () => {
+  await using other = await createMetastore()
+  const last = other.endpoints.join()
+  const command = { name: 'watch', flags: { endpoints: `${last}\0${address}` } }
+  const { flags } = await completeConnection(command as never, { env: {} } as never)
+  expect(flags).toEqual({ endpoints: last })
 })
 
 test.each([

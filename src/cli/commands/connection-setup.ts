@@ -8,15 +8,16 @@ import { systemClock } from '../../base/time/clock.js'
 import { lacksCredentials, startAdvice } from '../../client/index.js'
 import { NameResolver } from '../../net/dns/index.js'
 import { printProblem } from '../output/printing.js'
-import { clientFlags } from '../parsing/command-definition.js'
+import { clientFlags, endpointsSeparator } from '../parsing/command-definition.js'
 import { type FlagValue, isGiven } from '../parsing/flag.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags } from './client-flags.js'
+import { chooseEndpoints } from './repeated-endpoints.js'
 
 type ServiceResolver = Pick<NameResolver, 'servicesOf'>
 
-/** Returns the command with discovered endpoints and typed passwords added to its flags. */
+/** Returns the command with the endpoints of one cluster and typed passwords in its flags. */
 export async function completeConnection(
   command: Subcommand,
   process: CommandProcess,
@@ -45,7 +46,10 @@ export async function completeConnection(
       values[`${prefix}password`] = await askPassword(prompt, process)
     }
   }
-  return { ...command, flags: values } as Subcommand
+  const completed = { ...command, flags: values } as Subcommand
+  const lists = flags.get('endpoints')?.split(endpointsSeparator) ?? []
+  if (lists.length > 1) values.endpoints = await chooseEndpoints(lists, completed, process)
+  return completed
 }
 
 /** Adds a line on what to do if credentials are missing or no server is running. */

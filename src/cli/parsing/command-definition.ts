@@ -72,11 +72,15 @@ export function connectionFlags<Prefix extends '' | 'from-' | 'to-'>(
 
 export const connectionHeading = 'Connection (also read from variables such as ETCDCTL_ENDPOINTS):'
 
+/** Separates the values of repeated `--endpoints` flags, last first. No argument can contain it. */
+export const endpointsSeparator = '\0'
+
 /** The flags of every command that connects to one cluster. */
 export const clientFlags = [
   flag('--endpoints <urls>', 'Cluster endpoints (default: 127.0.0.1:2379)')
-    // Repeated flags add up. The last is tried first, for scripts that use it as an override.
-    .argParser((value, earlier?: string) => (earlier ? `${value},${earlier}` : value))
+    .argParser((value, earlier?: string) =>
+      earlier ? value + endpointsSeparator + earlier : value,
+    )
     .helpGroup(connectionHeading),
   ...connectionFlags(connectionHeading, ''),
   ...[

@@ -19,6 +19,12 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       test: 'help lists every command',
       reason: 'Help text may change; it now groups the commands',
     },
+    {
+      file: 'cli/connection.slow.test.ts',
+      test: '--endpoints ADDRESS --endpoints CLOSED',
+      reason:
+        'The result is the same; standard error now warns that it may be from another cluster',
+    },
     { file: 'cli/connection.slow.test.ts', test: '--discovery-srv takes', reason: parsedFlags },
     {
       file: 'cli/history-commands.slow.test.ts',
