@@ -32,9 +32,9 @@ const unsupportedExtensions: readonly [RegExp, string][] = [
 ]
 
 const section = /^[ \t]*\[\[?[ \t]*[\p{L}_"'][^[\]\n,]*\]\]?[ \t]*(?:[#;].*)?\n/mu
+/** Suggests TOML, whose types a typed import would lose. */
+const spacedAssignment = /^[^\n#=]*[ \t]=/m
 const block = /^[a-z_][\w-]*(?:[ \t]+"[^"\n]*")*[ \t]*\{[ \t]*$/m
-/** An escape that Java writes, in an unquoted value. */
-const javaEscape = /^[^\n#=:]+[=:][ \t]*(?![\s"'`]).*(?:\\[:=#!]|\\u[\da-fA-F]{4}|:\\\\|\\$)/m
 
 export function formatOfName(name: string): ImportFormat | undefined {
   return extensions.find(([pattern]) => pattern.test(name))?.[1]
@@ -103,7 +103,10 @@ async function readContent(source: Source): Promise<Reading> {
   return compared('env', entries, source)
 }
 
-/** Rejects a file that another format reads differently, unless it follows this one's conventions. */
+/**
+ * Reports a file that another format reads differently. For .env and YAML that is only a warning,
+ * because scripts pipe them without naming the format.
+ */
 async function compared(
   format: ImportFormat,
   entries: readonly FileEntry[],
@@ -117,24 +120,15 @@ async function compared(
     const entry = other && firstDifference(entries, other)
     if (entry === undefined) continue
     const problem = `${formatNames[format]} and ${formatNames[rival]} read ${quoteKey(entry.key)} differently`
-    if (!isConventional(format, rival, entries, source.text)) {
+    if (
+      format === 'toml' ||
+      (source.typed && rival === 'toml' && spacedAssignment.test(source.text))
+    ) {
       throw new ImportError(problem, entry.line, 'format')
     }
     warnings[0] ??= `line ${entry.line}: ${problem}; the file is read as ${formatNames[format]} unless you choose a format`
   }
   return { entries, warnings }
-}
-
-/** Scripts pipe ordinary .env and YAML files without naming the format, and must keep working. */
-function isConventional(
-  format: ImportFormat,
-  rival: ImportFormat,
-  entries: readonly FileEntry[],
-  text: string,
-): boolean {
-  if (rival === 'toml') return !/^[^\n#=]*[ \t]=/m.test(text)
-  if (format === 'toml' || javaEscape.test(text)) return false
-  return entries.every(({ key }) => !(format === 'env' ? /[^A-Z\d_]/ : /\./).test(key))
 }
 
 /** Returns undefined if the file is not plausible in this format. */

@@ -1,5 +1,6 @@
 import { ImportError } from './file-entry.js'
 import type { ImportFile } from './import-file.js'
+import { neighborFolder } from './neighbors.js'
 import { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
 import { quoteKey } from './utf8.js'
 
@@ -28,6 +29,15 @@ export interface ImportPlan {
   readonly unchangedEntries: readonly StoredEntry[]
   /** The changes, one transaction per batch. Deletions come last, in case a batch fails. */
   readonly batches: readonly (readonly Change[])[]
+  /** Says which neighboring folders were not pruned. */
+  readonly warning: string | undefined
+}
+
+interface PlanOptions {
+  readonly prune?: boolean
+  /** Whether to prune a {@link neighborFolder} even if the file has no keys in it. */
+  readonly pruneNeighbors?: boolean
+  readonly limits?: TransactionLimits
 }
 
 /** The defaults of both metastore and etcd. */
@@ -48,7 +58,7 @@ const requestOverheadBytes = 256
 export function planImport(
   file: ImportFile,
   current: Iterable<StoredEntry>,
-  options: { readonly prune?: boolean; readonly limits?: TransactionLimits } = {},
+  options: PlanOptions = {},
 ): ImportPlan {
   const { prune = false, limits = defaultTransactionLimits } = options
   const scope = prune ? pruningPrefix(file) : undefined
@@ -72,14 +82,26 @@ export function planImport(
     if (before?.value === value) unchangedEntries.push(before)
     else add({ key, before, after: value }, line)
   }
-  for (const [key, before] of remaining) {
-    if (scope !== undefined && key.startsWith(scope) && isTransferred(key, scope)) {
-      add({ key, before, after: undefined })
+  const spared = new Set<ByteString>()
+  if (scope !== undefined) {
+    const ownFolders = new Set(file.entries.map(({ key }) => neighborFolder(scope, key)))
+    for (const [key, before] of remaining) {
+      if (!key.startsWith(scope) || !isTransferred(key, scope)) continue
+      const folder = options.pruneNeighbors ? undefined : neighborFolder(scope, key)
+      if (folder === undefined || ownFolders.has(folder)) add({ key, before, after: undefined })
+      else spared.add(folder)
     }
   }
   changes.sort((left, right) => (left.key < right.key ? -1 : 1))
   const batches = batchesOf(changes, limits)
-  return { changes, unchanged: unchangedEntries.length, unchangedEntries, batches }
+  const warning = spared.size > 0 ? describeSpared([...spared]) : undefined
+  return { changes, unchanged: unchangedEntries.length, unchangedEntries, batches, warning }
+}
+
+function describeSpared(folders: readonly ByteString[]): string {
+  const listed = folders.slice(0, 3).map((folder) => quoteKey(folder))
+  if (folders.length > listed.length) listed.push(`and ${folders.length - listed.length} more`)
+  return `pruning keeps the folders whose names only start with the prefix: ${listed.join(', ')}`
 }
 
 /**

@@ -20,5 +20,6 @@ export {
   pruningPrefix,
   type TransactionLimits,
 } from './import-plan.js'
+export { neighborWarning } from './neighbors.js'
 export { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
 export { fromText, toText } from './utf8.js'

@@ -211,3 +211,28 @@ test('a diff line shows where long values differ, and escapes control characters
     '+ \\x1b\\xff = (binary, 4 bytes)',
   )
 })
+
+test('a prefix without its slash prunes neighboring folders only on request', async () => {
+  const { run, put, values } = await start()
+  for (const key of ['shopold', 'shopdb/old', 'shop-secrets/key', 'shopping/a/b'])
+    await put(key, '')
+  const prune = (more = '') => run(`import - --prefix shop --prune${more}`, '{"db":{"port":1}}')
+  expect((await prune()).err).toContain('"shop-secrets/", "shopping/"; add --prune-neighbors')
+  expect(Object.keys(await values())).toEqual(['shop-secrets/key', 'shopdb/port', 'shopping/a/b'])
+  expect((await prune(' --dry-run --exit-code')).code).toBe(0)
+  await prune(' --prune-neighbors')
+  expect(await values()).toEqual({ 'shopdb/port': '1' })
+})
+
+test('export and rollback warn if they include a neighboring folder', async () => {
+  await using folder = await temporaryFolder('neighbors')
+  const { run, put } = await start()
+  await put('shop/port', '1')
+  expect((await run('export shop')).err).toBe('')
+  await put('shop-secrets/key', '2')
+  const output = `--output ${folder.path}/out`
+  for (const words of ['export', `export ${output}`, 'rollback --to 2 --dry-run']) {
+    expect((await run(`${words} shop`)).err).toContain('other folders, such as "shop-secrets/"')
+    expect((await run(`${words} shop/`)).err).not.toContain('other folders')
+  }
+})

@@ -91,9 +91,17 @@ test.each([
   'a: \\u00fc',
   'a.b: desk #4',
   'a.b = 1',
-  'a=1\nb 2',
-  '! note\na=1',
-])('asks for the format of %j', async (content) => {
+])('reads the ambiguous %j as .env or YAML, with a warning', async (content) => {
+  const { values } = await read(content, { format: content.includes('=') ? 'env' : 'yaml' })
+  for (const name of ['-', 'app.conf']) {
+    expect(await read(content, { name })).toEqual({
+      values,
+      warnings: [expect.stringContaining('differently')],
+    })
+  }
+})
+
+test.each(['a=1\nb 2', '! note\na=1'])('asks for the format of %j', async (content) => {
   for (const name of ['-', 'app.conf']) {
     await expect(read(content, { name })).rejects.toMatchObject({ option: 'format' })
   }

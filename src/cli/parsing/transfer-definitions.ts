@@ -55,6 +55,10 @@ export const transferCommands = [
       flag('--prefix <text>', "Prefix for the file's keys; replaces the prefix of an export"),
       dryRunFlag,
       flag('--prune', 'Delete the keys under the prefix that the file lacks'),
+      flag(
+        '--prune-neighbors',
+        'With --prune and a prefix such as shop, also prune folders such as shop-old/',
+      ),
       flag('--typed', 'Store each value as JSON, so that "1" and 1 stay distinct'),
       flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),

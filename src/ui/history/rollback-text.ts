@@ -1,3 +1,4 @@
+import { neighborWarning } from '../../transfer/index.js'
 import { shown } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import type { KeyDiff } from '../diff/diff-view.js'
@@ -12,7 +13,9 @@ export function describePreview({ scope: { name }, target, changes }: RollbackPr
   return `${title}: ${formatCount(added)} to add · ${formatCount(changed)} to change · ${formatCount(deleted)} to delete`
 }
 
-export function describeRisks({ scope, isAmbiguous, deletesAll }: RollbackPreview): string[] {
+export function describeRisks(preview: RollbackPreview): string[] {
+  const { scope, changes, isAmbiguous, deletesAll } = preview
+  const neighbors = neighborWarning(scope.name, changes)
   const deletion = scope.isKey
     ? 'the key did not exist then, so this rollback deletes it'
     : 'there were no keys here then, so this rollback deletes the whole folder'
@@ -20,6 +23,7 @@ export function describeRisks({ scope, isAmbiguous, deletesAll }: RollbackPrevie
     isAmbiguous &&
       `Warning: ${shown(scope.name)} is a key, but other keys that start with it would change. ` +
         'Select "Single key" to leave them alone.',
+    neighbors !== undefined && `Warning: ${neighbors}.`,
     deletesAll && `Warning: ${deletion}. The time may be before the first write.`,
   ].filter((text) => text !== false)
 }

@@ -26,14 +26,15 @@ export function ExportDialog({ folder, onClose }: ExportDialogProps) {
     setProgress(0)
     try {
       const options = { prefix, format, signal: closing.signal, onProgress: setProgress }
-      const { file, count } = await exportPrefix(server, options)
+      const { file, count, neighbors } = await exportPrefix(server, options)
       if (count === 0) throw new Error('no keys match this prefix')
       download(file, `${fileNameOf(prefix)}.${format}`)
       closeDialog({ currentTarget: form })
       const warning = fitsImport(format, count, file.size)
         ? ''
         : ' The file is too large to import; export smaller folders.'
-      tell(`Exported ${formatCounted(count, 'key')}.${warning}`)
+      const scope = neighbors === undefined ? '' : ` Warning: ${neighbors}.`
+      tell(`Exported ${formatCounted(count, 'key')}.${scope}${warning}`)
     } catch (error) {
       setProblem(`Export failed: ${(error as Error).message}`)
     }

@@ -196,7 +196,7 @@ function useImport(server: Server, onFailure: () => void) {
   const { tell } = useSurroundings()
   const [running, setRunning] = useState<{ readonly applied: number; stop(): void }>()
   const [failure, setFailure] = useState<string>()
-  const start = async (preview: Preview, button: Element) => {
+  const start = async (preview: Preview, button: HTMLElement) => {
     const stopping = new AbortController()
     const report = (applied: number) => setRunning({ applied, stop: () => stopping.abort() })
     const confirmLeaving = (event: Event) => event.preventDefault()
@@ -211,6 +211,8 @@ function useImport(server: Server, onFailure: () => void) {
       tell(message)
     } else {
       setFailure(message)
+      // A repeated Enter must not apply the new preview.
+      button.blur()
       onFailure()
     }
   }

@@ -60,7 +60,7 @@ export async function previewImport(
   const current: StoredEntry[] = []
   for await (const { entries } of pages) current.push(...entries)
   const plan = planImport(parsed, current, { prune })
-  return { ...plan, prefix: parsed.prefix, warnings: parsed.warnings }
+  return { ...plan, prefix: parsed.prefix, warnings: parsed.warnings.concat(plan.warning ?? []) }
 }
 
 export interface ImportOutcome {

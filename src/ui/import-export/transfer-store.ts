@@ -6,6 +6,7 @@ import {
   ExportWriter,
   importLimits,
   isTransferred,
+  neighborWarning,
   type StoredEntry,
 } from '../../transfer/index.js'
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
@@ -68,18 +69,20 @@ export interface ExportOptions {
 export async function exportPrefix(
   server: Server,
   { prefix, format, signal, onProgress }: ExportOptions,
-): Promise<{ file: Blob; count: number }> {
+): Promise<{ file: Blob; count: number; neighbors: string | undefined }> {
   const writer = new ExportWriter(format)
   const parts: string[] = []
   let count = 0
+  let neighbors: string | undefined
   for await (const { entries, revision } of scanPrefix(server, prefix, signal)) {
     if (parts.length === 0) parts.push(writer.start(prefix, revision))
     parts.push(entries.map((entry) => writer.entry(entry)).join(''))
     count += entries.length
+    neighbors ??= neighborWarning(prefix, entries)
     onProgress(count)
   }
   parts.push(writer.end())
-  return { file: new Blob(parts, { type: `application/${format}` }), count }
+  return { file: new Blob(parts, { type: `application/${format}` }), count, neighbors }
 }
 
 /** Reads only these keys, so a small file needs no scan of, or permission for, a large folder. */

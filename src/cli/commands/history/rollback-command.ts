@@ -3,7 +3,7 @@ import { fromByteString } from '../../../base/encoding/bytes.js'
 import { quote, shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
-import type { Change } from '../../../transfer/index.js'
+import { type Change, fromText, neighborWarning } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import {
   ChangeCount,
@@ -117,6 +117,8 @@ async function readPreview(
   const check = new PrefixCheck(scope)
   let [skipped, revision] = [0, 0]
   let onlyDeletes = true
+  const prefix = fromText(scope.name)
+  let neighbors: string | undefined
   for await (const { diffs, toRevision } of readDiff(store, { ...scope.range, fromRevision })) {
     revision = toRevision
     for (const diff of diffs) {
@@ -126,6 +128,7 @@ async function readPreview(
       } else {
         count.add([change])
         check.add(diff)
+        neighbors ??= neighborWarning(prefix, [change])
         onlyDeletes &&= change.after === undefined
       }
       await onChange(change, diff.leased)
@@ -133,6 +136,7 @@ async function readPreview(
   }
   const warnings = [
     await check.warning(store, revision),
+    neighbors && `warning: ${neighbors}`,
     onlyDeletes && count.total > 0 ? await emptyTarget(store, scope, fromRevision) : undefined,
   ]
   return { count, skipped, revision, warnings: warnings.filter((each) => each !== undefined) }

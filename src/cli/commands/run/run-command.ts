@@ -3,6 +3,7 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
+import { fromText, neighborWarning } from '../../../transfer/index.js'
 import { printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -99,8 +100,13 @@ export async function runProgram(
       const { snapshot } = live
       if (snapshot.fromCache)
         report(`starting from the cache file, at revision ${snapshot.revision}`)
-      for (const { prefix } of layersOf(snapshot, prefixes).filter(isEmpty)) {
-        report(`warning: no keys under ${quote(prefix)}`)
+      for (const { prefix, entries } of layersOf(snapshot, prefixes)) {
+        const keys = entries.map(([name]) => ({ key: fromText(prefix + name) }))
+        const warning =
+          keys.length === 0
+            ? `no keys under ${quote(prefix)}`
+            : neighborWarning(fromText(prefix), keys)
+        if (warning !== undefined) report(`warning: ${warning}`)
       }
       isStarted = true
       const exited = supervisor.run()

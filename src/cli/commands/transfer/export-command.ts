@@ -10,6 +10,7 @@ import {
   importLimits,
   isConfigFormat,
   isTransferred,
+  neighborWarning,
   type StoredEntry,
 } from '../../../transfer/index.js'
 import { counted, drained, printProblem } from '../../output/printing.js'
@@ -50,9 +51,11 @@ async function write(
   // Output that scrolls past on the terminal is its own progress.
   const progress = stdout.isTTY ? undefined : new ProgressLine(stderr)
   let [keys, bytes, skipped] = [0, 0, 0]
+  let neighbors: string | undefined
   try {
     for await (const { entries, revision } of readPrefix(store, prefix, at)) {
       const wanted = entries.filter(({ key }) => isTransferred(key, prefix))
+      neighbors ??= neighborWarning(prefix, wanted)
       keys += wanted.length
       skipped += entries.length - wanted.length
       if (writer === undefined) {
@@ -80,6 +83,7 @@ async function write(
   stdout.write(stdout.isTTY ? forTerminal(end) : end)
   await drained(stdout, signal)
   signal?.throwIfAborted()
+  if (neighbors !== undefined) printProblem(stderr, `warning: ${neighbors}`)
   if (skipped > 0)
     printProblem(stderr, `skipped ${counted(skipped, 'key')} under ${reservedPrefix}`)
   else if (keys === 0) printProblem(stderr, `no keys start with ${quote(prefixText)}`)

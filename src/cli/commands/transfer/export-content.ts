@@ -9,9 +9,11 @@ import {
   fromText,
   isConfigFormat,
   isTransferred,
+  neighborWarning,
   type StoredEntry,
 } from '../../../transfer/index.js'
 import { isFolderMarker } from '../../../transfer/keys/index.js'
+import { printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { configFileText, exportFormatOf } from './export-format.js'
@@ -31,6 +33,7 @@ export class ExportContent {
   readonly #stderr: CommandProcess['stderr']
   /** Those of the last rendering, which `--watch` does not repeat. */
   readonly #warnings = new Set<string>()
+  #neighbors: string | undefined
 
   /** @throws MetastoreError `configuration-invalid` */
   constructor(command: Subcommand<'export'>, stderr: CommandProcess['stderr']) {
@@ -63,6 +66,10 @@ export class ExportContent {
       throw new Error(format === 'raw' ? `key ${name} not found` : `no keys start with ${name}`)
     }
     if (format === 'raw') return { content: fromByteString(first.value), revision }
+    const neighbors = neighborWarning(prefix, entries)
+    if (neighbors && neighbors !== this.#neighbors)
+      printProblem(this.#stderr, `warning: ${neighbors}`)
+    this.#neighbors = neighbors
     if (isConfigFormat(format)) {
       const text = await configFileText(
         entries,

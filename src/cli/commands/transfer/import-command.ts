@@ -80,6 +80,9 @@ class ImportRun {
     if (this.#flags['exit-code'] && !this.#flags['dry-run']) {
       throw configurationError('--exit-code needs --dry-run')
     }
+    if (this.#flags['prune-neighbors'] && !this.#flags.prune) {
+      throw configurationError('--prune-neighbors needs --prune')
+    }
     // An unset shell variable must not turn validation off.
     if (this.#flags.schema === '') throw configurationError('--schema must not be empty')
   }
@@ -132,7 +135,7 @@ class ImportRun {
     store: TransferStore,
   ): Promise<number> {
     const limits = this.#limits
-    const prune = this.#flags.prune
+    const { prune, 'prune-neighbors': pruneNeighbors } = this.#flags
     // Pruning and validation depend on the whole prefix.
     const prefix = prune ? pruningPrefix(file) : schema && (file.prefix ?? '')
     const keys = file.entries.map(({ key }) => key)
@@ -145,8 +148,9 @@ class ImportRun {
       const read = prefix === undefined ? ++pageCount * limits.maxOperations : current.length
       this.progress.show(`comparing: ${counted(Math.min(read, keys.length), 'key')}`)
     }
-    const plan = planImport(file, current, { prune, limits })
-    const kept = schema && !prune ? keptEntries(current, keys) : []
+    const plan = planImport(file, current, { prune, pruneNeighbors, limits })
+    if (plan.warning) this.#warn(`${plan.warning}; add --prune-neighbors to delete them`)
+    const kept = schema ? keptEntries(current, plan) : []
     if (schema) this.#validate(schema, file, kept)
     const { changes, batches } = plan
     if (batches.length > 1) {
@@ -236,8 +240,9 @@ async function readBytes(input: AsyncIterable<string | Buffer>, limit: number): 
   return Buffer.concat(chunks)
 }
 
-function keptEntries(current: readonly StoredEntry[], imported: readonly string[]): StoredEntry[] {
-  const keys = new Set(imported)
+/** The stored entries that the import neither sets nor deletes. */
+function keptEntries(current: readonly StoredEntry[], plan: ImportPlan): StoredEntry[] {
+  const keys = new Set([...plan.changes, ...plan.unchangedEntries].map(({ key }) => key))
   return current.filter(({ key }) => !keys.has(key))
 }
 
