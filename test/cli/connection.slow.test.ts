@@ -79,9 +79,9 @@ test('a read falls back to an earlier --endpoints with a warning', async () => {
 test('a watch cannot fail over to an overridden cluster', async () => {
   await using other = await createMetastore()
   const last = other.endpoints.join()
-  const command = { name: 'watch', flags: { endpoints: `${last}\0${address}` } }
+  const command = { name: 'watch', flags: { endpoints: [address, last] } }
   const { flags } = await completeConnection(command as never, { env: {} } as never)
-  expect(flags).toEqual({ endpoints: last })
+  expect(flags).toEqual({ endpoints: [last] })
 })
 
 test.each([
@@ -177,6 +177,6 @@ test('--discovery-srv takes the endpoints from SRV records', async () => {
       },
     })
   const found = await complete('_etcd-client-ssl-n._tcp.x.test')
-  expect(found.flags.endpoints).toBe('https://a.x.test:1')
+  expect(found.flags.endpoints).toEqual(['https://a.x.test:1'])
   await expect(complete('')).rejects.toThrow('found no SRV records for "x.test"')
 })

@@ -8,7 +8,7 @@ import { systemClock } from '../../base/time/clock.js'
 import { lacksCredentials, startAdvice } from '../../client/index.js'
 import { NameResolver } from '../../net/dns/index.js'
 import { printProblem } from '../output/printing.js'
-import { clientFlags, endpointsSeparator } from '../parsing/command-definition.js'
+import { clientFlags } from '../parsing/command-definition.js'
 import { type FlagValue, isGiven } from '../parsing/flag.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
@@ -38,7 +38,7 @@ export async function completeConnection(
   const domain = flags.get('discovery-srv')
   const isOverridden = !flags.has('discovery-srv') && flags.get('endpoints') !== undefined
   if (takes('endpoints') && domain && !isOverridden) {
-    values.endpoints = (await discover(domain, flags, resolver)).join()
+    values.endpoints = [(await discover(domain, flags, resolver)).join()]
   }
   for (const prefix of ['', 'from-', 'to-'] as const) {
     if (takes(`${prefix}user`) && flags.lacksPassword(prefix) && process.stdin?.isTTY) {
@@ -47,8 +47,8 @@ export async function completeConnection(
     }
   }
   const completed = { ...command, flags: values } as Subcommand
-  const lists = flags.get('endpoints')?.split(endpointsSeparator) ?? []
-  if (lists.length > 1) values.endpoints = await chooseEndpoints(lists, completed, process)
+  const lists = typeof values.endpoints === 'object' ? values.endpoints.toReversed() : []
+  if (lists.length > 1) values.endpoints = [await chooseEndpoints(lists, completed, process)]
   return completed
 }
 

@@ -1,5 +1,5 @@
 import type { Option } from 'commander'
-import { type FlagValues, flag } from './flag.js'
+import { type FlagValues, flag, repeatable } from './flag.js'
 
 export type Operand = readonly [syntax: string, description: string, rule?: 'not-empty']
 
@@ -72,16 +72,11 @@ export function connectionFlags<Prefix extends '' | 'from-' | 'to-'>(
 
 export const connectionHeading = 'Connection (also read from variables such as ETCDCTL_ENDPOINTS):'
 
-/** Separates the values of repeated `--endpoints` flags, last first. No argument can contain it. */
-export const endpointsSeparator = '\0'
-
 /** The flags of every command that connects to one cluster. */
 export const clientFlags = [
-  flag('--endpoints <urls>', 'Cluster endpoints (default: 127.0.0.1:2379)')
-    .argParser((value, earlier?: string) =>
-      earlier ? value + endpointsSeparator + earlier : value,
-    )
-    .helpGroup(connectionHeading),
+  repeatable(flag('--endpoints <urls>', 'Cluster endpoints (default: 127.0.0.1:2379)')).helpGroup(
+    connectionHeading,
+  ),
   ...connectionFlags(connectionHeading, ''),
   ...[
     flag('--dial-timeout <duration>', 'Time to reach a server for the first time'),

@@ -174,7 +174,7 @@ async function confirm(question: string, { stdin, stderr }: CommandProcess): Pro
 function rollbackCommand({ name, isKey, connection }: Scope, revision: number): string {
   const { exact } = connection.flags
   const options = [...(exact ? ['--exact'] : []), '--to', String(revision)]
-  const endpoints = connection.flags.endpoints
+  const [endpoints] = connection.flags.endpoints
   if (endpoints !== undefined) options.push('--endpoints', endpoints)
   const prefixWords = name.startsWith('-') ? [...options, '--', name] : [name, ...options]
   const keyWords = name.startsWith('-') ? [`--key=${name}`] : ['--key', name]
