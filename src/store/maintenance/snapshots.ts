@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
+import { Progress, stallMs } from '../../base/budgets/progress.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Timer } from '../../base/time/clock.js'
 import { etcdStorageVersion } from '../../base/version.js'
@@ -34,8 +35,6 @@ export interface SnapshotOptions extends CallOptions {
 const maxOpen = 16
 /** Open snapshots that encode at once. One that waits for its reader does not count. */
 const maxEncoding = 4
-/** How long a reader may take no response while other snapshots wait to open. */
-const maxStallMs = 5000
 const maxBlobBytes = 1024 * 1024
 
 /** Creates backups in etcd's snapshot format. */
@@ -56,10 +55,11 @@ export class Snapshots {
     let closing: Promise<unknown> | undefined
     const close = () => (closing ??= source.return().finally(() => this.#open.release(1)))
     let stall: Timer | undefined
+    const progress = new Progress(this.#parts.clock)
     const watchReader = (): void => {
-      stall = this.#parts.clock.schedule(maxStallMs, () => {
+      stall = this.#parts.clock.schedule(stallMs, () => {
         // A failure to close is thrown when the reader returns.
-        if (this.#open.waitingCount > 0) close().catch(() => {})
+        if (progress.isStalled && this.#open.waitingCount > 0) close().catch(() => {})
         else watchReader()
       })
     }
@@ -67,8 +67,10 @@ export class Snapshots {
       for (;;) {
         const next = await this.#encoding.run(1, options, () => source.next())
         if (next.done) return
+        progress.restart()
         watchReader()
         yield next.value
+        progress.advance(next.value.blob.length)
         stall?.cancel()
         if (closing !== undefined) throw stalledError()
       }
@@ -126,7 +128,7 @@ export class Snapshots {
 }
 
 function stalledError(): MetastoreError {
-  const message = `snapshot canceled: its reader stalled for ${maxStallMs / 1000} s while other snapshots were waiting`
+  const message = 'snapshot canceled: its reader stalled while other snapshots were waiting'
   return new MetastoreError('too-many-requests', message)
 }
 
