@@ -33,12 +33,6 @@ on_node() {
 }
 export -f on_node
 
-# with_io_threads COMMAND...: gives the members and hosts of the command's tests two I/O threads.
-with_io_threads() {
-  METASTORE_TEST_IO_THREADS=2 "$@"
-}
-export -f with_io_threads
-
 usage() {
   echo "usage: $0 [--parallel] [JOB...]"
   echo 'Runs the named jobs, or all of them. --parallel starts them all at once, and needs about two cores per job.'

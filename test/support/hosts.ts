@@ -17,11 +17,7 @@ export const testIoThreads = Number(process.env.METASTORE_TEST_IO_THREADS ?? 0)
 /** The flags that select the test host, unless `flags` choose their own. */
 export function hostFlags(flags: readonly string[] = []): string[] {
   const isThreaded = testIoThreads > 0 && !flags.some((flag) => flag.endsWith('grpc-js'))
-  return [
-    '--grpc-server',
-    testHost,
-    ...(isThreaded ? [`--io-threads=${testIoThreads}`, '--io-threads-always-active'] : []),
-  ]
+  return ['--grpc-server', testHost, ...(isThreaded ? [`--io-threads=${testIoThreads}`] : [])]
 }
 
 /** Only the built-in host calls `onInternalError`, because grpc-js does not report its errors. */

@@ -11,10 +11,7 @@ export class ThreadedHost extends Http2Host {
   #closed: Promise<void> | undefined
 
   constructor(options, count: number) {
-    const threads = new IoThreads(
-      options.restartClock ?? systemClock,
-      options.isAlwaysActive ?? true,
-    )
+    const threads = new IoThreads(options.restartClock ?? systemClock)
     const offload = threads.offload({ grpc: true, web: options.webSettings !== undefined })
     super({ ...options, clock: systemClock, offload })
     const numbers = Object.entries(options).filter(([, value]) => typeof value === 'number')

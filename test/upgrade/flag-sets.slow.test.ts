@@ -14,7 +14,7 @@ import { type Release, releases } from './releases.js'
 const renamed: Readonly<Record<string, string>> = { hasPage: 'hasWebUi' }
 
 /** The fields of deprecated flags. */
-const retired = /^(rangeCache|rangeCacheFile|keyFacts)Bytes$/
+const retired = /^((rangeCache|rangeCacheFile|keyFacts)Bytes|ioThreadsAlwaysActive)$/
 
 /** What docs/upgrade.md lists as changed in 0.3.0. It cannot be undone without breaking 0.3.0. */
 function changedIn030(path: string, was: unknown, now: unknown, set: string, warnings: string) {

@@ -136,9 +136,8 @@ export interface Configuration extends ListenerConfiguration {
   /** Host names accepted in HTTP requests without TLS; `*` allows all. */
   readonly allowedHosts: readonly string[]
   readonly grpcServer: GrpcServerKind
-  /** If undefined, the command chooses a number, and any other member has none. */
+  /** Default: 0. */
   readonly ioThreads?: number | undefined
-  readonly ioThreadsAlwaysActive?: boolean
   readonly logLevel: LogLevel
   readonly logOutputs: readonly LogOutput[]
   readonly logRotation: LogRotation | undefined
@@ -267,7 +266,6 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     slowApplyMs: values['warning-apply-duration'],
     grpcServer: values['grpc-server'],
     ioThreads: values['io-threads'],
-    ioThreadsAlwaysActive: values['io-threads-always-active'],
     logLevel: values['log-level'],
     logOutputs: values['log-outputs'],
     logRotation,

@@ -10,21 +10,18 @@ export interface Cgroup {
   readonly folders: readonly string[]
 }
 
-export function cgroupOf(controller: 'memory' | 'cpu', read: ReadText): Cgroup {
+export function memoryCgroup(read: ReadText): Cgroup {
   const groups = read('/proc/self/cgroup')
-  const v1 = new RegExp(`^\\d+:(?:[^:\n]*,)?${controller}(?:,[^:\n]*)?:(.*)$`, 'm').exec(
-    groups,
-  )?.[1]
+  const v1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups)?.[1]
   const version = v1 === undefined ? 2 : 1
   const group = v1 ?? /^0::(.*)$/m.exec(groups)?.[1]
   if (group === undefined) return { version, folders: [] }
-  const type =
-    version === 2 ? / - cgroup2 / : new RegExp(` - cgroup \\S+ (?:\\S*,)?${controller}(?:,|$)`)
+  const type = version === 2 ? / - cgroup2 / : / - cgroup \S+ (?:\S*,)?memory(?:,|$)/
   const mounts = read('/proc/self/mountinfo')
     .split('\n')
     .filter((line) => type.test(line))
   // A sandbox may provide the files at the usual place without listing a mount.
-  const usual = version === 2 ? '/sys/fs/cgroup' : `/sys/fs/cgroup/${controller}`
+  const usual = version === 2 ? '/sys/fs/cgroup' : '/sys/fs/cgroup/memory'
   const folders = mounts.length === 0 ? [usual] : mounts.flatMap((line) => foldersOf(line, group))
   return { version, folders }
 }

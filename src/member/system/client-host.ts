@@ -213,11 +213,10 @@ function errorReporting(logger: Logger): ErrorReporting {
 
 async function createThreads({
   ioThreads = 0,
-  ioThreadsAlwaysActive = false,
 }: MemberConfiguration): Promise<IoThreads | undefined> {
   if (ioThreads === 0) return undefined
   const threads = await import('../../net/threads/main/io-threads.js')
-  return new threads.IoThreads(systemClock, ioThreadsAlwaysActive)
+  return new threads.IoThreads(systemClock)
 }
 
 /** grpc-js is imported lazily because loading it takes about 60 ms of CPU time. */

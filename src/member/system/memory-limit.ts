@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os'
-import { cgroupOf, type ReadText, readText } from './cgroup.js'
+import { memoryCgroup, type ReadText, readText } from './cgroup.js'
 
 /** Returns the memory available to this process: physical memory, or a lower limit. */
 export function memoryBytes(): number {
@@ -24,7 +24,7 @@ export function resourceLimit(read: ReadText): number {
  * `memory.soft_limit_in_bytes`, `memory.low` and `memory.min`.
  */
 export function cgroupLimit(read: ReadText): number {
-  const { version, folders } = cgroupOf('memory', read)
+  const { version, folders } = memoryCgroup(read)
   const limits = folders.flatMap((folder) =>
     version === 2
       ? [read(`${folder}/memory.max`), read(`${folder}/memory.high`)]

@@ -60,10 +60,10 @@ export interface CountedMethod {
 /** Serves a host's connections on other threads. Their calls arrive through its {@link CallStarter}. */
 export interface ConnectionOffload {
   /**
-   * Returns the handler for one listener, which resolves to false if the host must serve the connection
+   * Returns the handler for one listener, which returns false if the host must serve the connection
    * itself. Otherwise the socket only stands for the connection: closing either closes both.
    */
-  acceptor(tls: ListenerTls | undefined): (socket: Socket) => Promise<boolean>
+  acceptor(tls: ListenerTls | undefined): (socket: Socket) => boolean
   /** Rejects new calls and closes each connection after its last call. */
   drain(): void
 }
@@ -189,17 +189,8 @@ export abstract class BaseHost implements Host {
     const offload = this.#offload?.acceptor(tls)
     if (offload === undefined) return accept
     return (socket) => {
-      this.#connections.track(socket)
-      offload(socket)
-        .then((isTaken) => {
-          if (isTaken) return
-          if (this.#closing === undefined) accept(socket)
-          else socket.destroy()
-        })
-        .catch((error: unknown) => {
-          socket.destroy()
-          this.onInternalError(error)
-        })
+      if (offload(socket)) this.#connections.track(socket)
+      else accept(socket)
     }
   }
 

@@ -52,7 +52,7 @@ describe('settings', () => {
       corsOrigins: [],
       allowedHosts: ['*'],
       grpcServer: 'own',
-      ioThreadsAlwaysActive: false,
+      ioThreads: 0,
       jwt: undefined,
       authTokenTtlMs: 300_000,
       bcryptCost: 10,
@@ -176,7 +176,6 @@ describe('settings', () => {
       allowedHosts: ['c', 'd'],
       grpcServer: 'grpc-js',
       ioThreads: 0,
-      ioThreadsAlwaysActive: true,
       jwt: {
         signMethod: 'RS256',
         publicKeyPath: '/p',

@@ -92,7 +92,6 @@ async function start(count, options = {}) {
   }
   const logged = () => lines.map(({ message }) => message)
   return {
-    host,
     errors,
     port,
     open,
@@ -149,46 +148,11 @@ test('the main thread serves until the replacement has started, and no descripto
   await expect.poll(descriptors).toBeLessThanOrEqual(before)
 })
 
-test('a connection stays on the main thread only if it opens alone', async () => {
-  const { open, workers, connections, clock, logged } = await start(1, { isAlwaysActive: false })
-  const openTogether = async (count) => {
-    await expect.poll(() => connections.open).toBe(0)
-    const opening = Array.from({ length: count }, open)
-    await expect.poll(() => connections.open).toBe(count)
-    await clock.advance(5)
-    return Promise.all(opening)
-  }
-  const pool = await openTogether(3)
-  await Promise.all(pool.map(ask))
-  await workers[0].terminate()
-  await Promise.all(pool.map(({ client }) => client.closed()))
-  await clock.advance(1000)
-  await waitFor('the replacement', () => logged().at(-1) === 'replaced an I/O thread')
-
-  const [alone] = await openTogether(1)
-  const second = await open()
-  await ask(second)
-  await workers[1].terminate()
-  await second.client.closed()
-  await ask(alone)
+test('if the threads cannot start, the main thread serves', async () => {
+  const { open, logged } = await start(2, { script: '/nonexistent/io-thread.js' })
+  expect(logged()).toEqual(['cannot start I/O threads; the main thread serves all clients'])
+  await ask(await open())
 })
-
-test('a shutdown closes a lone connection that has not been placed yet', async () => {
-  const { host, port, connections, clock } = await start(1, { isAlwaysActive: false })
-  const socket = connect(port, '127.0.0.1').resume()
-  await expect.poll(() => connections.open).toBe(1)
-  await Promise.all([host.close({ graceMs: 600_000 }), once(socket, 'close'), clock.advance(5)])
-  expect(socket.bytesRead).toBe(0)
-})
-
-test.each([false, true])(
-  'if the threads cannot start, the main thread serves (always active: %s)',
-  async (isAlwaysActive) => {
-    const { open, logged } = await start(2, { script: '/nonexistent/io-thread.js', isAlwaysActive })
-    expect(logged()).toEqual(['cannot start I/O threads; the main thread serves all clients'])
-    await ask(await open())
-  },
-)
 
 test('one connection limit covers all threads, and a burst is spread evenly', async () => {
   const { open, port, connections, workers } = await start(2)

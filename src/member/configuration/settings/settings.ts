@@ -360,14 +360,13 @@ export const settings = {
   'io-threads': serving.setting<number | undefined>({
     placeholder: '<count>',
     description:
-      'Number of threads for the TLS, HTTP/2 and JSON of client connections (Linux only); 0 uses the main thread',
-    defaultText: '',
-    defaultNote: '0 below four cores, otherwise half of them, up to 8',
+      'Number of threads for the TLS, HTTP/2 and JSON of client connections (Linux only). They speed up JSON over TLS; 0 uses the main thread',
+    defaultText: '0',
     schema: emptyOr(integer(0, 64)),
   }),
   'io-threads-always-active': serving.boolean(
     false,
-    'Use an I/O thread even for a connection that opens while there is no other',
+    'Deprecated and has no effect: --io-threads applies to every client connection',
   ),
   'feature-gates': features.setting<ReadonlySet<FeatureGate>>({
     placeholder: '<gate=bool,...>',

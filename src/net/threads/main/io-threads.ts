@@ -8,8 +8,6 @@ import { IoThread, type IoThreadOptions, type ThreadListener } from './io-thread
 const restartDelayMs = 1000
 /** Far above a slow start. It catches a runtime in which passing a socket silently does nothing. */
 const startTimeoutMs = 30_000
-/** How long a lone connection waits for others, because it may be the first of a client's pool. */
-const loneConnectionWaitMs = 5
 
 /**
  * Serves the connections of one or more hosts on worker threads, and replaces a thread that exits.
@@ -18,18 +16,10 @@ const loneConnectionWaitMs = 5
 export class IoThreads {
   readonly #clock: Clock
   readonly #threads = new Set<IoThread>()
-  readonly #isAlwaysActive: boolean
-  /** Includes those on the main thread. */
-  #openConnections = 0
   #lastListenerId = 0
   #isClosing = false
 
-  /**
-   * Unless `isAlwaysActive`, a connection that opens while there is no other stays on the main
-   * thread. Its requests already share socket reads and writes, so a thread would only delay them.
-   */
-  constructor(clock: Clock, isAlwaysActive: boolean) {
-    this.#isAlwaysActive = isAlwaysActive
+  constructor(clock: Clock) {
     this.#clock = clock
   }
 
@@ -38,7 +28,7 @@ export class IoThreads {
     return {
       acceptor: (tls) => {
         const listener = { ...protocols, tls, id: ++this.#lastListenerId }
-        return (socket) => this.#accept(socket, listener)
+        return (socket) => this.#moveToThread(socket, listener)
       },
       drain: () => {
         if (this.#isClosing) return
@@ -64,16 +54,6 @@ export class IoThreads {
     this.#isClosing = true
     for (const thread of this.#threads) thread.stop()
     await Promise.all([...this.#threads].map(({ exited }) => exited))
-  }
-
-  async #accept(socket: Socket, listener: ThreadListener): Promise<boolean> {
-    socket.once('close', () => this.#openConnections--)
-    if (++this.#openConnections === 1 && !this.#isAlwaysActive && this.#threads.size > 0) {
-      await new Promise<void>((resolve) => this.#clock.schedule(loneConnectionWaitMs, resolve))
-      if (socket.destroyed) return true
-      if (this.#openConnections === 1) return false
-    }
-    return this.#moveToThread(socket, listener)
   }
 
   /** Picks the thread with the fewest connections. Returns false if none is running. */
