@@ -1,6 +1,7 @@
 import { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { configurationError, MetastoreError, messageOf } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
+import { RateLimitedLogger } from '../base/logging/logger.js'
 import { entriesLost, type NodeStorage } from '../consensus/driver/index.js'
 import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
 import { MemoryEngine, type ReplaceableEngine } from '../store/engine/index.js'
@@ -42,6 +43,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
   const indexFolder = identity.engine === 'level' ? directory?.indexFolder : undefined
   const jsonWebTokens = await openJsonWebTokens(options)
   const engine = await openEngine(options)
+  const warnings = new RateLimitedLogger(logger, clock)
   const log = new ClusterLog(logger)
   const rowCacheBytes =
     configuration.rowCacheBytes ?? automaticRowCacheBytes(availableMemory(options), identity.engine)
@@ -57,7 +59,12 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       keysPerTurn: tuning?.keysPerTurn,
     },
     memory: memoryOptionsOf(options, rowCacheBytes),
-    budget: new MemoryBudget(clock, availableMemory(options)),
+    budget: new MemoryBudget(clock, availableMemory(options), (client, reason) =>
+      warnings.warn('reset a stream with unread responses', {
+        client: client.replace('\n', ', '),
+        reason,
+      }),
+    ),
     admitsGrowth: (bytes) =>
       space.log.admit('keys', bytes) &&
       (space.data === space.log || space.data.admit('keys', bytes)),

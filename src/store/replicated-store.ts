@@ -56,6 +56,7 @@ import {
   checkTxn,
   onlySerializableReads,
 } from './kv/request-checks.js'
+import { PinningReader } from './kv/revision-reader.js'
 import type { LeaseService } from './lease/lease-service.js'
 import { readLeased } from './lease/leased-keys.js'
 import { handleAlarm } from './maintenance/alarms.js'
@@ -175,6 +176,10 @@ export class ReplicatedStore implements Store {
   rangeStream(init: Partial<RangeRequest>, options?: CallOptions): AsyncIterable<RangeResponse> {
     this.operations.ranges++
     return this.#rangeStreams.read(RangeRequest.create(init), options)
+  }
+
+  revisionReader(revision: number): PinningReader {
+    return new PinningReader(this.#parts, revision)
   }
 
   changes(init: Partial<ChangesRequest>, options?: CallOptions): Promise<ChangesResponse> {

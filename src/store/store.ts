@@ -1,3 +1,4 @@
+import type { Claimant } from '../base/budgets/fair-budget.js'
 import type { ClientId } from '../base/budgets/fair-queue.js'
 import type { Caller } from '../base/caller.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
@@ -287,6 +288,7 @@ export interface Store {
    * 5 s and its revision has been compacted.
    */
   rangeStream(request: Partial<RangeRequest>, options?: CallOptions): AsyncIterable<RangeResponse>
+  revisionReader(revision: number): RevisionReader
   /**
    * Lists puts and deletes, newest first, back to the compacted revision. Each request scans a
    * bounded part of the history and returns where to continue.
@@ -422,4 +424,16 @@ export interface Store {
   storageStatus(): StorageStatus
   /** Idempotent. Pending requests fail with `server-stopped`. */
   close(): Promise<void>
+}
+
+/** Reads parts of a range again, at its revision. Checks no permissions, because the first read did. */
+export interface RevisionReader {
+  /** Keeps the revision readable across compactions. Returns false if it is already compacted. */
+  pin(): boolean
+  unpin(): void
+  /**
+   * Returns the encoded `kvs` fields of the response. Pins the revision.
+   * @throws MetastoreError `compacted`, or the error of the signal
+   */
+  read(request: RangeRequest, claimant: Claimant): Promise<Buffer>
 }

@@ -31,6 +31,11 @@ export * from './generated/v3lockpb-lock.js'
 export { KeyValue, type KeyValueFields } from './key-value.js'
 export type { MessageCodec } from './message-codec.js'
 export { Reader } from './reader.js'
-export { SharedEvents, SharedWatchResponse, SharingWatchResponse } from './shared-watch-response.js'
+export {
+  encodeSharedParts,
+  SharedEvents,
+  SharedWatchResponse,
+  SharingWatchResponse,
+} from './shared-watch-response.js'
 export { onlyReads } from './transactions.js'
 export { messageWriter, Writer } from './writer.js'

@@ -85,6 +85,46 @@ export const SharingWatchResponse: Codec<WatchResponse> = {
   decode: (bytes) => WatchResponse.decode(bytes),
 }
 
+/** A list of events, or one large event, as fields of a response. */
+const eventFields = new WeakMap<readonly Event[] | Event, readonly Buffer[]>()
+
+/** Encodes a response so that its events are in memory once, whatever the IDs and ranges of their watches. */
+export function encodeSharedParts(response: WatchResponse): readonly Buffer[] {
+  if (!(response instanceof SharedWatchResponse)) return [WatchResponse.encode(response)]
+  const { events, watchId } = response
+  if (!isLarge(events)) return [response.shared.encode(watchId)]
+  const { header, fragment } = response
+  const head = WatchResponse.encode(WatchResponse.create({ header, watchId, fragment }))
+  return [head, ...fieldsOf(events)]
+}
+
+function isLarge(events: readonly Event[]): boolean {
+  let bytes = 0
+  for (const event of events) {
+    bytes += event.encoded.length
+    if (bytes > largeBytes) return true
+  }
+  return false
+}
+
+function fieldsOf(events: readonly Event[]): readonly Buffer[] {
+  const known = eventFields.get(events)
+  if (known !== undefined) return known
+  const fields: Buffer[] = []
+  let start = 0
+  for (const [at, event] of events.entries()) {
+    if (event.encoded.length <= largeBytes) continue
+    if (start < at) fields.push(encodeEvents(events.slice(start, at), false))
+    const own = eventFields.get(event) ?? [encodeEvents([event], false)]
+    eventFields.set(event, own)
+    fields.push(...own)
+    start = at + 1
+  }
+  if (start < events.length) fields.push(encodeEvents(events.slice(start), false))
+  eventFields.set(events, fields)
+  return fields
+}
+
 function encodeHeader(header: ResponseHeader): Buffer {
   const writer = messageWriter.begin()
   ResponseHeader.write(header, writer)

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FairBudget, maxWaitingRequests } from '../../src/base/budgets/fair-budget.js'
-import { FairQueue } from '../../src/base/budgets/fair-queue.js'
+import { connectionOf, FairQueue } from '../../src/base/budgets/fair-queue.js'
 import { CancelSource } from '../../src/base/cancel-signal.js'
 
 const drain = (queue) => Array.from({ length: queue.size }, () => queue.shift())
@@ -89,4 +89,14 @@ test('a budget runs work in turn, and is released when the work fails', async ()
   expect(budget.waitingCount).toBe(1)
   await expect(failing).rejects.toThrow('failed')
   expect([await next, budget.used]).toEqual([1, 0])
+})
+
+test("a user's connections take turns within one share", () => {
+  const queue = new FairQueue<string>()
+  for (const name of ['a1', 'a2', 'a3', 'b1']) {
+    for (let count = 0; count < 100; count++) queue.push(connectionOf(name[0], name), 1, name)
+  }
+  const served = { a1: 0, a2: 0, a3: 0, b1: 0 }
+  for (let count = 0; count < 120; count++) served[queue.shift()]++
+  expect(served).toEqual({ a1: 20, a2: 20, a3: 20, b1: 60 })
 })

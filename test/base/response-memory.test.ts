@@ -1,9 +1,6 @@
 import { expect, test } from 'vitest'
-import {
-  Reservation,
-  ResponseMemory,
-  UnsentResponses,
-} from '../../src/base/budgets/response-memory.js'
+import { Reservation, ResponseMemory } from '../../src/base/budgets/response-memory.js'
+import { UnsentResponses } from '../../src/base/budgets/unsent-responses.js'
 import { CancelSource } from '../../src/base/cancel-signal.js'
 import { FakeClock } from '../support/fake-clock.js'
 
@@ -11,17 +8,21 @@ const mebibyte = 1024 * 1024
 /** Leaves room for the overhead of a call. */
 const responseBytes = mebibyte - 4096
 
-/** `responses` large responses fit at once. */
+/** `responses` responses of 1 MiB fit at once. */
 function setUp(responses: number) {
   const clock = new FakeClock()
-  const capacity = responses * mebibyte * 1.2
+  const capacity = responses * mebibyte * 3
   const memory = new ResponseMemory(clock, { capacity, maxResponseBytes: 100 * mebibyte })
   let clients = 0
   /** A request whose response stays unread until the test says otherwise. */
   const open = (client = `client ${clients++}`, bytes = responseBytes) => {
     const signal = new CancelSource()
     const reservation = new Reservation(memory, { client, signal })
-    const unsent = new UnsentResponses(memory, client, bytes, () => signal.abort(undefined))
+    const unsent = new UnsentResponses(memory, {
+      client,
+      pool: memory.poolFor(bytes),
+      reset: () => signal.abort(undefined),
+    })
     const call = { signal, unsent, responses: 0, read }
     async function read() {
       try {
@@ -114,12 +115,39 @@ test('a reader that arrives after many stalled ones soon reads at full speed', a
 })
 
 test('responses that could not wait are bounded by resetting the slowest readers', async () => {
-  const { clock, memory } = setUp(10)
+  const { clock, memory } = setUp(4)
   const reset: number[] = []
   for (let at = 0; at < 50; at++) {
-    new UnsentResponses(memory, `client ${at}`, mebibyte, () => reset.push(at)).set(mebibyte)
+    new UnsentResponses(memory, {
+      client: `client ${at}`,
+      pool: memory.medium,
+      reset: () => reset.push(at),
+    }).set(mebibyte)
     expect(memory.used).toBeLessThan(20 * mebibyte)
     await clock.advance(1)
   }
   expect(reset).toEqual(reset.map((_, at) => at))
+})
+
+test('a stalled reader is not reset if that would make no room', async () => {
+  const { clock, memory, open } = setUp(2)
+  const stalled = open(undefined, 100_000)
+  new Reservation(memory, { client: 'busy' }).resize(1.5 * mebibyte)
+  const waiting = open()
+  await clock.advance(60_000)
+  expect([stalled.responses, stalled.signal.aborted, waiting.responses]).toEqual([1, false, 0])
+})
+
+test('a shared buffer counts once, until its last holder has sent it', () => {
+  const { memory } = setUp(2)
+  const shared = [Buffer.alloc(mebibyte)]
+  const options = { client: 'a', pool: memory.medium, maxOwnBytes: 0, reset: expect.unreachable }
+  const [last, ...others] = Array.from({ length: 200 }, () => new UnsentResponses(memory, options))
+  for (const unsent of [last, ...others]) unsent.set(mebibyte, shared)
+  expect(memory.used).toBe(mebibyte)
+  for (const unsent of others) unsent.set(0)
+  last.set(1)
+  expect(memory.used).toBe(mebibyte)
+  last.set(0)
+  expect(memory.used).toBe(0)
 })

@@ -27,8 +27,8 @@ export interface RequestLimitOptions {
 
 type Method = MethodDescriptor<unknown, unknown>
 
-/** Fits 4,096 waiting requests. */
-const minUnreservedBytes = 64 * 1024 * 1024
+/** Fits 4,096 waiting requests, and what arrives before their windows have narrowed. */
+const minUnreservedBytes = 88 * 1024 * 1024
 /** For logins, and for streams, which outlive their token and report that in a response. */
 const generousAnonymousBytes = 64 * 1024
 const maxAppendRecords = 262_144

@@ -12,7 +12,7 @@ import type { Exchange } from './exchange.js'
 import { BodyError, JsonBody } from './json-body.js'
 import { JsonEncoder } from './json-encoder.js'
 import { type BytesForm, JsonMessages } from './json-messages.js'
-import { JsonResponse } from './json-response.js'
+import { highWaterMarkBytes, JsonResponse } from './json-response.js'
 
 export interface GatewayOptions {
   readonly calls: CallSink
@@ -241,6 +241,7 @@ function metadataKeysOf(exchange: Exchange): readonly string[] {
 
 /** JSON transport for one call. Streamed responses are newline-delimited. */
 class GatewayCall implements CallTransport {
+  readonly maxCopiedBytes = highWaterMarkBytes
   timeoutMs: number | undefined
   readonly #exchange: Exchange
   readonly #isStream: boolean
@@ -308,6 +309,16 @@ class GatewayCall implements CallTransport {
     if (this.#isStream) this.#response.sendResult(encoder, sizeBytes)
     else this.#response.sendOnly(encoder, sizeBytes)
     return sizeBytes
+  }
+
+  sendChunk(chunk: Buffer, messageBytes: number): number {
+    if (this.#response.hasBegun) this.#response.append(chunk)
+    else {
+      const missingBytes = messageBytes - chunk.length
+      const encoder = new JsonEncoder(this.#output, [chunk], this.#form, missingBytes)
+      this.#response.sendOnly(encoder, messageBytes)
+    }
+    return chunk.length
   }
 
   sendStatus(status: CallStatus): void {

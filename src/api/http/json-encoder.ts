@@ -22,9 +22,8 @@ const lengthDelimited = 2
 /** A message that is being converted. */
 interface Frame {
   readonly fields: FieldTable
-  /** Each part holds whole fields. */
-  readonly parts: readonly Buffer[]
-  nextPart: number
+  /** The parts after `bytes`. Each holds whole fields. */
+  readonly parts: Buffer[]
   bytes: Buffer
   reader: Reader
   /** The field that was written last. */
@@ -48,9 +47,14 @@ export class JsonEncoder {
   #longValue: LongValue | undefined
   #text = ''
   #readBytes = 0
+  #missingBytes: number
 
-  /** The concatenation of `parts` is the message. They must not change until it is converted. */
-  constructor(type: DescMessage, parts: readonly Buffer[], form: BytesForm) {
+  /**
+   * The message is `parts`, followed by `missingBytes` that are passed to {@link append}. No part may
+   * change until it is converted.
+   */
+  constructor(type: DescMessage, parts: readonly Buffer[], form: BytesForm, missingBytes = 0) {
+    this.#missingBytes = missingBytes
     this.#form = form
     this.#open(type, parts)
   }
@@ -59,15 +63,28 @@ export class JsonEncoder {
     return this.#stack.length === 0
   }
 
+  /** Whether it needs another part to continue. */
+  get isStarved(): boolean {
+    if (this.#missingBytes === 0 || this.#stack.length > 1 || this.#longValue) return false
+    const { parts, reader } = this.#stack[0] as Frame
+    return parts.length === 0 && !reader.more()
+  }
+
+  /** `part` must hold whole fields, in ascending order. */
+  append(part: Buffer): void {
+    this.#missingBytes -= part.length
+    this.#stack[0]?.parts.push(part)
+  }
+
   /** The approximate number of message bytes converted so far. */
   get readBytes(): number {
     return this.#readBytes
   }
 
-  /** Returns the next chunk. Only the last is shorter than {@link chunkLength}. */
+  /** Returns the next chunk. It is shorter than {@link chunkLength} only if the parts run out. */
   next(): string {
     const stack = this.#stack
-    while (stack.length > 0 && this.#text.length < chunkLength) {
+    while (stack.length > 0 && this.#text.length < chunkLength && !this.isStarved) {
       if (this.#longValue === undefined) this.#step(stack[stack.length - 1] as Frame)
       else this.#writeSlice(this.#longValue)
     }
@@ -81,7 +98,7 @@ export class JsonEncoder {
     const ordered = isOrdered(fields, parts) ? parts : [reencode(type, parts)]
     const bytes = ordered[0] ?? emptyBuffer
     const reader = new Reader(bytes)
-    this.#stack.push({ fields, parts: ordered, nextPart: 1, bytes, reader, previous: undefined })
+    this.#stack.push({ fields, parts: ordered.slice(1), bytes, reader, previous: undefined })
     this.#text += '{'
   }
 
@@ -90,7 +107,7 @@ export class JsonEncoder {
       this.#readField(frame)
       return
     }
-    const part = frame.parts[frame.nextPart++]
+    const part = frame.parts.shift()
     if (part === undefined) {
       this.#text += frame.previous?.isList ? ']}' : '}'
       this.#stack.pop()

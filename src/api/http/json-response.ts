@@ -3,7 +3,7 @@ import type { Exchange, ExchangeListener } from './exchange.js'
 import { chunkLength, type JsonEncoder } from './json-encoder.js'
 
 /** Encoding pauses while this much JSON is unsent. */
-const highWaterMarkBytes = 2 * chunkLength
+export const highWaterMarkBytes = 2 * chunkLength
 
 const successFields = {
   'content-type': 'application/json',
@@ -66,6 +66,12 @@ export class JsonResponse implements ExchangeListener {
     this.#add({ prefix: '', encoder, suffix: '\n', sizeBytes, writtenBytes: 0 })
   }
 
+  /** Continues the message of {@link sendOnly}. */
+  append(part: Buffer): void {
+    this.#lines[0]?.encoder?.append(part)
+    if (!this.#isWriting) this.#scheduleWrite()
+  }
+
   /** Sends one message of a stream. */
   sendResult(encoder: JsonEncoder, sizeBytes: number): void {
     this.#add({ prefix: '{"result":', encoder, suffix: '}\n', sizeBytes, writtenBytes: 0 })
@@ -124,7 +130,8 @@ export class JsonResponse implements ExchangeListener {
   }
 
   get #canWrite(): boolean {
-    return this.#lines.length > 0 && this.#unsentBytes < highWaterMarkBytes
+    const [line] = this.#lines
+    return line !== undefined && !line.encoder?.isStarved && this.#unsentBytes < highWaterMarkBytes
   }
 
   #scheduleWrite(): void {

@@ -116,6 +116,11 @@ export class MetricsEndpoint {
       () => store.proposals().failed,
     )
     counter(
+      'metastore_memory_budget_resets_total',
+      'Streams that were reset with unread responses.',
+      () => store.budget.responses.resetCount,
+    )
+    counter(
       'etcd_server_leader_changes_seen_total',
       'Leader changes seen since startup.',
       () => work.leaderChanges,

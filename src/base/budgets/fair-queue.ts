@@ -2,10 +2,19 @@ import { type Linked, LinkedSet } from '../collections.js'
 import { type HeapItem, MinHeap } from '../min-heap.js'
 
 /**
- * Whom work is accounted to: `user NAME`, `certificate NAME`, `connection ADDRESS`, or
- * {@link programClient}. It contains user text.
+ * Whom work is accounted to: a connection, or {@link programClient}. It contains user text. See
+ * {@link connectionOf} for connections that share an identity.
  */
 export type ClientId = string
+
+/** Names one connection of a user or certificate. `connection` must not contain a newline. */
+export function connectionOf(identity: string, connection: string): ClientId {
+  return `${connection}\n${identity}`
+}
+
+function identityOf(client: ClientId): string {
+  return client.slice(client.indexOf('\n') + 1)
+}
 
 /** The member itself, or its embedding program. */
 export const programClient: ClientId = 'embedded'
@@ -20,14 +29,25 @@ export interface Ticket<Item> extends Linked {
 /** One client's waiting items. Its rank is the virtual time at which the first one is served. */
 interface Lane<Item> extends HeapItem {
   readonly tickets: LinkedSet<Ticket<Item>>
+  readonly identity: Identity
+  /** What the first item has added to the rank. */
+  firstCost: number
+}
+
+interface Identity {
+  readonly name: string
+  /** Its waiting clients. Each one's costs are multiplied by this, so that they split one share. */
+  lanes: number
 }
 
 /**
  * Serves first the client that has used least since it began to wait, and each client's items in
  * order (self-clocked fair queueing). No item starves, and only waiting clients take memory.
+ * Opening more connections gains an identity nothing.
  */
 export class FairQueue<Item> {
   readonly #lanes = new Map<ClientId, Lane<Item>>()
+  readonly #identities = new Map<string, Identity>()
   readonly #order = new MinHeap<Lane<Item>>()
   /** The rank of the lane that was served last. */
   #virtualTime = 0
@@ -42,9 +62,9 @@ export class FairQueue<Item> {
     return this.#order.first()?.tickets.first
   }
 
-  /** Whether any of the client's items is waiting. */
+  /** Whether any item of the client's identity is waiting. */
   has(client: ClientId): boolean {
-    return this.#lanes.has(client)
+    return this.#identities.has(identityOf(client))
   }
 
   /** `cost` must be positive, and in the same unit for all items. */
@@ -52,9 +72,18 @@ export class FairQueue<Item> {
     const ticket = { client, cost, item, linkedBefore: undefined, linkedAfter: undefined }
     let lane = this.#lanes.get(client)
     if (lane === undefined) {
-      lane = { tickets: new LinkedSet(), rank: 0, place: -1 }
+      const name = identityOf(client)
+      const identity = this.#identities.get(name) ?? { name, lanes: 0 }
+      if (identity.lanes++ === 0) this.#identities.set(name, identity)
+      lane = {
+        tickets: new LinkedSet(),
+        identity,
+        firstCost: cost * identity.lanes,
+        rank: 0,
+        place: -1,
+      }
       this.#lanes.set(client, lane)
-      this.#order.add(lane, this.#virtualTime + cost)
+      this.#order.add(lane, this.#virtualTime + lane.firstCost)
     }
     lane.tickets.add(ticket)
     this.#size++
@@ -75,14 +104,14 @@ export class FairQueue<Item> {
   remove(ticket: Ticket<Item>): boolean {
     const lane = this.#lanes.get(ticket.client)
     if (lane === undefined || !lane.tickets.has(ticket)) return false
-    this.#unlink(lane, ticket, ticket.cost)
+    this.#unlink(lane, ticket, lane.firstCost)
     return true
   }
 
   /** Delays a client's waiting items by a cost that became known only after its work ran. */
   charge(client: ClientId, cost: number): void {
     const lane = this.#lanes.get(client)
-    if (lane !== undefined) this.#order.raise(lane, lane.rank + cost)
+    if (lane !== undefined) this.#order.raise(lane, lane.rank + cost * lane.identity.lanes)
   }
 
   #unlink(lane: Lane<Item>, ticket: Ticket<Item>, refund: number): void {
@@ -92,8 +121,14 @@ export class FairQueue<Item> {
     if (!wasFirst) return
     this.#order.remove(lane)
     const next = lane.tickets.first
-    if (next === undefined) this.#lanes.delete(ticket.client)
-    else this.#order.add(lane, Math.max(lane.rank - refund + next.cost, this.#virtualTime))
+    const { identity } = lane
+    if (next === undefined) {
+      this.#lanes.delete(ticket.client)
+      if (--identity.lanes === 0) this.#identities.delete(identity.name)
+    } else {
+      lane.firstCost = next.cost * identity.lanes
+      this.#order.add(lane, Math.max(lane.rank - refund + lane.firstCost, this.#virtualTime))
+    }
     // Keeps ranks small enough to be exact.
     if (this.#size === 0) this.#virtualTime = 0
   }

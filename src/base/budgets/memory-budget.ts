@@ -1,6 +1,6 @@
 import type { Clock } from '../time/clock.js'
 import { FairBudget } from './fair-budget.js'
-import { ResponseMemory } from './response-memory.js'
+import { ResponseMemory, type ResponseMemoryLimits } from './response-memory.js'
 
 const mebibyte = 1024 * 1024
 /** Leaves the rest to the runtime, the key index, the row cache and uncollected garbage. */
@@ -25,11 +25,16 @@ export class MemoryBudget {
   readonly responses: ResponseMemory
 
   /** `availableBytes` is the memory of the whole process, or Infinity if it is unknown. */
-  constructor(clock: Clock, availableBytes = Number.POSITIVE_INFINITY) {
+  constructor(
+    clock: Clock,
+    availableBytes = Number.POSITIVE_INFINITY,
+    onReset?: ResponseMemoryLimits['onReset'],
+  ) {
     const knownBytes = Number.isFinite(availableBytes) ? availableBytes : assumedAvailableBytes
     this.capacity = Math.floor(Math.min(knownBytes * budgetFraction, maxBudgetBytes))
     this.requests = new FairBudget(Math.floor(this.capacity / 4))
     this.responses = new ResponseMemory(clock, {
+      onReset,
       capacity: this.capacity - this.requests.capacity,
       maxResponseBytes: Math.floor(Math.min(knownBytes * responseFraction, maxResponseBytes)),
     })

@@ -4,84 +4,114 @@ import type { Claimant } from './fair-budget.js'
 import { type ClientId, programClient } from './fair-queue.js'
 import { type Backlog, ResponsePool } from './response-pool.js'
 
-/** Responses up to this size have their own pool, so that they never wait behind large ones. */
+/** Each class of response has its own pool, so that it never waits behind a larger class. */
 const smallResponseBytes = 64 * 1024
-/** A reader is stalled if it takes less than `progressBytes` of its responses in this time. */
-const stallMs = 5_000
-const progressBytes = 16 * 1024
-/**
- * Socket buffers and flow control make a slow reader's progress visible only in bursts. One that
- * has continued after a pause of `pauseMs` is given `slowStallMs`.
- */
-const pauseMs = 2_500
-const slowStallMs = 30_000
+/** Covers any single key, a page of keys, and a chunk of a stream. */
+export const mediumResponseBytes = 2 * 1024 * 1024
 /** An admitted stream skips the queue for this long, so that it is not held to one response. */
 const turnMs = 1_000
-/** Approximate memory of a call that stays open for its unsent responses. */
-const callBytes = 2048
 
 export interface ResponseMemoryLimits {
   readonly capacity: number
   readonly maxResponseBytes: number
+  readonly onReset?: ((client: ClientId, reason: string) => void) | undefined
 }
 
 /**
  * The memory of reads and responses. A read takes a {@link Reservation} before it allocates. The
- * host then counts the response as {@link UnsentResponses} until the socket has taken it.
+ * host then counts the response as a {@link Backlog} until the socket has taken it.
  */
 export class ResponseMemory {
   readonly clock: Clock
   readonly maxResponseBytes: number
   readonly small: ResponsePool
+  readonly medium: ResponsePool
   readonly large: ResponsePool
+  readonly capacity: number
+  /** How many calls have been reset with their responses unsent. */
+  resetCount = 0
+  readonly #onReset: ResponseMemoryLimits['onReset']
+  readonly #backlogs = new Set<Backlog>()
+  /** How many backlogs hold each shared buffer. These belong to no pool, so nothing waits for them. */
+  readonly #holders = new Map<Buffer, number>()
+  #sharedBytes = 0
   #unsentBytes = 0
   #largest: Backlog | undefined
 
-  constructor(clock: Clock, { capacity, maxResponseBytes }: ResponseMemoryLimits) {
+  constructor(clock: Clock, { capacity, maxResponseBytes, onReset }: ResponseMemoryLimits) {
     this.clock = clock
+    this.capacity = capacity
     this.maxResponseBytes = maxResponseBytes
+    this.#onReset = onReset
     this.small = new ResponsePool(clock, capacity / 6)
-    this.large = new ResponsePool(clock, capacity - this.small.capacity)
+    this.medium = new ResponsePool(clock, capacity / 3)
+    this.large = new ResponsePool(clock, capacity / 2)
   }
 
   get used(): number {
-    return this.small.used + this.large.used
+    return this.small.used + this.medium.used + this.large.used + this.#sharedBytes
   }
 
   get waitingCount(): number {
-    return this.small.waitingCount + this.large.waitingCount
+    return this.small.waitingCount + this.medium.waitingCount + this.large.waitingCount
   }
 
   /** Whether streams should buffer as little as they can. */
   get isScarce(): boolean {
-    return this.waitingCount > 0 || this.used > this.large.capacity / 4
+    const { small, medium } = this
+    const usedBytes = small.used + medium.used + this.#sharedBytes
+    return small.waitingCount + medium.waitingCount > 0 || usedBytes > medium.capacity / 4
   }
 
   poolFor(bytes: number): ResponsePool {
-    return bytes <= smallResponseBytes ? this.small : this.large
+    if (bytes <= smallResponseBytes) return this.small
+    return bytes <= mediumResponseBytes ? this.medium : this.large
   }
 
   rejectWaiting(error: unknown): void {
-    this.small.rejectWaiting(error)
-    this.large.rejectWaiting(error)
+    for (const pool of [this.small, this.medium, this.large]) pool.rejectWaiting(error)
+  }
+
+  reportReset(client: ClientId, reason = 'its memory was needed for other responses'): void {
+    this.resetCount++
+    this.#onReset?.(client, reason)
+  }
+
+  /** Adds or removes one holder of each buffer. */
+  countShared(buffers: readonly Buffer[], holders: 1 | -1): void {
+    for (const buffer of buffers) {
+      const before = this.#holders.get(buffer) ?? 0
+      const after = before + holders
+      if (after === 0) this.#holders.delete(buffer)
+      else this.#holders.set(buffer, after)
+      if (before === 0 || after === 0) this.#sharedBytes += holders * buffer.length
+    }
+  }
+
+  /** Records that a backlog has changed, and its own memory by `bytes`. */
+  countUnsent(backlog: Backlog, bytes: number): void {
+    this.#unsentBytes += bytes
+    if (backlog.unsentBytes > 0) this.#backlogs.add(backlog)
+    else this.#backlogs.delete(backlog)
   }
 
   /**
-   * Records that a backlog has changed by `bytes`. Some responses cannot wait, such as those of
-   * writes. If they overdraw the budget by half, apart from the largest, the slowest readers are reset.
+   * Some responses cannot wait, such as those of writes and watches. If they overdraw the budget by
+   * half, apart from the largest, the slowest readers are reset.
    */
-  countUnsent(backlog: Backlog, bytes: number): void {
-    this.#unsentBytes += bytes
-    if (bytes < 0) return
-    if (backlog.bytes >= (this.#largest?.bytes ?? 0)) this.#largest = backlog
-    const capacity = this.small.capacity + this.large.capacity
-    const exceeds = (limit: number) => this.#unsentBytes - (this.#largest?.bytes ?? 0) > limit
-    if (!exceeds(1.5 * capacity)) return
-    const backlogs = [...this.small.backlogs, ...this.large.backlogs]
-    const ranked = backlogs.map((each) => ({ each, overdueMs: each.overdueMs }))
+  limitOverdraft(grown: Backlog): void {
+    if (grown.unsentBytes >= (this.#largest?.unsentBytes ?? 0)) this.#largest = grown
+    if (this.#exceeds(1.5)) this.large.evict()
+    if (!this.#exceeds(1.5)) return
+    const ranked = [...this.#backlogs].map((each) => ({ each, overdueMs: each.progress.overdueMs }))
     for (const { each } of ranked.sort((left, right) => right.overdueMs - left.overdueMs)) {
-      if (exceeds(1.25 * capacity)) each.discard()
+      if (this.#exceeds(1.25) && each.unsentBytes > 0) each.discard()
     }
+  }
+
+  #exceeds(factor: number): boolean {
+    const bytes = this.#unsentBytes + this.#sharedBytes - (this.#largest?.unsentBytes ?? 0)
+    return bytes > factor * this.capacity
   }
 }
 
@@ -161,60 +191,4 @@ function tooLargeError({ maxResponseBytes }: ResponseMemory): MetastoreError {
   const limit = `this member has memory for at most ${maxResponseBytes} bytes in one response`
   const advice = 'request fewer keys, or stream them in key order'
   return new MetastoreError('too-many-requests', `${limit}: ${advice}`)
-}
-
-/** The responses of one call that the socket has not taken yet. */
-export class UnsentResponses implements Backlog {
-  readonly client: ClientId
-  readonly #memory: ResponseMemory
-  readonly #reset: () => void
-  readonly #pool: ResponsePool
-  #bytes = 0
-  #progressMs = 0
-  #bytesSinceProgress = 0
-  #patienceMs = stallMs
-
-  /** `totalBytes` is the size of the response, or Infinity for a stream. `reset` must drop it. */
-  constructor(memory: ResponseMemory, client: ClientId, totalBytes: number, reset: () => void) {
-    this.#pool = memory.poolFor(totalBytes)
-    this.#memory = memory
-    this.client = client
-    this.#reset = reset
-  }
-
-  get bytes(): number {
-    return this.#bytes
-  }
-
-  get overdueMs(): number {
-    return this.#memory.clock.nowMs() - this.#progressMs - this.#patienceMs
-  }
-
-  /** Records how many bytes are unsent now. */
-  set(unsentBytes: number): void {
-    const bytes = unsentBytes > 0 ? unsentBytes + callBytes : 0
-    const before = this.#bytes
-    if (bytes === before) return
-    this.#bytes = bytes
-    if (before === 0) this.#progressMs = this.#memory.clock.nowMs()
-    else if (bytes < before) this.#onSent(before - bytes)
-    if (before === 0) this.#pool.backlogs.add(this)
-    else if (bytes === 0) this.#pool.backlogs.delete(this)
-    this.#pool.charge(this.client, bytes - before)
-    this.#memory.countUnsent(this, bytes - before)
-  }
-
-  discard(): void {
-    this.set(0)
-    this.#reset()
-  }
-
-  #onSent(bytes: number): void {
-    this.#bytesSinceProgress += bytes
-    if (this.#bytesSinceProgress < progressBytes) return
-    const nowMs = this.#memory.clock.nowMs()
-    if (nowMs - this.#progressMs >= pauseMs) this.#patienceMs = slowStallMs
-    this.#progressMs = nowMs
-    this.#bytesSinceProgress = 0
-  }
 }

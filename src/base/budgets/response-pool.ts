@@ -1,8 +1,9 @@
 import { readCanceledError } from '../cancel-signal.js'
-import { MetastoreError } from '../errors/errors.js'
+import { invariant, MetastoreError } from '../errors/errors.js'
 import type { Clock, Timer } from '../time/clock.js'
 import { type Claimant, maxWaitingRequests } from './fair-budget.js'
 import { type ClientId, FairQueue, programClient, type Ticket } from './fair-queue.js'
+import type { Progress } from './progress.js'
 
 const stallCheckMs = 250
 /** A client may be about to read its own streams, and harms nobody else meanwhile. */
@@ -11,11 +12,18 @@ const ownStallMs = 10_000
 /** Responses that a client has not read yet. */
 export interface Backlog {
   readonly client: ClientId
+  /** What it has taken from its pool. */
   readonly bytes: number
-  /** For how long the client has been too slow, beyond what is tolerated. Negative if it is not. */
-  readonly overdueMs: number
+  /** Includes buffers that it shares with other backlogs. */
+  readonly unsentBytes: number
+  readonly progress: Progress
   /** Resets the call, and returns its bytes to the pool. */
   discard(): void
+}
+
+/** A response that can give its memory back without failing. */
+export interface Evictable {
+  evict(): void
 }
 
 interface Waiter {
@@ -35,12 +43,13 @@ interface Account {
 }
 
 /**
- * Memory that clients hold for as long as they take to read. One client gets at most half of it, or
+ * Memory that clients hold for as long as they take to read. One connection gets at most half of it, or
  * one response, so that it cannot hold up the others. Stalled readers are reset only to make room.
  */
 export class ResponsePool {
   readonly capacity: number
   readonly backlogs = new Set<Backlog>()
+  readonly evictables = new Set<Evictable>()
   readonly #clock: Clock
   readonly #accounts = new Map<ClientId, Account>()
   readonly #queue = new FairQueue<Account>()
@@ -81,6 +90,7 @@ export class ResponsePool {
     const account = this.#accountOf(client)
     account.used += bytes
     this.#used += bytes
+    invariant(account.used >= 0, 'a client returns no more memory than it took')
     this.#update(account)
     this.#admit()
   }
@@ -122,7 +132,12 @@ export class ResponsePool {
       signal?.addEventListener('abort', cancel)
       this.#update(account)
       this.#admit()
+      this.evict()
     })
+  }
+
+  evict(): void {
+    for (const each of this.evictables) each.evict()
   }
 
   rejectWaiting(error: unknown): void {
@@ -186,17 +201,21 @@ export class ResponsePool {
   /** Resets the largest stalled backlogs, until there is room for the clients that wait. */
   #resetStalled(): void {
     this.#stallCheck = undefined
+    this.evict()
     const usedBefore = this.#used
     let wantedBytes = 0
     for (const { ticket } of this.#queued) {
       wantedBytes += Math.min(ticket?.cost ?? 0, this.capacity / 2)
     }
-    const stalled = [...this.backlogs].filter(({ overdueMs }) => overdueMs >= 0)
+    const stalled = [...this.backlogs].filter(({ progress }) => progress.isStalled)
+    const stalledBytes = stalled.reduce((sum, { bytes }) => sum + bytes, 0)
+    // Resets are pointless while the readers that make progress leave no room.
+    if (!this.#fitsAll(this.#queue.first?.cost ?? 0, stalledBytes)) wantedBytes = 0
     this.#isResetting = true
     for (const backlog of stalled.sort((left, right) => right.bytes - left.bytes)) {
       const isNeeded = wantedBytes > 0 && this.#used + wantedBytes > this.capacity
       const blocksItself = this.#waitsForShare(backlog.client)
-      if (isNeeded || (blocksItself && backlog.overdueMs >= ownStallMs)) backlog.discard()
+      if (isNeeded || (blocksItself && backlog.progress.overdueMs >= ownStallMs)) backlog.discard()
     }
     this.#isResetting = false
     if (this.#used < usedBefore) this.#admitNewest()

@@ -19,7 +19,7 @@ import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import type { Http2Settings } from '../../net/rpc/http2-server.js'
 import { canReusePorts } from '../../net/rpc/listeners.js'
-import { requestWindowBytes } from '../../net/rpc/requests/request-limits.js'
+import { maxExcessBytes } from '../../net/rpc/requests/request-limits.js'
 import type { IoThreadOptions } from '../../net/threads/main/io-thread.js'
 import type { IoThreads } from '../../net/threads/main/io-threads.js'
 import type { ListenUrl, MemberConfiguration } from '../configuration/index.js'
@@ -195,7 +195,7 @@ function http2Settings(configuration: MemberConfiguration): Http2Settings {
     keepaliveIntervalMs: configuration.keepaliveIntervalMs,
     keepaliveTimeoutMs: configuration.keepaliveTimeoutMs,
     minPingIntervalMs: configuration.minPingIntervalMs,
-    initialWindowBytes: requestWindowBytes,
+    maxExcessBytes: maxExcessBytes / Math.max(configuration.ioThreads ?? 0, 1),
     hasMemoryBudget: true,
   }
 }

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { Progress } from '../../base/budgets/progress.js'
 import { FrameHandler } from './frame-handler.js'
 import { FrameDecoder, FrameParser } from './frame-parser.js'
 import { type FlushScheduler, FrameWriter, WriteBuffer } from './frame-writer.js'
@@ -11,14 +12,21 @@ import {
   type OwnSettings,
   PeerSettings,
 } from './protocol.js'
+import {
+  connectionWindowBytes,
+  narrowWindowBytes,
+  type ReceiveWindows,
+  type WindowedConnection,
+} from './receive-windows.js'
 import type { Http2Stream } from './stream.js'
 import { Streams } from './streams.js'
 
 export interface ConnectionOptions {
   readonly settings: OwnSettings
-  /** Shared by all connections of a server. */
   /** See {@link StreamsOptions.hasMemoryBudget}. */
   readonly hasMemoryBudget?: boolean | undefined
+  /** These two are shared by all connections of a server. */
+  readonly windows?: ReceiveWindows
   readonly flushScheduler: FlushScheduler
   /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
   readonly minPingIntervalMs?: number | undefined
@@ -37,19 +45,10 @@ export interface ConnectionOptions {
   readonly onInternalError: (error: unknown) => void
 }
 
-/** Maximum number of ticks that a client can stall while responses are pending. */
-const maxStalledTicks = 6
-
-/**
- * Minimum progress per `maxStalledTicks` (about 500 bytes per second). Slower clients are
- * considered stalled.
- */
-const minProgressBytes = 64 * 1024
-
 const pingPayload = Buffer.alloc(8)
 
 /** The server side of an HTTP/2 connection (RFC 9113). Owns the socket. */
-export class Http2Connection {
+export class Http2Connection implements WindowedConnection {
   readonly #socket: Socket
   readonly #options: ConnectionOptions
   readonly #writeBuffer: WriteBuffer
@@ -59,7 +58,11 @@ export class Http2Connection {
   readonly #parser: FrameParser
   readonly #keepalive = new Keepalive()
   readonly #pingPolicy: PingPolicy
-  readonly #stallDetector = new StallDetector()
+  /** Set while the server waits for the client. */
+  #progress: Progress | undefined
+  #checkedBytes = 0
+  #unacknowledgedSettings = 1
+  #isSuspended = false
   #goAwayReceived = false
   /** In `closing`, we have finished sending and are waiting for the client to close. */
   #state: 'open' | 'draining' | 'closing' | 'closed' = 'open'
@@ -78,6 +81,7 @@ export class Http2Connection {
       writer,
       peerSettings,
       settings,
+      onExcess: (bytes) => options.windows?.count(this, bytes),
       onIdle: () => this.#closeIfDone(),
       onInternalError: options.onInternalError,
     })
@@ -90,6 +94,10 @@ export class Http2Connection {
       writer,
       peerSettings,
       maxHeaderListBytes: settings.maxHeaderListBytes,
+      receiveWindowBytes: Math.max(connectionWindowBytes, settings.initialWindowBytes),
+      onSettingsAcknowledged: () => {
+        if (--this.#unacknowledgedSettings === 0) options.windows?.onSettled(this)
+      },
       onStream: options.onStream,
       onPing: () => this.#onPing(),
       onGoAway: () => this.#onGoAway(),
@@ -115,19 +123,39 @@ export class Http2Connection {
    */
   checkProgress(): void {
     if (!this.#isWaitingForClient) {
-      this.#stallDetector.reset()
+      this.#progress = undefined
       return
     }
-    const isBehind = this.#isBehind
     const { unsentBytes, sentBytes } = this.#writeBuffer
-    const maxTicks = isBehind || unsentBytes > 0 ? maxStalledTicks : 1
-    const ticks = this.#stallDetector.tick(sentBytes, isBehind ? minProgressBytes : 1)
-    if (ticks > maxTicks) this.#socket.destroy()
+    this.#progress?.advance(sentBytes - this.#checkedBytes)
+    this.#progress ??= new Progress(this.#options)
+    this.#checkedBytes = sentBytes
+    const hasOutput = this.#isBehind || unsentBytes > 0
+    if (hasOutput ? this.#progress.isGone : this.#progress.isStalled) this.#socket.destroy()
+  }
+
+  get hasWaitingStreams(): boolean {
+    return this.#streams.table.all().some((each) => each.unconsumedBytes * 2 >= narrowWindowBytes)
+  }
+
+  setNarrow(isNarrow: boolean): void {
+    const { settings } = this.#options
+    const initialWindowBytes = isNarrow ? narrowWindowBytes : settings.initialWindowBytes
+    this.#unacknowledgedSettings++
+    this.#writer.settings(encodeSettings({ ...settings, initialWindowBytes }))
+    this.#streams.setReceiveWindow(initialWindowBytes)
+  }
+
+  setSuspended(isSuspended: boolean): void {
+    this.#isSuspended = isSuspended
+    for (const stream of this.#streams.table.all()) stream.listener.onSuspended?.(isSuspended)
+    if (isSuspended) this.#socket.pause()
+    else this.#onDrain()
   }
 
   /** Call periodically. Pings an idle client, and disconnects it if it does not respond. */
   checkKeepalive(ticks: KeepaliveTicks): void {
-    if (this.#isWaitingForClient) return
+    if (this.#isWaitingForClient || this.#isSuspended) return
     const action = this.#keepalive.tick(ticks)
     if (action === 'close') this.#socket.destroy()
     if (action === 'ping') this.#writer.ping(pingPayload, false)
@@ -166,6 +194,8 @@ export class Http2Connection {
       this.#fail(thrown)
       return
     }
+    const { excessBytes } = this.#streams
+    if (excessBytes > 0) this.#options.windows?.check(this, excessBytes)
     // Stop reading from a client that is not reading responses, or they would pile up.
     if (this.#writeBuffer.isCongested) this.#socket.pause()
   }
@@ -213,6 +243,7 @@ export class Http2Connection {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     this.#streams.closeAll()
+    this.#options.windows?.remove(this)
     this.#options.onClose(this)
   }
 
@@ -220,35 +251,12 @@ export class Http2Connection {
   #onDrain(): void {
     if (this.#writeBuffer.isOverLimit) this.#socket.destroy()
     if (this.#writeBuffer.isCongested) return
-    this.#socket.resume()
+    if (!this.#isSuspended) this.#socket.resume()
     if (this.#state === 'closing' || this.#state === 'closed') return
     try {
       this.#streams.sendPending()
     } catch (thrown) {
       this.#fail(thrown)
     }
-  }
-}
-
-/** Counts ticks without sufficient progress. */
-class StallDetector {
-  #ticks = 0
-  #position: number | undefined
-
-  reset(): void {
-    this.#ticks = 0
-    this.#position = undefined
-  }
-
-  /**
-   * Returns the number of ticks, including this one, since `position` last advanced by
-   * `minProgress`.
-   */
-  tick(position: number, minProgress: number): number {
-    if (this.#position === undefined || position >= this.#position + minProgress) {
-      this.#position = position
-      this.#ticks = 0
-    }
-    return ++this.#ticks
   }
 }

@@ -17,6 +17,9 @@ export interface FrameHandlerOptions {
   readonly writer: FrameWriter
   readonly peerSettings: PeerSettings
   readonly maxHeaderListBytes: number
+  /** The connection-level receive window, shared by all streams. */
+  readonly receiveWindowBytes: number
+  readonly onSettingsAcknowledged: () => void
   readonly onStream: (stream: ServerStream, headers: RequestHeaders) => void
   /** Called after a ping's acknowledgement has been queued. May throw a ConnectionError. */
   readonly onPing: () => void
@@ -25,9 +28,6 @@ export interface FrameHandlerOptions {
   /** Whether we have sent GOAWAY. */
   readonly isDraining: () => boolean
 }
-
-/** The connection-level receive window, shared by all streams. */
-const receiveWindowBytes = 4 * 1024 * 1024
 
 /** Applies or rejects a client's frames (RFC 9113, sections 5 and 6). */
 export class FrameHandler implements FrameListener {
@@ -41,7 +41,7 @@ export class FrameHandler implements FrameListener {
     this.#options = options
     this.#streams = options.streams
     this.#headerDecoder = new HeaderDecoder(options.maxHeaderListBytes)
-    options.writer.windowUpdate(0, receiveWindowBytes - defaultWindowBytes)
+    options.writer.windowUpdate(0, options.receiveWindowBytes - defaultWindowBytes)
   }
 
   headers(streamId: number, endStream: boolean, bytes: Buffer, start: number, end: number): void {
@@ -116,6 +116,10 @@ export class FrameHandler implements FrameListener {
     this.#streams.onPeerSettings(peerSettings.initialWindowBytes - windowBytesBefore)
   }
 
+  settingsAcknowledged(): void {
+    this.#options.onSettingsAcknowledged()
+  }
+
   ping(payload: Buffer): void {
     const { writer } = this.#options
     // A client whose window limits a transfer needs the acknowledgement to enlarge that window.
@@ -166,7 +170,7 @@ export class FrameHandler implements FrameListener {
    */
   #creditConnection(bytes: number): void {
     this.#creditBytes += bytes
-    if (this.#creditBytes * 2 < receiveWindowBytes) return
+    if (this.#creditBytes * 2 < this.#options.receiveWindowBytes) return
     this.#options.writer.windowUpdate(0, this.#creditBytes)
     this.#creditBytes = 0
   }

@@ -139,7 +139,7 @@ const maxCopiedBytes = 4 * 1024
 /**
  * DATA frames wait once this many bytes are unsent. Headers and control frames are still written.
  */
-const highWaterMarkBytes = 1024 * 1024
+const highWaterMarkBytes = 256 * 1024
 
 /**
  * The connection is closed once this many bytes are unsent. The largest possible DATA frame

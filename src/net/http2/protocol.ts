@@ -144,11 +144,6 @@ export class PeerSettings {
 export interface OwnSettings {
   readonly maxConcurrentStreams: number
   readonly initialWindowBytes: number
-  /**
-   * The window that is enforced, by default the initial one. At least 65,535, which clients assume
-   * until they receive the settings.
-   */
-  readonly maxUnreadBytes?: number
   /** Maximum size of a request's headers, both decoded and encoded. */
   readonly maxHeaderListBytes: number
 }

@@ -10,6 +10,7 @@ import {
   type PeerSettings,
   StreamError,
 } from './protocol.js'
+import { narrowWindowBytes } from './receive-windows.js'
 import type { ServerStream, StreamConnection } from './stream.js'
 
 export interface StreamsOptions {
@@ -19,6 +20,8 @@ export interface StreamsOptions {
   readonly settings: OwnSettings
   /** Whether the host bounds unsent bodies, so that only their streams count towards the limits. */
   readonly hasMemoryBudget?: boolean | undefined
+  /** Called with each change of {@link Streams.excessBytes}. */
+  readonly onExcess: (bytes: number) => void
   /** Called whenever the number of open streams drops to zero. */
   readonly onIdle: () => void
   /** Receives exceptions that listeners throw while handling a lost connection. */
@@ -40,16 +43,21 @@ const pendingStreamBytes = 2048
 /** Manages the lifecycle and flow control of a connection's streams. */
 export class Streams implements StreamConnection {
   sendWindowBytes = defaultWindowBytes
+  /** What the streams hold unconsumed beyond a narrow window each. */
+  excessBytes = 0
   readonly table = new StreamTable()
   readonly #options: StreamsOptions
   readonly #headerEncoder = new HeaderEncoder()
   readonly #sendQueue: SendQueue
   #unconsumedBytes = 0
+  /** The stream window that was advertised last. */
+  #receiveWindowBytes: number
   #pendingBytes = 0
   #allowsHalfClosed = true
 
   constructor(options: StreamsOptions) {
     this.#options = options
+    this.#receiveWindowBytes = options.settings.initialWindowBytes
     this.#sendQueue = new SendQueue(this)
   }
 
@@ -121,11 +129,10 @@ export class Streams implements StreamConnection {
    * @throws StreamError if the client exceeds a limit
    */
   countReceived(stream: ServerStream, bytes: number): void {
-    stream.unconsumedBytes += bytes
-    this.#unconsumedBytes += bytes
+    this.#addUnconsumed(stream, bytes)
     const usedWindowBytes = stream.unconsumedBytes + stream.creditBytes
-    const { initialWindowBytes, maxUnreadBytes = initialWindowBytes } = this.#options.settings
-    if (usedWindowBytes > maxUnreadBytes) {
+    // A client may not have seen a narrower window yet, so only the widest is enforced.
+    if (usedWindowBytes > this.#options.settings.initialWindowBytes) {
       throw new StreamError(stream.id, errorCodes.flowControlError, 'flow-control window exceeded')
     }
     if (this.#unconsumedBytes > maxUnconsumedBytes) {
@@ -212,11 +219,29 @@ export class Streams implements StreamConnection {
   }
 
   onConsumed(stream: ServerStream, bytes: number): void {
-    stream.unconsumedBytes -= bytes
-    this.#unconsumedBytes -= bytes
-    if (stream.remoteEnded) return
+    this.#addUnconsumed(stream, -bytes)
     stream.creditBytes += bytes
-    if (stream.creditBytes * 2 < this.#options.settings.initialWindowBytes) return
+    this.#sendCredit(stream)
+  }
+
+  /** Call after advertising a new stream window. A narrower one makes withheld credit due. */
+  setReceiveWindow(bytes: number): void {
+    this.#receiveWindowBytes = bytes
+    for (const stream of this.table.all()) this.#sendCredit(stream)
+  }
+
+  #addUnconsumed(stream: ServerStream, bytes: number): void {
+    const before = Math.max(stream.unconsumedBytes, narrowWindowBytes)
+    stream.unconsumedBytes += bytes
+    this.#unconsumedBytes += bytes
+    const change = Math.max(stream.unconsumedBytes, narrowWindowBytes) - before
+    if (change === 0) return
+    this.excessBytes += change
+    this.#options.onExcess(change)
+  }
+
+  #sendCredit(stream: ServerStream): void {
+    if (stream.remoteEnded || stream.creditBytes * 2 < this.#receiveWindowBytes) return
     this.#options.writer.windowUpdate(stream.id, stream.creditBytes)
     stream.creditBytes = 0
   }
@@ -253,8 +278,7 @@ export class Streams implements StreamConnection {
 
   /** Releases received data that will never be consumed. */
   #dropUnconsumed(stream: ServerStream): void {
-    this.#unconsumedBytes -= stream.unconsumedBytes
-    stream.unconsumedBytes = 0
+    this.#addUnconsumed(stream, -stream.unconsumedBytes)
   }
 }
 

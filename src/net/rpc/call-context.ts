@@ -40,6 +40,8 @@ export interface CallContext {
   discard(): void
   /** The budget that the call's unsent responses count against, if any. */
   readonly responseMemory?: ResponseMemory | undefined
+  /** Whether sending a response takes no memory besides its encoding. */
+  readonly sendsWithoutCopy?: boolean
   /** The call's timeout, measured from its start. Undefined if the client set no deadline. */
   readonly timeoutMs: number | undefined
   /**

@@ -7,6 +7,8 @@ export interface CallTransport extends Sender {
   readonly timeoutMs: number | undefined
   /** What {@link sendMessage} adds to the size of each message. Default: 0. */
   readonly prefixBytes?: number
+  /** How much of its unsent messages it holds as a copy. Default: all. */
+  readonly maxCopiedBytes?: number
   /** Whether {@link startRead} would at once deliver a message that no limit applies to. */
   readonly hasSmallMessage?: boolean
   /**
@@ -20,6 +22,11 @@ export interface CallTransport extends Sender {
   sendMessage(bytes: Buffer): number
   /** Like {@link sendMessage}, but avoids concatenating a large message. */
   sendMessageParts(parts: readonly Buffer[]): number
+  /**
+   * Sends the next chunk of a unary call's message of `messageBytes`. Without a prefix, the transport
+   * converts the message, so each chunk must have whole fields.
+   */
+  sendChunk?(chunk: Buffer, messageBytes: number): number
   /** Ends the call. Called once, after all messages. */
   sendStatus(status: CallStatus): void
   /** Resets the call and frees its unsent messages, even after the status. */

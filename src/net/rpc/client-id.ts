@@ -1,18 +1,26 @@
-import { type ClientId, programClient } from '../../base/budgets/fair-queue.js'
+import { type ClientId, connectionOf, programClient } from '../../base/budgets/fair-queue.js'
 import type { Peer } from './call-context.js'
 import { inProcessPeer } from './in-process-peer.js'
 
-const connectionClients = new WeakMap<Peer, ClientId>([[inProcessPeer, programClient]])
+interface Named {
+  readonly connection: string
+  readonly user: string | undefined
+  readonly client: ClientId
+}
+
+/** Each connection's last ID. */
+const names = new WeakMap<Peer, Named>()
 let unnamedConnections = 0
 
-/** A client is a user, or else a certificate name, or else a connection. */
+/** A client is a connection. Its identity is its user, or else its certificate name. */
 export function clientOf(peer: Peer, user: string | undefined): ClientId {
-  if (user !== undefined) return `user ${user}`
-  let client = connectionClients.get(peer)
-  if (client === undefined) {
-    client = connectionClient(peer)
-    connectionClients.set(peer, client)
-  }
+  const last = names.get(peer)
+  if (last !== undefined && last.user === user) return last.client
+  const connection = last?.connection ?? connectionName(peer)
+  const name = user ?? certificateNameOf(peer)
+  const kind = user === undefined ? 'certificate' : 'user'
+  const client = name === undefined ? connection : connectionOf(`${kind} ${name}`, connection)
+  names.set(peer, { connection, user, client })
   return client
 }
 
@@ -22,10 +30,9 @@ export function certificateNameOf(peer: Peer): string | undefined {
   return typeof name === 'string' ? name : undefined
 }
 
-function connectionClient(peer: Peer): ClientId {
+function connectionName(peer: Peer): string {
+  if (peer === inProcessPeer) return programClient
   const { address } = peer
-  const name = certificateNameOf(peer)
-  if (name !== undefined) return `certificate ${name}`
   // A Unix socket's client has no address.
   return `connection ${address === 'unknown:0' ? `unix:${++unnamedConnections}` : address}`
 }

@@ -11,7 +11,9 @@ import type { InterceptedRoute, Interceptor } from './interceptor.js'
 import { Listeners } from './listeners.js'
 import type { MethodDescriptor, Route } from './method.js'
 import { RouteTable } from './route-table.js'
-import { type CallRegistry, type ServerCall, StreamCall, UnaryCall } from './server-call.js'
+import type { CallRegistry, ServerCall } from './server-call.js'
+import { StreamCall } from './stream-call.js'
+import { UnaryCall } from './unary-call.js'
 
 export interface HostOptions {
   readonly routes: readonly Route[]

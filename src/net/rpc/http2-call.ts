@@ -1,9 +1,11 @@
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { maxTimerMs } from '../../base/time/timers.js'
 import {
   errorCodes,
   type Http2Stream,
+  narrowWindowBytes,
   type OutgoingField,
   PreparedHeaders,
   type RequestHeaders,
@@ -21,11 +23,7 @@ import {
   supportedEncodings,
 } from './requests/message-reader.js'
 import type { BodyAccount } from './requests/request-body.js'
-import {
-  type RequestLimits,
-  requestWindowBytes,
-  smallRequestBytes,
-} from './requests/request-limits.js'
+import { type RequestLimits, smallRequestBytes } from './requests/request-limits.js'
 import { SenderLookup } from './requests/sender-lookup.js'
 import type { RouteTable } from './route-table.js'
 
@@ -76,6 +74,10 @@ export class Http2Call implements CallTransport, StreamListener {
     return messagePrefixBytes
   }
 
+  get maxCopiedBytes(): number {
+    return 0
+  }
+
   get hasSmallMessage(): boolean {
     return this.#reader?.hasPlainMessage(smallRequestBytes) === true
   }
@@ -121,6 +123,12 @@ export class Http2Call implements CallTransport, StreamListener {
     for (const part of parts) length += part.length
     this.#stream.sendParts(this.#messagePrefix(length), parts)
     return messagePrefixBytes + length
+  }
+
+  sendChunk(chunk: Buffer, messageBytes: number): number {
+    const prefix = this.#headersSent ? emptyBuffer : this.#messagePrefix(messageBytes)
+    this.#stream.send(prefix, chunk)
+    return prefix.length + chunk.length
   }
 
   /** Also sends the response headers before the first message. */
@@ -186,6 +194,16 @@ export class Http2Call implements CallTransport, StreamListener {
     this.#call?.onSent(bytes)
   }
 
+  /** Memory for a message that cannot arrive would lie idle, so leave the queue meanwhile. */
+  onSuspended(isSuspended: boolean): void {
+    if (this.#admittedBytes > 0 || this.#pendingReads === 0 || this.#reader?.hasMessage) return
+    if (!isSuspended) this.#resume()
+    else {
+      this.#body?.close()
+      this.#body = undefined
+    }
+  }
+
   get #bufferedBytes(): number {
     return this.#reader === undefined ? 0 : this.#reader.bufferedBytes
   }
@@ -222,12 +240,12 @@ export class Http2Call implements CallTransport, StreamListener {
     this.#chargeBudget()
   }
 
-  /** Only a message that fits the stream's window can be complete before it has been admitted. */
+  /** A message that fits any window waits for memory on the main thread, which keeps its order. */
   #deliverUnchecked(reader: MessageReader): void {
     const call = this.#call
     if (call?.onUncheckedMessage === undefined || this.#pendingReads === 0) return
     if (this.#headers.route.method.kind !== 'unary') return
-    if (!reader.hasPlainMessage(requestWindowBytes)) return
+    if (!reader.hasPlainMessage(narrowWindowBytes)) return
     const message = reader.next()
     if (message === undefined) return
     this.#pendingReads--

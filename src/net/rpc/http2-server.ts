@@ -6,6 +6,7 @@ import {
   Http2Connection,
   type Http2Stream,
   keepaliveSchedule,
+  ReceiveWindows,
   type RequestHeaders,
 } from '../http2/index.js'
 import { SocketPeer } from './call-context.js'
@@ -31,8 +32,8 @@ export interface Http2Settings
   readonly hasMemoryBudget: boolean
   /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
   readonly minPingIntervalMs?: number
-  /** What a client may send on a stream before its message is admitted. Default: two messages. */
-  readonly initialWindowBytes?: number
+  /** The limit of {@link ReceiveWindows}. By default, windows never narrow. */
+  readonly maxExcessBytes?: number
 }
 
 export interface Http2ServerOptions extends Http2Settings {
@@ -59,6 +60,7 @@ export class Http2Server {
   readonly #options: Http2ServerOptions
   readonly #connections = new Set<Http2Connection>()
   readonly #flushScheduler = new FlushScheduler()
+  readonly #windows: ReceiveWindows
   readonly #callSettings: Http2CallSettings
   readonly #stopTicking: readonly (() => void)[]
 
@@ -68,6 +70,7 @@ export class Http2Server {
     this.#web = web
     this.#options = options
     const { maxReceiveBytes, clock, onInternalError } = options
+    this.#windows = new ReceiveWindows(clock, options.maxExcessBytes ?? Number.POSITIVE_INFINITY)
     const prefixBuffer = Buffer.alloc(messagePrefixBytes)
     this.#callSettings = { maxReceiveBytes, clock, onInternalError, prefixBuffer }
     const { keepaliveIntervalMs = 7_200_000, keepaliveTimeoutMs = 20_000 } = options
@@ -83,15 +86,15 @@ export class Http2Server {
       this.#options
     const peer = new SocketPeer(socket)
     // Fits two maximum-size messages, so that one can arrive while the other is being read.
-    const maxUnreadBytes = Math.max(minWindowBytes, 2 * (maxReceiveBytes + messagePrefixBytes))
+    const initialWindowBytes = Math.max(minWindowBytes, 2 * (maxReceiveBytes + messagePrefixBytes))
     const connection = new Http2Connection(socket, {
       settings: {
         maxConcurrentStreams,
-        initialWindowBytes: this.#options.initialWindowBytes ?? maxUnreadBytes,
-        maxUnreadBytes,
+        initialWindowBytes,
         maxHeaderListBytes,
       },
       hasMemoryBudget: this.#options.hasMemoryBudget,
+      windows: this.#windows,
       flushScheduler: this.#flushScheduler,
       minPingIntervalMs: this.#options.minPingIntervalMs,
       nowMs: () => clock.nowMs(),

@@ -1,5 +1,6 @@
 import type { Codec } from '../../base/encoding/bytes.js'
 import type { CallContext } from './call-context.js'
+import type { SegmentedMessage } from './large-response.js'
 import type { RequestLimits } from './requests/request-limits.js'
 
 /** Which sides of a call stream their messages. */
@@ -14,6 +15,10 @@ export interface MethodDescriptor<Request, Response> {
   readonly response: Codec<Response>
   /** If unset, only the host's message size limit applies. */
   readonly limits?: RequestLimits
+  /** Splits the encoding of a large unary response between its fields. */
+  segment?(request: Request, response: Response, parts: readonly Buffer[]): SegmentedMessage
+  /** Encodes a streamed response in buffers that other streams may send too. Each has whole fields. */
+  encodeShared?(response: Response): readonly Buffer[]
 }
 
 /** What a transport needs to know of a route. */

@@ -42,9 +42,11 @@ export const records = {
   /** Bytes: the status as JSON, unless it is OK. */
   status: 19,
   reset: 20,
-  admitted: 21,
+  /** `a`: as for `response`, `b`: the size of the message. Bytes: its next chunk. */
+  chunk: 21,
+  admitted: 22,
   /** Bytes: the status, as JSON. */
-  dropped: 22,
+  dropped: 23,
 } as const
 
 /** `bytes` is a view of the batch, which is never reused. Must not throw. */

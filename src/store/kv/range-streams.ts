@@ -59,7 +59,7 @@ export class RangeStreams {
     for (;;) {
       if (signal?.aborted) throw readCanceledError(signal.reason)
       if (this.#closed) throw new MetastoreError('server-stopped')
-      const fairBytes = this.#parts.budget.responses.large.capacity / 4 / this.#openCount
+      const fairBytes = this.#parts.budget.responses.medium.capacity / 4 / this.#openCount
       const response = await stream.tryRead(
         Math.max(minPieceBytes, Math.min(fairBytes, maxPieceBytes)),
       )

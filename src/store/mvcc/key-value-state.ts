@@ -30,6 +30,7 @@ import {
   scanHistory,
 } from './reads/history.js'
 import { OpenReads } from './reads/open-reads.js'
+import { PinnedHistory } from './reads/pinned-history.js'
 import {
   checkedRevision,
   executeRange,
@@ -306,23 +307,25 @@ export class KeyValueState implements History, SweepTarget {
     if (request.rangeEnd.length === 0) {
       return rangeOfKey(reader, checkedRevision(request.revision, readable), request)
     }
-    return runSteps(closing(reader, executeRange(reader, readable, request)))
+    return reader.finish(executeRange(reader, readable, request))
   }
 
-  /**
-   * Streams a range from the current committed state. Memory use is charged to `share`. The caller
-   * must close the result.
-   * @throws see {@link RangePieces}
-   */
+  /** Like {@link range}, but streamed. The caller must close the result. */
   rangePieces(request: RangeRequest, share: ByteShare, from?: RangePosition): RangePieces {
     return new RangePieces(this.#reader(share), this.#committed, request, from)
+  }
+
+  /** Returns undefined if `revision` is compacted. Checks no permissions. */
+  pinHistory(revision: number): PinnedHistory | undefined {
+    if (revision < this.#committed.compactedRevision) return undefined
+    return new PinnedHistory(this.#reader(), this.#committed)
   }
 
   /** Runs a read-only transaction. Memory use is charged to `share`. */
   readTxn(request: TxnRequest, share?: ByteShare): TxnResponse | Promise<TxnResponse> {
     const reader = this.#reader(share)
     const context = { reader, readable: this.#committed, write: undefined }
-    return runSteps(closing(reader, executeTxn(context, request)))
+    return reader.finish(executeTxn(context, request))
   }
 
   /** Runs a diff or a rollback plan on the current committed state. Checks no permissions. */
@@ -332,7 +335,7 @@ export class KeyValueState implements History, SweepTarget {
     share?: ByteShare,
   ): Result | Promise<Result> {
     const reader = this.#reader(share)
-    return runSteps(closing(reader, read(reader, this.#committed, request)))
+    return reader.finish(read(reader, this.#committed, request))
   }
 
   /** The keys attached to a lease, in order. */
@@ -585,13 +588,5 @@ export class KeyValueState implements History, SweepTarget {
     if (!(error instanceof Rejection)) throw error
     this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
     return new Outcome(error, this.#staged.revision, undefined)
-  }
-}
-
-function* closing<Result>(reader: CommittedReader, steps: Steps<Result>): Steps<Result> {
-  try {
-    return yield* steps
-  } finally {
-    reader.close()
   }
 }

@@ -13,12 +13,12 @@ import { FakeClock } from '../../support/fake-clock.js'
 const responseOf = (bytes: number) =>
   ({ events: [{ encoded: Buffer.alloc(bytes) } as Event] }) as WatchResponse
 
-/** All memory for large responses is taken until `other` is released. */
+/** All memory for streams is taken until `other` is released. */
 function setUp() {
   const clock = new FakeClock()
-  const memory = new ResponseMemory(clock, { capacity: 1_200_000, maxResponseBytes: 2_000_000 })
+  const memory = new ResponseMemory(clock, { capacity: 1_000_000, maxResponseBytes: 2_000_000 })
   const other = new Reservation(memory, { client: 'other' })
-  other.resize(memory.large.capacity)
+  other.resize(memory.medium.capacity)
   const events = new WaitingEvents()
   const open = () => {
     const signal = new CancelSource()

@@ -291,7 +291,7 @@ describe('socket backpressure', () => {
     client.socket.pause()
     answer(Buffer.alloc(20_000_000))
     const [socket] = server.sockets
-    await waitFor('the socket is full', () => (socket?.writableLength ?? 0) > 1_000_000)
+    await waitFor('the socket is full', () => (socket?.writableLength ?? 0) >= 256 * 1024)
     client.send(get(3))
     await waitFor('reading rests', () => socket?.isPaused() === true)
     client.send(get(5))

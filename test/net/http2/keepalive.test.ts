@@ -24,7 +24,7 @@ async function stopReading(): Promise<void> {
   await client.settled()
   client.socket.pause()
   server.requests[0]?.answer(Buffer.alloc(50 * megabyte))
-  await waitFor('the socket is full', () => (server.sockets[0]?.writableLength ?? 0) > megabyte)
+  await waitFor('the socket is full', () => (server.sockets[0]?.writableLength ?? 0) >= 256 * 1024)
 }
 
 async function connectionIsClosed(): Promise<void> {

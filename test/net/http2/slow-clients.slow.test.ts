@@ -56,7 +56,10 @@ describe('a client that does not read', () => {
     await begin(count)
     client.socket.pause()
     server.requests[0]?.answer(Buffer.alloc(50 * megabyte))
-    await waitFor('the socket is full', () => (server.sockets[0]?.writableLength ?? 0) > megabyte)
+    await waitFor(
+      'the socket is full',
+      () => (server.sockets[0]?.writableLength ?? 0) >= 256 * 1024,
+    )
   }
 
   async function connectionIsClosed(): Promise<void> {
@@ -116,8 +119,7 @@ describe('a client that does not read', () => {
           stream.end([])
         }
         client.send(settings([4, 1]))
-        await client.settled()
-        expect(client.unread(frameTypes.data)).toHaveLength(first + 20_000)
+        await expect.poll(() => client.unread(frameTypes.data).length).toBe(first + 20_000)
       }
       expect(client.unread(frameTypes.resetStream)).toEqual([])
     })

@@ -130,6 +130,7 @@ export class TestServer implements AsyncDisposable {
   /** Advances all connections by `count` keepalive ticks. */
   tick(count: number, keepaliveTicks = 1000): void {
     for (let round = 0; round < count; round++) {
+      this.nowMs += 20_000
       for (const connection of this.connections) {
         connection.checkProgress()
         connection.checkKeepalive({ idleTicks: keepaliveTicks, replyTicks: 1 })

@@ -24,7 +24,10 @@ describe('a connection over TLS', () => {
   async function answerUnread(body: Buffer): Promise<void> {
     client.socket.pause()
     server.requests[0]?.answer(body)
-    await waitFor('the socket is full', () => (server.sockets[0]?.writableLength ?? 0) > megabyte)
+    await waitFor(
+      'the socket is full',
+      () => (server.sockets[0]?.writableLength ?? 0) >= 256 * 1024,
+    )
   }
 
   test('delivers a large response to a slow client', async () => {

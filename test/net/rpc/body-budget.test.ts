@@ -46,11 +46,11 @@ test('a running request keeps its memory for up to 10 s', async () => {
   expect(events).toEqual(['b'])
 })
 
-test('a stalled sender gets 2 s if its message would not fit without a reservation', async () => {
+test('a stalled sender gets 5 s if its message would not fit without a reservation', async () => {
   const { clock, events, open } = setUp()
   open('a', 30)
   open('b', 10)
-  await clock.advance(2000)
+  await clock.advance(4900)
   expect(events).toEqual([])
   await clock.advance(300)
   expect(events).toEqual(['b'])

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { Reservation } from '../../../src/base/budgets/response-memory.js'
 import { ReadRequest } from '../../../src/wire/index.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
@@ -7,11 +6,11 @@ const mebibyte = 1024 * 1024
 
 const memoryOf = (topic: SimulatedTopic, id: bigint) => topic.at(id).store.budget.responses
 
-/** Takes all of member 2's memory for large responses. */
-function exhaust(topic: SimulatedTopic): Reservation {
-  const other = new Reservation(memoryOf(topic, 2n), { client: 'other' })
-  other.resize(memoryOf(topic, 2n).large.capacity)
-  return other
+/** Takes all of member 2's memory for reads of the default size. */
+function exhaust(topic: SimulatedTopic) {
+  const { medium } = memoryOf(topic, 2n)
+  medium.charge('other', medium.capacity)
+  return { release: () => medium.charge('other', -medium.capacity) }
 }
 
 test.each([1n, 2n])('long polls through member %s hold no memory while idle', async (via) => {

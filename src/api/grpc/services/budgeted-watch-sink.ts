@@ -1,5 +1,6 @@
 import { Reservation, type ResponseMemory } from '../../../base/budgets/response-memory.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
+import { clientOf } from '../../../net/rpc/client-id.js'
 import type { ResponseSink } from '../../../net/rpc/method.js'
 import type { Event, WatchResponse } from '../../../wire/index.js'
 import { callOptions } from '../call-options.js'
@@ -26,7 +27,7 @@ export class WaitingEvents {
 
 /**
  * Encodes a watch stream's responses only when there is memory for them, because one event may go
- * to thousands of streams. The stream is paused meanwhile.
+ * to thousands of streams whose transports each copy it. The stream is paused meanwhile.
  */
 export class BudgetedWatchSink implements ResponseSink<WatchResponse> {
   readonly #sink: ResponseSink<WatchResponse>
@@ -69,14 +70,21 @@ export class BudgetedWatchSink implements ResponseSink<WatchResponse> {
     this.#drainListener = listener
   }
 
+  #reset(): void {
+    const { signal, peer, caller } = this.#context
+    if (signal.aborted) return
+    this.#memory.reportReset(clientOf(peer, caller.user))
+    this.#context.discard()
+  }
+
   async #sendWaiting(): Promise<void> {
     const reservation = new Reservation(this.#memory, callOptions(this.#context))
     try {
       for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
         const waiting = reservation.reserve(Math.min(sizeOf(next), this.#memory.maxResponseBytes))
         // Waiting events are memory too. A client resumes a watch whose stream was reset.
-        if (waiting !== undefined && this.#events.bytes > this.#memory.large.capacity) {
-          this.#context.discard()
+        if (waiting !== undefined && this.#events.bytes > this.#memory.capacity) {
+          this.#reset()
         }
         await waiting
         this.#isFull = !this.#sink.send(next)
@@ -85,7 +93,7 @@ export class BudgetedWatchSink implements ResponseSink<WatchResponse> {
       }
     } catch {
       for (const { events } of this.#waiting.splice(0)) this.#events.count(events, -1)
-      if (!this.#context.signal.aborted) this.#context.discard()
+      this.#reset()
       return
     } finally {
       reservation.release()

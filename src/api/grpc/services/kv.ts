@@ -3,12 +3,18 @@ import type { Store } from '../../../store/store.js'
 import { KvService } from '../../../wire/generated/services.js'
 import { EncodingRangeResponse, RangeStreamResponse } from '../../../wire/index.js'
 import { storeRoute, streamingRoute } from '../call-options.js'
+import { segmentRange } from './range-segments.js'
 
 /** etcdserverpb.KV. */
 export function kvRoutes(store: Store): Route[] {
   return [
-    storeRoute({ ...KvService.range, response: EncodingRangeResponse }, (request, options) =>
-      store.range(request, options),
+    storeRoute(
+      {
+        ...KvService.range,
+        response: EncodingRangeResponse,
+        segment: (...args) => segmentRange(store, ...args),
+      },
+      (request, options) => store.range(request, options),
     ),
     streamingRoute(
       KvService.rangeStream,

@@ -6,7 +6,12 @@ import { clientOf } from '../../../net/rpc/client-id.js'
 import { type ResponseSink, type Route, stream } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
 import { WatchService } from '../../../wire/generated/services.js'
-import { SharingWatchResponse, type WatchRequest, type WatchResponse } from '../../../wire/index.js'
+import {
+  encodeSharedParts,
+  SharingWatchResponse,
+  type WatchRequest,
+  type WatchResponse,
+} from '../../../wire/index.js'
 import { PacedSink } from '../call-options.js'
 import { BudgetedWatchSink, WaitingEvents } from './budgeted-watch-sink.js'
 
@@ -16,9 +21,15 @@ const requestsPerTurn = 64
 /** etcdserverpb.Watch. */
 export function watchRoutes(store: Store): Route[] {
   const events = new WaitingEvents()
+  const method = {
+    ...WatchService.watch,
+    response: SharingWatchResponse,
+    encodeShared: encodeSharedParts,
+  }
   return [
-    stream({ ...WatchService.watch, response: SharingWatchResponse }, (requests, sink, context) => {
-      const { responseMemory: memory } = context
+    stream(method, (requests, sink, context) => {
+      // Without a copy, waiting events would take as much memory as sent ones.
+      const memory = context.sendsWithoutCopy ? undefined : context.responseMemory
       const budgeted = memory ? new BudgetedWatchSink(sink, context, memory, events) : sink
       return watch(store, requests, budgeted, context).catch(throwAsWatch)
     }),

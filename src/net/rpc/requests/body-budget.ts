@@ -8,8 +8,8 @@ export const droppedStatus: CallStatus = {
   message: 'too many incomplete requests: this one was dropped to free memory; send it again',
 }
 
-/** How much one connection may be sending at once. More would only delay every message. */
-const connectionBytes = 4 * 1024 * 1024
+/** One connection may be sending a quarter of the budget at once, and at least this much. */
+const minConnectionBytes = 4 * 1024 * 1024
 const checkIntervalMs = 250
 
 export interface BodyBudgetOptions {
@@ -73,7 +73,8 @@ export class BodyBudget {
   join(body: BudgetedBody, peer: Peer): Connection {
     let connection = this.#connections.get(peer)
     if (connection === undefined) {
-      connection = { bodies: new Set(), turns: new FairBudget(connectionBytes), unreservedBytes: 0 }
+      const turns = new FairBudget(Math.max(minConnectionBytes, this.options.memory.capacity / 4))
+      connection = { bodies: new Set(), turns, unreservedBytes: 0 }
       this.#connections.set(peer, connection)
     }
     connection.bodies.add(body)

@@ -1,4 +1,5 @@
 import type { ClientId } from '../../../base/budgets/fair-queue.js'
+import { Progress } from '../../../base/budgets/progress.js'
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { type CallStatus, type Peer, statusCodes } from '../call-context.js'
@@ -20,15 +21,10 @@ const stoppedStatus: CallStatus = {
  * sender is not authenticated.
  */
 const mediumBytes = 65 * 1024
-/** A sender that delivers less per check has stalled. */
-const minProgressBytes = 32 * 1024
-/**
- * If a stalled sender's message might get dropped for lack of room, it keeps its reservation for
- * this many checks while it is silent or slow. It may only be short of CPU time.
- */
-const patience = { silentChecks: 8, slowChecks: 40 }
-/** A request that runs longer, such as a campaign, waits for other clients and must not block them. */
-const maxRunningMs = 10_000
+/** A sender that delivers less per check passes its reservation on, if it can finish without one. */
+const fastBytesPerCheck = 32 * 1024
+/** How long a slow sender or a long request, such as a campaign, keeps memory that others wait for. */
+const maxTurnMs = 10_000
 
 /** The transport's side of a {@link RequestBody}. */
 export interface BodyListener {
@@ -60,14 +56,14 @@ export class RequestBody implements BudgetedBody {
   #unreservedBytes = 0
   /** The buffered bytes at the last check. */
   #checkedBytes: number | undefined
-  #silentChecks = 0
-  #slowChecks = 0
+  readonly #progress: Progress
   #messageBytes = 0
   #startedMs = 0
 
   constructor(budget: BodyBudget, owner: BodyOwner) {
     this.#budget = budget
     this.#owner = owner
+    this.#progress = new Progress(budget.options.clock)
     this.#connection = budget.join(this, owner.peer)
   }
 
@@ -86,6 +82,7 @@ export class RequestBody implements BudgetedBody {
   /** Records how many bytes the transport now holds. May drop any body, including this one. */
   setBuffered(bytes: number): void {
     if (this.#closed.aborted) return
+    this.#progress.advance(Math.max(bytes - this.#bufferedBytes, 0))
     this.#bufferedBytes = bytes
     this.#account()
   }
@@ -109,7 +106,6 @@ export class RequestBody implements BudgetedBody {
   run(bytes: number): void {
     if (this.#state !== 'receiving') return
     this.#enter('running')
-    this.#startedMs = this.#budget.options.clock.nowMs()
     this.#endTurn()
     this.#shrinkTo(Math.min(bytes, this.#reservedBytes))
   }
@@ -135,16 +131,14 @@ export class RequestBody implements BudgetedBody {
 
   checkProgress(): void {
     const { clock, memory } = this.#budget.options
-    if (this.#state === 'running' && clock.nowMs() - this.#startedMs > maxRunningMs) this.#release()
+    const isTurnOver = clock.nowMs() - this.#startedMs > maxTurnMs
+    if (this.#state === 'running' && isTurnOver) this.#release()
     if (this.#state !== 'receiving') return
     const progressBytes = this.#bufferedBytes - (this.#checkedBytes ?? Number.NEGATIVE_INFINITY)
     this.#checkedBytes = this.#bufferedBytes
     // On a slow link, admitting more of the same connection's messages would not help.
-    const isSlow = progressBytes < (memory.waitingCount > 0 ? minProgressBytes : 1)
-    this.#slowChecks = isSlow ? this.#slowChecks + 1 : 0
-    this.#silentChecks = progressBytes === 0 ? this.#silentChecks + 1 : 0
-    const isOverdue =
-      this.#silentChecks >= patience.silentChecks || this.#slowChecks >= patience.slowChecks
+    const isSlow = progressBytes < (memory.waitingCount > 0 ? fastBytesPerCheck : 1)
+    const isOverdue = isTurnOver || this.#progress.isStalled
     if (!isSlow || !(isOverdue || this.#budget.hasUnreservedRoom(this.#messageBytes))) return
     this.#release()
     this.#enter('stalled')
@@ -154,6 +148,8 @@ export class RequestBody implements BudgetedBody {
   #enter(state: BodyState): void {
     if (state === this.#state) return
     this.#state = state
+    this.#startedMs = this.#budget.options.clock.nowMs()
+    this.#progress.restart()
     this.#budget.track(this, state)
   }
 

@@ -97,6 +97,7 @@ class ThreadTransport implements CallTransport {
   #isReading = false
   #isHalfClosed = false
   #hasEnded = false
+  #hasSentChunk = false
   /** Bytes that the call counts as sent, and that the I/O thread has not reported on. */
   #presumedBytes = 0
   /** Bytes that the call counts as unsent. */
@@ -120,6 +121,10 @@ class ThreadTransport implements CallTransport {
     const call = starter.add(path, this)
     invariant(call !== undefined, 'a listed method has a route')
     this.call = call
+  }
+
+  get prefixBytes(): number {
+    return this.#sender.prefixBytes
   }
 
   metadata(key: string): string | undefined {
@@ -156,6 +161,14 @@ class ThreadTransport implements CallTransport {
     const size = this.#sender.prefixBytes + length
     const isAwaited = Number(this.#count(size))
     this.#outbox.channel.writeParts(records.response, this.id, isAwaited, parts, length)
+    return this.#reportPresumed(size, isAwaited)
+  }
+
+  sendChunk(chunk: Buffer, messageBytes: number): number {
+    const size = (this.#hasSentChunk ? 0 : this.prefixBytes) + chunk.length
+    this.#hasSentChunk = true
+    const isAwaited = Number(this.#count(size))
+    this.#outbox.channel.write(records.chunk, this.id, isAwaited, messageBytes, chunk)
     return this.#reportPresumed(size, isAwaited)
   }
 

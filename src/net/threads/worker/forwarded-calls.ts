@@ -55,16 +55,17 @@ export class ForwardedCalls implements CallSink {
   /** @throws an unexpected error of the transport, after resetting its call */
   onRecord(kind: number, id: number, a: number, b: number, bytes: Buffer): void {
     let response = this.#keptResponse
-    if (kind === records.response) {
+    if (kind === records.response || kind === records.chunk) {
       // A response that waits for a slow reader must not keep a shared batch in memory.
       response = bytes.length < maxBatchBytes / 2 ? Buffer.from(bytes) : bytes
-      if (b === 1) this.#keptResponse = response
+      if (kind === records.response && b === 1) this.#keptResponse = response
     }
     const call = this.#calls.get(id)
     if (call === undefined) return
     try {
       if (kind === records.read) call.read()
       else if (kind === records.reset) call.reset()
+      else if (kind === records.chunk) call.send(response, a === 1, b)
       else if (kind !== records.status) call.send(response, a === 1)
       else call.end(bytes.length === 0 ? okStatus : JSON.parse(bytes.toString()))
     } catch (thrown) {
@@ -189,9 +190,13 @@ class ForwardedCall implements TransportCall {
     )
   }
 
-  send(response: Buffer, isAwaited: boolean): void {
+  /** With `messageBytes`, the response is a chunk. */
+  send(response: Buffer, isAwaited: boolean, messageBytes?: number): void {
     if (this.#isLost) return
-    const bytes = this.#transport.sendMessage(response)
+    const bytes =
+      messageBytes === undefined
+        ? this.#transport.sendMessage(response)
+        : (this.#transport.sendChunk?.(response, messageBytes) ?? 0)
     this.#givenBytes += bytes
     this.#unsentBytes += bytes
     if (isAwaited || this.#unsentBytes > 0) this.#isAwaited = true

@@ -4,7 +4,7 @@ import type { MetastoreError } from '../../../base/errors/errors.js'
 import type { Engine, EngineView } from '../../engine/engine.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { RowCache } from '../rows/row-cache.js'
-import type { Pause } from '../steps.js'
+import { type Pause, runSteps, type Steps } from '../steps.js'
 import type { KeyReader } from './key-reader.js'
 import type { OpenReads } from './open-reads.js'
 
@@ -23,7 +23,7 @@ export class CommittedReader implements KeyReader {
   readonly cache: RowCache
   readonly pause: Pause | undefined
   readonly keysPerTurn: number
-  readonly share: ByteShare | undefined
+  share: ByteShare | undefined
   readonly #engine: Engine
   readonly #reads: OpenReads
   /** The oldest readable revision. */
@@ -60,6 +60,19 @@ export class CommittedReader implements KeyReader {
     this.#release ??= this.#reads.begin(this.#compactedRevision)
     this.#view ??= this.#engine.view()
     return this.#view
+  }
+
+  /** Runs a read, and then closes this reader. */
+  finish<Result>(steps: Steps<Result>): Result | Promise<Result> {
+    return runSteps(this.#closing(steps))
+  }
+
+  *#closing<Result>(steps: Steps<Result>): Steps<Result> {
+    try {
+      return yield* steps
+    } finally {
+      this.close()
+    }
   }
 
   /** Idempotent. */

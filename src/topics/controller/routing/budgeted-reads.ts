@@ -64,7 +64,8 @@ export class BudgetedReads {
   async #next(waitMs: number): Promise<ReadResponse> {
     const { client = programClient } = this.#options
     // While memory is short, a poll spares a small read from waiting behind large ones.
-    const polls = waitMs > 0 || !this.#memory.large.admits(client, this.#roomBytes)
+    const polls =
+      waitMs > 0 || !this.#memory.poolFor(this.#roomBytes).admits(client, this.#roomBytes)
     if (polls && !this.#isBehind) {
       const roomBytes = this.#memory.small.waitingCount > 0 ? 1 : pollRoomBytes
       const polled = await this.#askLeader((send) => send(this.#readOf(waitMs), roomBytes), waitMs)

@@ -184,7 +184,7 @@ class RecordedCall implements CallTransport {
 }
 
 /** Skips hashing, because bcrypt needs a thread and real time. */
-class PlainPasswords implements Passwords {
+export class PlainPasswords implements Passwords {
   hash(password: string): Promise<string> {
     return Promise.resolve(`hash of ${password}`)
   }
