@@ -39,6 +39,12 @@ const noIpv6Codes = [
   'EINVAL',
 ]
 
+/**
+ * Connections that may wait to be accepted. The kernel lowers this to its own limit (`somaxconn`).
+ * Node's default of 511 drops part of a reconnect burst.
+ */
+const backlog = 65_535
+
 export interface ListenerOptions {
   /** Whether to set SO_REUSEPORT, if {@link canReusePorts}. Default: false. */
   readonly reusesPorts?: boolean | undefined
@@ -126,7 +132,7 @@ export class Listeners {
         this.#servers.delete(server)
         reject(error)
       })
-      server.listen(address, () => resolve(server))
+      server.listen({ ...address, backlog }, () => resolve(server))
     })
   }
 
