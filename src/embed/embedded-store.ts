@@ -93,7 +93,7 @@ export interface EmbeddedStore
   txn(request: MessageInit<TxnRequest>, options?: CallOptions): Promise<TxnResponse>
   /**
    * With `physical`, resolves when this member has deleted the compacted history and freed its space. The other members
-   * do that independently.
+   * do that independently. Space that a long read still needs is freed after that read.
    */
   compact(
     request: MessageInit<CompactionRequest>,

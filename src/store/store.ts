@@ -324,13 +324,13 @@ export interface Store {
   txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse>
   /**
    * With `physical`, resolves once this member has removed the compacted data and reclaimed its
-   * space; other members do so independently. Waits up to a minute for older reads, after which the
-   * space is reclaimed later.
+   * space; other members do so independently. Space that a long read still needs is reclaimed after
+   * that read.
    */
   compact(request: Partial<CompactionRequest>, options?: CallOptions): Promise<CompactionResponse>
   /**
    * Releases this member's unused disk space, without blocking reads or writes.
-   * @throws MetastoreError `request-timed-out` if an earlier read is still running after 30 s
+   * During a long read, such as a backup, it resolves early and the space is released afterwards.
    */
   defragment(options?: CallOptions): Promise<void>
   leaseGrant(

@@ -74,8 +74,8 @@ export class SpillingEngine implements Engine {
     await this.#current.flush()
   }
 
-  reclaim(signal?: CancelSignal) {
-    return this.#current.reclaim(signal)
+  reclaim(signal?: CancelSignal, maxWaitMs?: number) {
+    return this.#current.reclaim(signal, maxWaitMs)
   }
 
   close() {

@@ -115,10 +115,10 @@ export interface Engine extends CorruptionSink {
   /**
    * Incrementally reclaims the disk space of deleted and overwritten rows, after waiting for open
    * views to close. `signal` cancels it after the current step.
-   * @throws MetastoreError `request-timed-out` if a view is still open after 30 s,
+   * @throws MetastoreError `request-timed-out` if one is still open after `maxWaitMs` (if given),
    * `request-canceled`, `server-stopped` if the engine is closed, or {@link failure}
    */
-  reclaim(signal?: CancelSignal): Promise<void>
+  reclaim(signal?: CancelSignal, maxWaitMs?: number): Promise<void>
   /** Makes all commits durable and releases all resources. Idempotent. */
   close(): Promise<void>
 }

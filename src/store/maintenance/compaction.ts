@@ -6,6 +6,7 @@ import type { StoreContext } from '../context.js'
 import { followLeadership, type LeaderDuties } from '../membership/leadership.js'
 import { Sweeper } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
+import { SpaceReclaims } from './space-reclaims.js'
 import { StoredRetention, type StoredTimes } from './stored-retention.js'
 
 /** A sweep that finds the disk full is repeated at this interval, for a request a few times. */
@@ -35,6 +36,7 @@ export interface CompactionParts
  */
 export class Compactions {
   readonly #parts: CompactionParts
+  readonly #space: SpaceReclaims
   readonly #sweeper: Sweeper
   readonly #stopAutomatic: () => void
   readonly #closing = new CancelSource()
@@ -43,7 +45,13 @@ export class Compactions {
 
   constructor(parts: CompactionParts) {
     this.#parts = parts
-    this.#sweeper = new Sweeper(parts.engine, parts.state.keyValues, parts.backgroundTurn)
+    this.#space = new SpaceReclaims(parts)
+    this.#sweeper = new Sweeper(
+      parts.engine,
+      parts.state.keyValues,
+      parts.backgroundTurn,
+      this.#space,
+    )
     this.#stopAutomatic = this.#startAutomatic()
     parts.state.onCompacted(() => void this.#sweepBehind())
   }
@@ -63,7 +71,7 @@ export class Compactions {
 
   /** See {@link Store.defragment}. Concurrent requests share one run. */
   async defragment(options?: CallOptions): Promise<void> {
-    this.#defragmenting ??= this.#parts.engine.reclaim().finally(() => {
+    this.#defragmenting ??= this.#space.reclaim().finally(() => {
       this.#defragmenting = undefined
     })
     await abortable(this.#defragmenting, options?.signal, writeCanceledError)
@@ -73,11 +81,11 @@ export class Compactions {
    * Stops auto-compaction, and stops the sweep after its current step. The sweep resumes at the
    * next startup. Idempotent.
    */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#stopAutomatic()
     this.#closing.abort(undefined)
     this.#sweepTimer?.cancel()
-    return this.#sweeper.close()
+    await Promise.all([this.#sweeper.close(), this.#space.close()])
   }
 
   #startAutomatic(): () => void {
@@ -116,8 +124,7 @@ export class Compactions {
 
   async #sweepBehind(): Promise<void> {
     try {
-      do await this.#sweeper.sweep()
-      while (this.#sweeper.isPostponed)
+      await this.#sweeper.sweep()
     } catch (error) {
       if (hasCode(error, 'server-stopped')) return
       if (hasCode(error, 'no-space')) return this.#sweepBehindLater()

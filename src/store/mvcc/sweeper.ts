@@ -1,5 +1,5 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { Engine } from '../engine/engine.js'
 
 export interface SweepTarget {
@@ -28,13 +28,19 @@ export class Sweeper {
   readonly #engine: Engine
   readonly #target: SweepTarget
   readonly #nextTurn: () => Promise<void>
+  readonly #reclaimer: Pick<Engine, 'reclaim'>
   #running: Promise<void> | undefined
   readonly #stop = new CancelSource()
   #wasteBytes: number
-  #isPostponed = false
 
   /** `nextTurn` yields to the event loop. */
-  constructor(engine: Engine, target: SweepTarget, nextTurn: () => Promise<void>) {
+  constructor(
+    engine: Engine,
+    target: SweepTarget,
+    nextTurn: () => Promise<void>,
+    reclaimer: Pick<Engine, 'reclaim'> = engine,
+  ) {
+    this.#reclaimer = reclaimer
     this.#engine = engine
     this.#target = target
     this.#nextTurn = nextTurn
@@ -43,16 +49,7 @@ export class Sweeper {
   }
 
   /**
-   * Whether a long-running read prevented the last sweep from reclaiming space. The next sweep
-   * retries.
-   */
-  get isPostponed(): boolean {
-    return this.#isPostponed
-  }
-
-  /**
-   * Resolves once all compacted rows are removed and, unless {@link isPostponed}, their space is
-   * reclaimed.
+   * Resolves once all compacted rows are removed and, if worthwhile, the reclaimer has returned.
    * @throws MetastoreError `server-stopped`, `no-space`, `disk-failed`, `data-corrupt`
    */
   async sweep(): Promise<void> {
@@ -71,7 +68,6 @@ export class Sweeper {
   }
 
   async #run(): Promise<void> {
-    this.#isPostponed = false
     // Sizes are measured asynchronously. Start now so that they are fresh after the sweep.
     this.#engine.sizes()
     for (let turn = 1; this.#target.canSweep; turn++) {
@@ -89,12 +85,11 @@ export class Sweeper {
     if (this.#wasteBytes < Math.max(threshold, minWasteBytes)) return
     this.#throwIfStopped()
     try {
-      await this.#engine.reclaim(this.#stop)
+      await this.#reclaimer.reclaim(this.#stop)
       this.#wasteBytes = 0
     } catch (error) {
       this.#throwIfStopped()
-      if (!hasCode(error, 'request-timed-out')) throw error
-      this.#isPostponed = true
+      throw error
     }
   }
 

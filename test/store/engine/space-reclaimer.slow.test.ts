@@ -112,7 +112,7 @@ describe('reclaiming disk space', () => {
     const { engine, steps } = await openCounting(clock)
     engine.view()
     const onRefused = vi.fn()
-    engine.reclaim().catch(onRefused)
+    engine.reclaim(undefined, 30_000).catch(onRefused)
     await waitFor('the engine gives up', async () => {
       await clock.advance(30_000)
       return onRefused.mock.calls.length > 0

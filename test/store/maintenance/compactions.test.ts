@@ -84,3 +84,10 @@ test('concurrent defragment requests all complete', async () => {
   await Promise.all([store.defragment(), store.defragment()])
   await store.defragment()
 })
+
+test('a defragmentation returns before space pinned by a long read is reclaimed', async () => {
+  const reclaim = vi.spyOn(engine, 'reclaim')
+  reclaim.mockRejectedValueOnce(new MetastoreError('request-timed-out'))
+  await store.defragment()
+  expect(reclaim).toHaveBeenCalledTimes(2)
+})

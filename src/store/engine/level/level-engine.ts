@@ -46,8 +46,7 @@ export interface LevelEngineOptions extends Partial<LevelTuning> {
 const defaultMaxOverlayBytes = 64 * 1024 * 1024
 /** Verifying them takes about 0.1 s. */
 const defaultVerifiedAtOpenBytes = 64 * 1024 * 1024
-/** Timeout and polling interval for older views in {@link Engine.reclaim}. */
-const maxViewWaitMs = 30_000
+/** Polling interval for older views in {@link Engine.reclaim}. */
 const viewCheckMs = 50
 
 /**
@@ -212,9 +211,12 @@ export class LevelEngine implements Engine {
     await this.#writer.flush()
   }
 
-  async reclaim(signal: CancelSignal = new CancelSource()): Promise<void> {
+  async reclaim(
+    signal: CancelSignal = new CancelSource(),
+    maxWaitMs = Number.POSITIVE_INFINITY,
+  ): Promise<void> {
     await this.flush()
-    await this.#untilViewsClose(signal)
+    await this.#untilViewsClose(signal, maxWaitMs)
     await this.#reclaimer.reclaim(signal).catch((error: unknown) => {
       throw corruptionIn(this, error)
     })
@@ -266,9 +268,9 @@ export class LevelEngine implements Engine {
   }
 
   /** Waits for the currently open views, since LevelDB retains deleted rows that they can see. */
-  async #untilViewsClose(signal: CancelSignal): Promise<void> {
+  async #untilViewsClose(signal: CancelSignal, maxWaitMs: number): Promise<void> {
     const views = [...this.#views]
-    const deadlineMs = this.#clock.nowMs() + maxViewWaitMs
+    const deadlineMs = this.#clock.nowMs() + maxWaitMs
     while (views.some((view) => this.#views.has(view))) {
       if (signal.aborted) throw new MetastoreError('request-canceled')
       if (this.#clock.nowMs() >= deadlineMs) throw new MetastoreError('request-timed-out')

@@ -117,10 +117,10 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     return this.#current.flush()
   }
 
-  async reclaim(signal?: CancelSignal): Promise<void> {
+  async reclaim(signal?: CancelSignal, maxWaitMs?: number): Promise<void> {
     const engine = this.#current
     try {
-      await engine.reclaim(signal)
+      await engine.reclaim(signal, maxWaitMs)
     } catch (error) {
       // A database that has since been replaced is deleted anyway.
       if (engine === this.#current) throw error

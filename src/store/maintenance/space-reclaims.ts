@@ -1,0 +1,63 @@
+import { CancelSource } from '../../base/cancel-signal.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { pause } from '../../base/time/clock.js'
+import type { StoreContext } from '../context.js'
+
+type SpaceReclaimsParts = Pick<StoreContext, 'engine' | 'clock' | 'onBackgroundError'>
+
+/** Enough for ordinary reads. A download takes as long as its client likes. */
+const maxReadWaitMs = 1000
+const fullDiskRetryMs = 1000
+
+/** Reclaims the engine's unused disk space, without making callers wait for long reads. */
+export class SpaceReclaims {
+  readonly #parts: SpaceReclaimsParts
+  readonly #stop = new CancelSource()
+  /** Whether a request was postponed since the last background pass began. */
+  #isDue = false
+  #background: Promise<void> | undefined
+
+  constructor(parts: SpaceReclaimsParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * Resolves once the space is reclaimed. If a long read pins it, resolves early and reclaims it
+   * after that read.
+   * @throws MetastoreError `server-stopped`, `no-space`, `disk-failed`, `data-corrupt`
+   */
+  async reclaim(): Promise<void> {
+    try {
+      await this.#parts.engine.reclaim(this.#stop, maxReadWaitMs)
+    } catch (error) {
+      if (this.#stop.aborted) throw new MetastoreError('server-stopped')
+      if (!hasCode(error, 'request-timed-out')) throw error
+      this.#isDue = true
+      this.#background ??= this.#reclaimAfterReads()
+    }
+  }
+
+  /** Stops after the current step. Idempotent. */
+  async close(): Promise<void> {
+    this.#stop.abort(undefined)
+    await this.#background
+  }
+
+  async #reclaimAfterReads(): Promise<void> {
+    const { engine, clock, onBackgroundError } = this.#parts
+    while (this.#isDue && !this.#stop.aborted) {
+      this.#isDue = false
+      try {
+        // No time limit: a retry would wait for newer reads, and never run if long reads overlap.
+        await engine.reclaim(this.#stop)
+      } catch (error) {
+        if (this.#stop.aborted) break
+        if (hasCode(error, 'no-space')) {
+          this.#isDue = true
+          await pause(clock, fullDiskRetryMs, this.#stop)
+        } else onBackgroundError('reclaiming disk space', error)
+      }
+    }
+    this.#background = undefined
+  }
+}
