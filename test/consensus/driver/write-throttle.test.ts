@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { PipelineCapacity } from '../../../src/consensus/driver/proposals/pipeline-capacity.js'
 import {
   memberClient,
   type ThrottledWrite,
@@ -15,11 +16,14 @@ function setUp(maxCount = 10_000) {
   const admitted: (ThrottledWrite & { name: string })[] = []
   const errors: string[] = []
   const run = (): void => throttle.admitWaiting(admitted)
-  const options = { clock, storage, maxCount, isOverloaded: () => false, onWork: run }
+  const capacity = new PipelineCapacity()
+  capacity.record(1, 10)
+  capacity.record(100, 10 * megabyte)
+  const options = { clock, storage, capacity, maxCount, isOverloaded: () => false, onWork: run }
   const throttle = new WriteThrottle<(typeof admitted)[0]>(options)
   const write = (name: string, sizeBytes: number, client = name.slice(0, 1)) => {
     const reject = ({ code }: MetastoreError) => void errors.push(code)
-    const write = { name, sizeBytes, place: undefined, reject }
+    const write = { name, sizeBytes, place: undefined, admittedMs: 0, loadBytes: 0, reject }
     if (throttle.enter(write, client)) admitted.push(write)
     run()
     return write

@@ -28,6 +28,7 @@ import {
   proposalDataOf,
 } from './envelope.js'
 import { InFlightProposals } from './in-flight-proposals.js'
+import { PipelineCapacity } from './pipeline-capacity.js'
 import { type ThrottledWrite, WriteThrottle } from './write-throttle.js'
 
 type Rejection = Extract<NodeMessage, { type: 'proposals-refused' }>
@@ -63,6 +64,7 @@ export class Proposals {
   readonly #options: ProposalsOptions
   readonly #pending: PendingRequests<PendingProposal>
   readonly #inFlight = new InFlightProposals<PendingProposal>()
+  readonly #capacity = new PipelineCapacity()
   readonly #throttle: WriteThrottle<PendingProposal>
   /** Admitted by the throttle, but not submitted. */
   #waiting: PendingProposal[] = []
@@ -81,6 +83,7 @@ export class Proposals {
     this.#throttle = new WriteThrottle({
       clock,
       storage: stateStorage,
+      capacity: this.#capacity,
       maxCount: limits.count,
       isOverloaded: () => isOverloaded(raft.logStatus, limits),
       onWork,
@@ -254,6 +257,7 @@ export class Proposals {
    */
   leaderChanged(wasLeader: boolean): void {
     this.#paused = false
+    this.#capacity.leaderChanged()
     const appended: PendingProposal[] = []
     for (const proposal of this.#pending) {
       if (!proposal.isSubmitted) continue
@@ -296,6 +300,11 @@ export class Proposals {
   rejectAll(error: MetastoreError): void {
     this.#pending.rejectAll(error)
     this.rejectWaiting(error)
+  }
+
+  /** Called by a proposal when it succeeds. */
+  applied(proposal: PendingProposal): void {
+    this.#throttle.applied(proposal)
   }
 
   /** Called by a proposal when it is settled. */
@@ -374,6 +383,7 @@ const submitShare = 5 / 7
 interface ProposalOwner extends PendingRequestOwner {
   readonly hasLeader: boolean
   readonly progressMs: number
+  applied(proposal: PendingProposal): void
 }
 
 /** A pending proposal. Once committed, it doubles as the entry passed to the state machine. */
@@ -399,6 +409,8 @@ export class PendingProposal
   /** Set if the leader it was submitted to has stepped down, in which case it may be lost. */
   leaderFailed = false
   place: ThrottledWrite['place'] = undefined
+  admittedMs = 0
+  loadBytes = 0
   envelope: Envelope
   /** Whether it has had to wait for other writes. */
   #isDelayed = false
@@ -483,6 +495,11 @@ export class PendingProposal
     this.forwardedTerm = undefined
     this.leaderFailed = false
     if (!this.#isDelayed) this.deadlineMs = this.#submitDeadlineMs
+  }
+
+  override respond(value: unknown): void {
+    this.#owner.applied(this)
+    super.respond(value)
   }
 
   protected override canceledError(reason: unknown): MetastoreError {

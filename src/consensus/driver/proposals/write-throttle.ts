@@ -1,6 +1,7 @@
 import { type ClientId, FairQueue, type Ticket } from '../../../base/budgets/fair-queue.js'
 import type { MetastoreError } from '../../../base/errors/errors.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
+import type { PipelineCapacity } from './pipeline-capacity.js'
 
 /** The client of a member's own writes, which go first. */
 export const memberClient: ClientId = 'member'
@@ -8,10 +9,9 @@ export const memberClient: ClientId = 'member'
 /** Lets large writes share fsyncs and round trips. */
 const wideWindowBytes = 16 * 1024 * 1024
 /**
- * A new write waits for the disk behind all writes in flight. So they are kept few for a while
- * after a small write, unless it comes from the client that sends the large ones.
+ * A new write waits behind all writes in flight. So the window narrows to the pipeline's capacity
+ * for a while after a small write, unless it comes from the client that sends the large ones.
  */
-const narrowWindowBytes = 1024 * 1024
 const narrowForMs = 5000
 const smallWriteBytes = 16 * 1024
 /** What small writes may add to a full window, or to congested storage. */
@@ -25,6 +25,9 @@ export interface ThrottledWrite {
   readonly sizeBytes: number
   /** Set by the throttle. */
   place: Ticket<ThrottledWrite> | 'in-flight' | undefined
+  /** Set by the throttle on admission: the time, and the bytes then in flight. */
+  admittedMs: number
+  loadBytes: number
   reject(error: MetastoreError): void
 }
 
@@ -39,6 +42,7 @@ export interface StateStorage {
 export interface WriteThrottleOptions {
   readonly clock: Clock
   readonly storage: StateStorage | undefined
+  readonly capacity: PipelineCapacity
   /** Maximum number of writes in flight. */
   readonly maxCount: number
   /** Whether the log has too many uncommitted or unapplied entries. */
@@ -60,7 +64,7 @@ export class WriteThrottle<Write extends ThrottledWrite> {
   #congestedBytes = 0
   #timer: Timer | undefined
   #lastLargeClient: ClientId | undefined
-  #windowBytes = wideWindowBytes
+  #isNarrow = false
   /** When the window widens again. Undefined from a small write until the next tick. */
   #widenAtMs: number | undefined
 
@@ -76,7 +80,7 @@ export class WriteThrottle<Write extends ThrottledWrite> {
   enter(write: Write, client: ClientId): boolean {
     if (write.sizeBytes > smallWriteBytes) this.#lastLargeClient = client
     else if (client !== this.#lastLargeClient && client !== memberClient) {
-      this.#windowBytes = narrowWindowBytes
+      this.#isNarrow = true
       this.#widenAtMs = undefined
     }
     if (!this.hasWaiting && this.#tryAdmit(write)) return true
@@ -87,7 +91,7 @@ export class WriteThrottle<Write extends ThrottledWrite> {
 
   tick(nowMs: number): void {
     this.#widenAtMs ??= nowMs + narrowForMs
-    if (nowMs >= this.#widenAtMs) this.#windowBytes = wideWindowBytes
+    if (nowMs >= this.#widenAtMs) this.#isNarrow = false
   }
 
   /** Appends the writes whose turn has come to `admitted`. */
@@ -109,6 +113,14 @@ export class WriteThrottle<Write extends ThrottledWrite> {
     })
   }
 
+  /** Call before {@link remove} if the write succeeded. A failure says nothing about latency. */
+  applied({ place, admittedMs, loadBytes }: Write): void {
+    if (place !== 'in-flight') return
+    const { capacity, clock } = this.#options
+    // Later writes count too, because they may have shared its fsync.
+    capacity.record(clock.nowMs() - admittedMs, Math.max(loadBytes, this.#bytes))
+  }
+
   /** Call when a write has settled, whether or not it was admitted. */
   remove(write: Write): void {
     const { place } = write
@@ -126,11 +138,12 @@ export class WriteThrottle<Write extends ThrottledWrite> {
   }
 
   #tryAdmit(write: Write): boolean {
-    const { storage, maxCount, isOverloaded } = this.#options
+    const { storage, maxCount, isOverloaded, capacity, clock } = this.#options
+    const windowBytes = this.#isNarrow ? Math.min(capacity.bytes, wideWindowBytes) : wideWindowBytes
     const { sizeBytes } = write
     const extraBytes = sizeBytes <= smallWriteBytes ? reserveBytes : 0
     // The last write may overshoot, so that one of any size can pass beside small ones.
-    if (this.#bytes >= this.#windowBytes + extraBytes) return false
+    if (this.#bytes >= windowBytes + extraBytes) return false
     if (this.#count >= maxCount || isOverloaded()) return false
     if (storage?.congested !== true) this.#congestedBytes = 0
     else if (this.#congestedBytes >= extraBytes) return false
@@ -138,6 +151,8 @@ export class WriteThrottle<Write extends ThrottledWrite> {
     this.#count++
     this.#bytes += sizeBytes
     write.place = 'in-flight'
+    write.admittedMs = clock.nowMs()
+    write.loadBytes = this.#bytes
     return true
   }
 }
