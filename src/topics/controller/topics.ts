@@ -29,7 +29,7 @@ import { type BackupDatabase, startMetadataBackup } from './metadata/metadata-ba
 import { startHealer } from './placement/healer.js'
 import { replicaCapacity } from './placement/replica-capacity.js'
 import { describeQuorum } from './quorum.js'
-import { AppendOrder } from './routing/append-order.js'
+import { AppendOrder, type OrderOptions } from './routing/append-order.js'
 import { PartitionCalls } from './routing/partition-calls.js'
 import { indexesOf } from './routing/record-waits.js'
 import { TopicChanges } from './topic-changes.js'
@@ -74,7 +74,7 @@ export class Topics {
   readonly electPreferred = this.#change((changes) => changes.electPreferred)
   readonly #options: TopicsOptions
   readonly #warnings: RateLimitedLogger
-  readonly #appendOrder = new AppendOrder()
+  readonly #appendOrder: AppendOrder
   #work: Promise<Work> | undefined
   #health: HealthMonitor | undefined
   #isClosed = false
@@ -85,6 +85,7 @@ export class Topics {
     const { store, clock } = options
     const logger = options.logger.with({ caller: 'topics/controller/topics.ts' })
     this.#warnings = new RateLimitedLogger(logger, clock)
+    this.#appendOrder = new AppendOrder(clock)
     this.brokers = new Brokers(store)
     this.catalog = new Catalog(store)
     store.onTopics(() => this.#beginSoon())
@@ -121,10 +122,13 @@ export class Topics {
   }
 
   /** See {@link PartitionCalls.append}. */
-  async append(request: AppendRequest, options: CallOptions): Promise<AppendResponse> {
+  async append(
+    request: AppendRequest,
+    options: CallOptions & OrderOptions,
+  ): Promise<AppendResponse> {
     this.catalog.require('write', request.topic, options)
     const { partitions } = await this.#begin()
-    return this.#appendOrder.append(request, () => partitions.append(request, options))
+    return this.#appendOrder.append(request, () => partitions.append(request, options), options)
   }
 
   /** See {@link PartitionCalls.read}. */

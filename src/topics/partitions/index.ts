@@ -3,6 +3,7 @@ export {
   openPartitionGroups,
   type PartitionGroups,
 } from './partition-groups.js'
+export { expectedSequenceOf, maxAppendsInFlight } from './records/producers.js'
 export type { Retention } from './records/record-store.js'
 export { type RestoredReplica, restoreReplicas } from './recovery/restored-replicas.js'
 export type { PartitionStatus, ReplicaCondition } from './status.js'

@@ -1,7 +1,7 @@
-import type { Route } from '../../../net/rpc/method.js'
+import { type Route, unary } from '../../../net/rpc/method.js'
 import type { Topics } from '../../../topics/controller/index.js'
 import { TopicsService } from '../../../wire/generated/services.js'
-import { storeRoute, streamingRoute } from '../call-options.js'
+import { callOptions, storeRoute, streamingRoute } from '../call-options.js'
 
 /** metastore.v1.Topics. */
 export function topicsRoutes(topics: Topics): Route[] {
@@ -33,7 +33,9 @@ export function topicsRoutes(topics: Topics): Route[] {
     storeRoute(service.describeQuorum, (request, options) => topics.quorum(request, options)),
     storeRoute(service.acceptDataLoss, (request, options) => topics.acceptLoss(request, options)),
     storeRoute(service.exportRecords, (request, options) => topics.exportRecords(request, options)),
-    storeRoute(service.append, (request, options) => topics.append(request, options)),
+    unary(service.append, (request, context) =>
+      topics.append(request, { ...callOptions(context), timeoutMs: context.timeoutMs }),
+    ),
     storeRoute(service.read, (request, options) => topics.read(request, options)),
     storeRoute(service.wait, (request, options) => topics.wait(request, options)),
     streamingRoute(

@@ -1,44 +1,138 @@
+import {
+  type CancelSignal,
+  type CancelSource,
+  withLinkedSource,
+} from '../../../base/cancel-signal.js'
 import { hasCode } from '../../../base/errors/errors.js'
+import { type Clock, pause } from '../../../base/time/clock.js'
 import type { AppendRequest, AppendResponse } from '../../../wire/index.js'
+import { expectedSequenceOf, maxAppendsInFlight } from '../../partitions/index.js'
+
+/** How long an append waits while none of its missing predecessors is stored. */
+const maxGapMs = 10_000
+/** Predecessors may go through other members, which only a resend reveals. */
+const minResendDelayMs = 50
+const maxResendDelayMs = 2000
 
 type Origin = Pick<AppendRequest, 'topic' | 'partition' | 'producerId' | 'sequence'>
+type Send = () => Promise<AppendResponse>
+
+export interface OrderOptions {
+  readonly signal?: CancelSignal
+  /** The client's timeout. Half of it is left for reporting a gap. */
+  readonly timeoutMs?: number | undefined
+}
+
+interface Append {
+  readonly origin: Origin
+  /** Whether its predecessor was sent, or has settled, since its own last attempt began. */
+  isDue: boolean
+  predecessorError?: unknown
+  /** Aborted to end its wait. */
+  wait?: CancelSource
+}
 
 /**
- * Restores the order of a producer's concurrent appends. Each is resent on its own after a leader
- * change, so one can reach the new leader before its predecessor.
+ * Restores the order of a producer's concurrent appends. HTTP/2 interleaves requests, so a small
+ * one overtakes a large one, and each is resent on its own after a leader change. Only the
+ * partition knows which is next, so an append is sent at once and waits only if it is rejected.
  */
 export class AppendOrder {
-  readonly #inFlight = new Map<string, Promise<AppendResponse>>()
+  readonly #clock: Clock
+  readonly #inFlight = new Map<string, Append>()
 
-  /** Calls `send`, and once more if the append overtook its predecessor on this member. */
-  append(origin: Origin, send: () => Promise<AppendResponse>): Promise<AppendResponse> {
-    const { topic, partition, producerId, sequence } = origin
-    if (producerId === 0n) return send()
-    const keyOf = (number: number) => `${partition}/${producerId}/${number}/${topic}`
-    const previous = this.#inFlight.get(keyOf(sequence - 1))
-    const sent = previous === undefined ? send() : sendAfter(previous, send)
-    const key = keyOf(sequence)
-    const forget = () => {
-      if (this.#inFlight.get(key) === sent) this.#inFlight.delete(key)
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Calls `send`, and again for as long as the append may have overtaken its predecessors. */
+  async append(origin: Origin, send: Send, options: OrderOptions): Promise<AppendResponse> {
+    if (origin.producerId === 0n) return send()
+    const append: Append = { origin, isDue: true }
+    const key = keyOf(origin, 0)
+    this.#inFlight.set(key, append)
+    let failure: unknown
+    try {
+      return await this.#sendInOrder(append, send, options)
+    } catch (error) {
+      failure = error
+      throw error
+    } finally {
+      // The producer's own retry may have taken its place.
+      if (this.#inFlight.get(key) === append) {
+        this.#inFlight.delete(key)
+        this.#wakeSuccessor(origin, failure)
+      }
     }
-    this.#inFlight.set(key, sent)
-    sent.then(forget, forget)
+  }
+
+  async #sendInOrder(append: Append, send: Send, options: OrderOptions): Promise<AppendResponse> {
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options
+    const deadlineMs = this.#clock.nowMs() + timeoutMs / 2
+    let gap = { expected: -1, sinceMs: 0 }
+    for (;;) {
+      try {
+        return await this.#attempt(append, send)
+      } catch (error) {
+        const expected = expectedSequenceOf(error)
+        if (expected === undefined) throw error
+        const nowMs = this.#clock.nowMs()
+        if (expected > gap.expected) gap = { expected, sinceMs: nowMs }
+        const leftMs = Math.min(deadlineMs, gap.sinceMs + maxGapMs) - nowMs
+        if (!append.isDue && !this.#hasPredecessor(append)) {
+          if (leftMs <= 0 || !mayBeEarly(append, expected)) throw error
+          const delayMs = Math.max(minResendDelayMs, nowMs - gap.sinceMs)
+          await this.#wait(append, Math.min(delayMs, maxResendDelayMs, leftMs), signal)
+        }
+        await this.#followPredecessor(append, signal)
+        if (signal?.aborted) throw error
+      }
+    }
+  }
+
+  #attempt(append: Append, send: Send): Promise<AppendResponse> {
+    const sent = send()
+    // Successors follow at once, to share a commit, unless this attempt only probes a gap.
+    if (append.isDue && append.predecessorError === undefined) this.#wakeSuccessor(append.origin)
+    append.isDue = false
     return sent
+  }
+
+  /** Waits for a predecessor on this member, whose own wait is bounded. */
+  async #followPredecessor(append: Append, signal: CancelSignal | undefined): Promise<void> {
+    while (!append.isDue && this.#hasPredecessor(append) && !signal?.aborted) {
+      await this.#wait(append, maxResendDelayMs, signal)
+    }
+    // The producer must resend both, so it gets the same temporary error for both.
+    const { predecessorError } = append
+    if (hasCode(predecessorError, 'leader-failed', 'partition-leaderless')) throw predecessorError
+  }
+
+  #wait(append: Append, delayMs: number, signal: CancelSignal | undefined): Promise<void> {
+    return withLinkedSource(signal, (source) => {
+      append.wait = source
+      return pause(this.#clock, delayMs, source)
+    })
+  }
+
+  #hasPredecessor({ origin }: Append): boolean {
+    return this.#inFlight.has(keyOf(origin, -1))
+  }
+
+  #wakeSuccessor(origin: Origin, error?: unknown): void {
+    const successor = this.#inFlight.get(keyOf(origin, 1))
+    if (successor === undefined) return
+    successor.isDue = true
+    successor.predecessorError = error
+    successor.wait?.abort(undefined)
   }
 }
 
-async function sendAfter(
-  previous: Promise<AppendResponse>,
-  send: () => Promise<AppendResponse>,
-): Promise<AppendResponse> {
-  try {
-    return await send()
-  } catch (error) {
-    if (!hasCode(error, 'sequence-out-of-order')) throw error
-    await previous.catch((failure: unknown) => {
-      // The producer must resend both, so it gets the same temporary error for both.
-      if (hasCode(failure, 'leader-failed', 'partition-leaderless')) throw failure
-    })
-    return send()
-  }
+/** Whether the appends from `expected` on may still be on their way. */
+function mayBeEarly({ origin, predecessorError }: Append, expected: number): boolean {
+  return predecessorError === undefined && origin.sequence - expected < maxAppendsInFlight
+}
+
+function keyOf({ topic, partition, producerId, sequence }: Origin, distance: number): string {
+  return `${partition}/${producerId}/${sequence + distance}/${topic}`
 }

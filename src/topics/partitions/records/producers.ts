@@ -1,9 +1,9 @@
-import { invariant, MetastoreError } from '../../../base/errors/errors.js'
+import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { ByteReader, ByteWriter } from '../../../consensus/wal/format.js'
 import type { AppendOrigin, BatchHeader } from './record-batch.js'
 
 /** How many recent appends per producer can be retried. */
-const keptOffsets = 16
+export const maxAppendsInFlight = 16
 const maxProducers = 10_000
 /** Minimum time a producer is retained after its last append. */
 const keptMs = 60_000
@@ -65,7 +65,7 @@ export class Producers {
     }
     const lastOffset = known?.offsets.at(-1) ?? -1
     invariant(lastOffset < offset, "a producer's offsets increase with its sequence numbers")
-    const offsets = [...(known?.offsets ?? []), offset].slice(-keptOffsets)
+    const offsets = [...(known?.offsets ?? []), offset].slice(-maxAppendsInFlight)
     this.#known.delete(id)
     this.#known.set(id, { id, nextSequence: next + 1, dateMs, offsets })
     return offset
@@ -95,6 +95,16 @@ function outOfOrder(id: bigint, sequence: number, next: number): MetastoreError 
   const message =
     sequence > next
       ? `sequence number ${sequence} of producer ${id} is out of order: expected ${next}`
-      : `sequence number ${sequence} of producer ${id} is too old: only the last ${keptOffsets} appends can be retried`
+      : `sequence number ${sequence} of producer ${id} is too old: only the last ${maxAppendsInFlight} appends can be retried`
   return new MetastoreError('sequence-out-of-order', message)
+}
+
+/**
+ * The sequence number that was due, if `error` rejects an append for a gap. Read from the message,
+ * which is all that a leader on another member reports.
+ */
+export function expectedSequenceOf(error: unknown): number | undefined {
+  if (!hasCode(error, 'sequence-out-of-order')) return undefined
+  const match = /expected (\d+)$/.exec(error.message)
+  return match === null ? undefined : Number(match[1])
 }
