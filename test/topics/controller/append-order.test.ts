@@ -69,14 +69,15 @@ test('appends wait while a slow link makes progress, and then share one commit',
   const { clock, append } = setUp()
   const early = [5, 3, 4].map((sequence) => append(sequence))
   for (const sequence of [0, 1, 2]) {
-    await clock.advance(9000)
+    await clock.advance(4000)
     void append(sequence)
   }
-  expect(await clock.complete(Promise.all(early))).toEqual(Array(3).fill('stored at 27010'))
+  expect(await clock.complete(Promise.all(early))).toEqual(Array(3).fill('stored at 12010'))
 })
 
 test.each([
-  ['after 10 s', 15, undefined, 10_020],
+  ['after 5 s', 15, undefined, 5020],
+  ['after 10 s to a patient client', 1, 60_000, 10_020],
   ["within the client's timeout", 1, 1000, 510],
   ['at once if it is wider than a pipeline', 16, undefined, 10],
 ])('a gap is reported %s', async (_, sequence, timeoutMs, atMs) => {

@@ -10,6 +10,8 @@ import { expectedSequenceOf, maxAppendsInFlight } from '../../partitions/index.j
 
 /** How long an append waits while none of its missing predecessors is stored. */
 const maxGapMs = 10_000
+/** Used if the request states no timeout. Our own client states none, and gives up after 10 s. */
+const defaultGapMs = 5000
 /** Predecessors may go through other members, which only a resend reveals. */
 const minResendDelayMs = 50
 const maxResendDelayMs = 2000
@@ -69,6 +71,7 @@ export class AppendOrder {
   async #sendInOrder(append: Append, send: Send, options: OrderOptions): Promise<AppendResponse> {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options
     const deadlineMs = this.#clock.nowMs() + timeoutMs / 2
+    const gapMs = options.timeoutMs === undefined ? defaultGapMs : maxGapMs
     let gap = { expected: -1, sinceMs: 0 }
     for (;;) {
       try {
@@ -78,7 +81,7 @@ export class AppendOrder {
         if (expected === undefined) throw error
         const nowMs = this.#clock.nowMs()
         if (expected > gap.expected) gap = { expected, sinceMs: nowMs }
-        const leftMs = Math.min(deadlineMs, gap.sinceMs + maxGapMs) - nowMs
+        const leftMs = Math.min(deadlineMs, gap.sinceMs + gapMs) - nowMs
         if (!append.isDue && !this.#hasPredecessor(append)) {
           if (leftMs <= 0 || !mayBeEarly(append, expected)) throw error
           const delayMs = Math.max(minResendDelayMs, nowMs - gap.sinceMs)
