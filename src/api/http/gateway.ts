@@ -159,6 +159,7 @@ class Requests {
       limits,
       sender: senderOf(exchange),
       contentLength: exchange.contentLength,
+      isSuspended: () => exchange.isSuspended,
       onAdmitted: (bytes: number) => exchange.allowBody(bytes),
     }
     this.#body = new JsonBody(

@@ -259,7 +259,8 @@ export class Http2Call implements CallTransport, StreamListener {
     if (this.#waitsForSender(reader)) return undefined
     try {
       const bytes = reader.nextBytes()
-      if (bytes === 0 || !this.#admit(reader, bytes)) return undefined
+      reader.isWaiting = bytes === 0 || !this.#admit(reader, bytes)
+      if (reader.isWaiting) return undefined
       this.#admittedBytes = bytes
       const message = reader.next()
       if (message === undefined) return undefined

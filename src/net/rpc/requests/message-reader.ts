@@ -28,7 +28,7 @@ interface SenderGate {
 
 const minBufferBytes = 64
 const maxDeflateRatio = 1032
-/** Up to this size, a buffer may be that of a request that is waiting for memory. */
+/** What a request holds while it waits behind a narrow window. */
 const slowGrowthBytes = 16 * 1024
 
 /**
@@ -36,6 +36,8 @@ const slowGrowthBytes = 16 * 1024
  * messages use no more memory than their bytes.
  */
 export class MessageReader {
+  /** Whether the next message waits for memory, so that its buffer must not grow ahead of it. */
+  isWaiting = false
   readonly #maxBytes: number
   readonly #encoding: string | undefined
   /** Cleared once the sender has passed the check. */
@@ -179,7 +181,9 @@ export class MessageReader {
     const doubledBytes = Math.max(minBufferBytes, 2 * neededBytes)
     const isOneMessage = neededBytes <= messageBytes
     const grownBytes =
-      neededBytes > slowGrowthBytes ? 8 * doubledBytes : Math.min(doubledBytes, slowGrowthBytes)
+      neededBytes > slowGrowthBytes
+        ? (this.isWaiting ? 1 : 8) * doubledBytes
+        : Math.min(doubledBytes, slowGrowthBytes)
     const capacity = isOneMessage ? Math.min(grownBytes, messageBytes) : doubledBytes
     const buffer = Buffer.allocUnsafeSlow(capacity)
     this.#buffer.copy(buffer, 0, this.#start, this.#end)
