@@ -80,6 +80,7 @@ export class EventBatch {
       if (stream.paused) return firstRevision
       watcher.isIdle = false
       watcher.reportedRevision = firstRevision
+      if (watcher.state === 'unsynced') watcher.catchUpBytes += sizeBytes
       budget.spend(sizeBytes)
       for (const fragment of fragments) stream.send(new SharedWatchResponse(fragment, id))
     }

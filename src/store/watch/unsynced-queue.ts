@@ -10,19 +10,32 @@ const maxPrevKvRanges = 200
 const allKeys: KeyRange = { start: '', end: undefined }
 /** The assumed cost of a stream's first step: one read. */
 const firstStepCost = 512
+/** How often live watchers may fill their stream before its replays get a step. */
+const maxLiveFills = 32
 
-/** A stream's unsynced watchers. Its rank is the lowest revision that they need. */
+/**
+ * A watcher's priority on its stream. `live` watchers are only just behind, usually because the
+ * stream was full when their event was published. They go ahead of `replay` watchers.
+ */
+export type Lane = 'live' | 'replay'
+
+/** A stream's unsynced watchers in one lane. Its rank is the lowest revision that they need. */
 class Backlog implements HeapItem {
   rank = 0
   place = -1
   ticket: Ticket<Backlog> | undefined
   /** A step's cost is known only afterwards, so it delays the next one. */
   lastCost = firstStepCost
+  /** For replays: how often live watchers have filled the stream since the last step. */
+  liveFills = 0
   readonly byRevision = new Map<number, Cohort>()
   readonly lowestFirst = new MinHeap<Cohort>()
   readonly longestWaitingFirst = new LinkedSet<Cohort>()
 
-  constructor(readonly stream: WatcherStream) {}
+  constructor(
+    readonly stream: WatcherStream,
+    readonly lane: Lane,
+  ) {}
 
   cohortAt(revision: number): Cohort {
     return this.byRevision.get(revision) ?? this.insert(new Cohort(), revision)
@@ -53,11 +66,15 @@ export interface Step {
 /**
  * Unsynced watchers in service order. Half of the work goes to the lowest needed revision, so that
  * watchers converge and share reads. The other half goes to clients in turn, so that a replay
- * cannot starve a watcher that is nearly caught up. Paused streams are left out.
+ * cannot starve a watcher that is nearly caught up. Paused streams are left out, and so are replays
+ * while live watchers wait on the same stream.
  */
 export class UnsyncedQueue {
   readonly cohorts = new Cohorts()
-  readonly #backlogs = new Map<WatcherStream, Backlog>()
+  readonly #backlogs: Record<Lane, Map<WatcherStream, Backlog>> = {
+    live: new Map(),
+    replay: new Map(),
+  }
   readonly #withPrevKv = new Set<Watcher>()
   readonly #turns = new FairQueue<Backlog>()
   readonly #lowestFirst = new MinHeap<Backlog>()
@@ -74,25 +91,27 @@ export class UnsyncedQueue {
     return new KeySet(watchers.size > maxPrevKvRanges ? [allKeys] : [...watchers].map(rangeOf))
   }
 
-  add(watcher: Watcher): void {
+  add(watcher: Watcher, lane: Lane): void {
     const { stream } = watcher
     watcher.state = 'unsynced'
     if (wantsPrevKv(watcher.filter)) this.#withPrevKv.add(watcher)
-    const backlog = this.#backlogs.get(stream) ?? new Backlog(stream)
-    this.#backlogs.set(stream, backlog)
+    const backlog = this.#backlogs[lane].get(stream) ?? new Backlog(stream, lane)
+    this.#backlogs[lane].set(stream, backlog)
     this.cohorts.add(watcher, backlog.cohortAt(watcher.nextRevision))
-    this.#schedule(backlog)
+    this.resume(stream)
   }
 
   delete(watcher: Watcher): void {
-    const backlog = this.#backlogs.get(watcher.stream)
+    const { stream } = watcher
     const cohort = this.cohorts.delete(watcher)
+    const backlog = cohort && this.#backlogOf(stream, cohort)
     if (backlog === undefined || cohort === undefined) return
     if (cohort.members.size === 0) backlog.remove(cohort)
     this.#withPrevKv.delete(watcher)
     if (backlog.byRevision.size > 0) return
-    this.#backlogs.delete(watcher.stream)
+    this.#backlogs[backlog.lane].delete(stream)
     this.#unschedule(backlog)
+    this.resume(stream)
   }
 
   /** Call after a visit has set the watcher's `nextRevision`. */
@@ -115,7 +134,7 @@ export class UnsyncedQueue {
 
   /** Call when the stream is writable again. */
   resume(stream: WatcherStream): void {
-    const backlog = this.#backlogs.get(stream)
+    const backlog = this.#dueOn(stream)
     if (backlog !== undefined) this.#schedule(backlog)
   }
 
@@ -125,11 +144,13 @@ export class UnsyncedQueue {
     for (;;) {
       const backlog = isLowest ? this.#lowestFirst.first() : this.#turns.shift()
       if (backlog === undefined) {
-        this.#balance = 0
+        // A slow stream pauses after every step, so a reset would serve only its lowest revision.
+        if (this.size === 0) this.#balance = 0
         return undefined
       }
       const cohort = isLowest ? backlog.lowestFirst.first() : backlog.longestWaitingFirst.first
-      if (cohort !== undefined && !backlog.stream.paused) return { backlog, cohort, isLowest }
+      const isDue = backlog === this.#dueOn(backlog.stream)
+      if (cohort !== undefined && isDue) return { backlog, cohort, isLowest }
       this.#unschedule(backlog)
     }
   }
@@ -141,12 +162,28 @@ export class UnsyncedQueue {
     if (backlog.longestWaitingFirst.delete(cohort)) backlog.longestWaitingFirst.add(cohort)
     // A stream keeps its turn if other cohorts are waiting for it.
     if (!isLowest || backlog.byRevision.size === 1) this.#unschedule(backlog)
-    this.#schedule(backlog)
+    const replays = this.#backlogs.replay.get(backlog.stream)
+    if (replays === backlog) replays.liveFills = 0
+    else if (replays !== undefined && backlog.stream.paused) replays.liveFills++
+    this.resume(backlog.stream)
+  }
+
+  #backlogOf(stream: WatcherStream, cohort: Cohort): Backlog | undefined {
+    const live = this.#backlogs.live.get(stream)
+    return live?.byRevision.get(cohort.rank) === cohort ? live : this.#backlogs.replay.get(stream)
+  }
+
+  /** Returns the backlog that may send on the stream now. */
+  #dueOn(stream: WatcherStream): Backlog | undefined {
+    if (stream.paused) return undefined
+    const replays = this.#backlogs.replay.get(stream)
+    if (replays !== undefined && replays.liveFills >= maxLiveFills) return replays
+    return this.#backlogs.live.get(stream) ?? replays
   }
 
   #schedule(backlog: Backlog): void {
     const lowest = backlog.lowestFirst.first()
-    if (lowest === undefined || backlog.stream.paused) return
+    if (lowest === undefined) return
     backlog.ticket ??= this.#turns.push(backlog.stream.client, backlog.lastCost, backlog)
     this.#lowestFirst.remove(backlog)
     this.#lowestFirst.add(backlog, lowest.rank)

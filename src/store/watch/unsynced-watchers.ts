@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../base/time/clock.js'
 import type { History, HistoryChunk, RevisionEvents } from '../mvcc/reads/history.js'
 import { EventBatch, memoryBytesOf } from './event-batch.js'
 import { type ChunkContents, EventChunk, type EventChunkOptions } from './event-chunk.js'
-import { type Step, UnsyncedQueue } from './unsynced-queue.js'
+import { type Lane, type Step, UnsyncedQueue } from './unsynced-queue.js'
 import { compactedResponse } from './watch-stream.js'
 import type { Watcher, WatcherStream } from './watcher.js'
 
@@ -23,6 +23,8 @@ const maxNewEvents = 1024
 const maxNewBytes = 4 * 1024 * 1024
 /** Watchers visited in one step. A step that reads more events than this may visit as many. */
 const visitsPerStep = 256
+/** A watcher that is still behind after receiving this much counts as a replay. */
+const maxLiveBytes = 1024 * 1024
 
 export interface UnsyncedWatchersOptions extends EventChunkOptions {
   readonly history: History
@@ -57,8 +59,9 @@ export class UnsyncedWatchers {
     return this.#queue.size
   }
 
-  add(watcher: Watcher): void {
-    this.#queue.add(watcher)
+  add(watcher: Watcher, lane: Lane): void {
+    watcher.catchUpBytes = 0
+    this.#queue.add(watcher, lane)
     this.#start()
   }
 
@@ -217,6 +220,9 @@ export class UnsyncedWatchers {
     if (watcher.nextRevision > publishedRevision()) {
       this.#queue.delete(watcher)
       onSynced(watcher)
+    } else if (step.backlog.lane === 'live' && watcher.catchUpBytes > maxLiveBytes) {
+      this.#queue.delete(watcher)
+      this.#queue.add(watcher, 'replay')
     } else if (watcher.nextRevision > step.cohort.rank) {
       this.#queue.move(step, watcher)
     }

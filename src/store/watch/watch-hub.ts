@@ -23,6 +23,8 @@ const defaultResponseBytes = 4 * 1024 * 1024 - 1024
 
 /** Larger revisions are delivered from history, which yields to the event loop. */
 const maxEventsAtOnce = 10_000
+/** A watch that follows a read starts a few revisions back, and still counts as up to date. */
+const maxLiveRevisions = 100
 /** Streams notified of a compaction between yields to the event loop. */
 const streamsPerTurn = 256
 
@@ -93,7 +95,7 @@ export class WatchHub {
     this.#synced = new SyncedWatchers({
       ...shared,
       budget: newBudget(),
-      onUnsynced: (watcher) => this.#unsynced.add(watcher),
+      onUnsynced: (watcher) => this.#unsynced.add(watcher, 'live'),
     })
     this.#unsynced = new UnsyncedWatchers({
       ...shared,
@@ -218,8 +220,9 @@ export class WatchHub {
 
   #register(watcher: Watcher): void {
     this.#watchers++
-    if (watcher.nextRevision > this.#publishedRevision) this.#synced.add(watcher)
-    else this.#unsynced.add(watcher)
+    const missed = this.#publishedRevision + 1 - watcher.nextRevision
+    if (missed <= 0) this.#synced.add(watcher)
+    else this.#unsynced.add(watcher, missed <= maxLiveRevisions ? 'live' : 'replay')
   }
 
   #unregister(watcher: Watcher): void {

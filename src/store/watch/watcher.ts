@@ -51,13 +51,15 @@ export class Watcher {
   reportedRevision: number
   /** A revision that changed the watched key, as last looked up while catching up. */
   knownChange = 0
+  /** Response bytes sent since it last became unsynced. */
+  catchUpBytes = 0
 
   constructor(
     readonly stream: WatcherStream,
     readonly id: bigint,
     options: Omit<
       Watcher,
-      'stream' | 'id' | 'state' | 'isIdle' | 'reportedRevision' | 'knownChange'
+      'stream' | 'id' | 'state' | 'isIdle' | 'reportedRevision' | 'knownChange' | 'catchUpBytes'
     >,
   ) {
     this.keys = options.keys
