@@ -97,6 +97,21 @@ describe('a registration on a fake clock', () => {
     expect(after.createRevision).toBe(before.createRevision)
   })
 
+  test('reports a missing key before it can write it again', async () => {
+    await using served = await ServedClient.create('embedded')
+    const { clock, calls, client } = clientOf(served.server)
+    calls.watch.mockReturnValue({ create() {}, close() {} })
+    await using registration = await client.register('web/1', 'up', { ttlSeconds: 600 })
+    await served.client.delete('web/1')
+    let registeredDuringWrite: boolean | undefined
+    calls.txn.mockImplementationOnce((request) => {
+      registeredDuringWrite = registration.registered
+      return served.server.store.txn(request)
+    })
+    await clock.advance(30_000)
+    await expect.poll(() => registeredDuringWrite).toBe(false)
+  })
+
   test('backs off while it cannot register, reports why, and recovers', async () => {
     await using served = await ServedClient.create('embedded')
     const { clock, calls, client } = clientOf(served.server)

@@ -128,3 +128,26 @@ test('a late renewal does not restart the creation of watches', async () => {
   for (let round = 0; round < 5; round++) await store.leaseKeepAlive({ id })
   expect(opening).toHaveBeenCalledOnce()
 })
+
+test("losses are noticed while the application's watch stream is stuck", async () => {
+  await using server = await createMetastore()
+  await using client = connect(server.endpoints)
+  const store = server.replicatedStore
+  const open = store.watch.bind(store)
+  let isStuck = false
+  vi.spyOn(store, 'watch').mockImplementationOnce((sink, options) =>
+    open({ send: (response) => isStuck || sink.send(response) }, options),
+  )
+  const created = client.watch('app/')
+  const lock = await client.lock('held/lock', { ttlSeconds: 600 })
+  const leadership = await client.elect('held/election', 'me', { ttlSeconds: 600 })
+  const registration = await client.register('held/service', 'me', { ttlSeconds: 600 })
+  isStuck = true
+  // Ordinary requests wait for this watch to be created.
+  const uncreated = client.watch('app/')
+  await server.store.deleteRange({ key: Buffer.from('held/'), rangeEnd: Buffer.from('held0') })
+  await expect
+    .poll(() => [lock.lost.aborted, leadership.lost.aborted, registration.registered])
+    .toEqual([true, true, false])
+  await Promise.all([created.return(), uncreated.return()])
+})

@@ -16,7 +16,7 @@ import {
   SortTarget,
 } from '../../wire/index.js'
 import { SingleStreamWatch } from './single-stream-watch.js'
-import type { CallOptions, StoreCalls } from './store-calls.js'
+import { type CallOptions, readUrgently, type StoreCalls } from './store-calls.js'
 import type { Watch } from './watch.js'
 
 /**
@@ -97,7 +97,7 @@ export async function waitUntilDeleted(
   { signal }: CallOptions = {},
 ): Promise<void> {
   for (;;) {
-    const { header, kvs } = await calls.range({ key, keysOnly: true }, { signal })
+    const { header, kvs } = await readUrgently(calls, { key, keysOnly: true }, { signal })
     if (kvs[0]?.createRevision !== createRevision) return
     await deletionOf(calls, key, (header?.revision ?? 0) + 1, signal)
   }
@@ -224,7 +224,7 @@ async function deletionOf(
   signal: CancelSignal | undefined,
 ): Promise<void> {
   const request = { key, startRevision: fromRevision, filters: [FilterType.NOPUT] }
-  const watch = new SingleStreamWatch(calls, request, { signal })
+  const watch = new SingleStreamWatch(calls, request, { signal, urgent: true })
   try {
     if ((await watch.next()) === undefined) throw readCanceledError(signal?.reason)
   } catch (error) {

@@ -32,6 +32,11 @@ export interface CallOptions {
   readonly caller?: Caller | undefined
 }
 
+export interface PriorityOptions extends CallOptions {
+  /** It guards a lock, leadership or registration, and must not queue behind other watches. */
+  readonly urgent?: boolean | undefined
+}
+
 /** Receives watch responses. */
 export interface WatchListener {
   /** Returns false if the sender has to wait until {@link WatchControl.drained} is called. */
@@ -60,6 +65,8 @@ export interface StoreCalls {
    */
   admission?(): 'pending' | Error | undefined
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
+  /** For stores whose `range` waits until earlier watches are created: one that does not. */
+  urgentRange?(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse>
   deleteRange(
     request: Partial<DeleteRangeRequest>,
@@ -83,5 +90,14 @@ export interface StoreCalls {
    * or duplicates.
    * @throws MetastoreError if the store or client is closed
    */
-  watch(listener: WatchListener, options?: Pick<CallOptions, 'caller'>): WatchControl
+  watch(listener: WatchListener, options?: Pick<PriorityOptions, 'caller' | 'urgent'>): WatchControl
+}
+
+/** Reads without waiting for the application's watches. */
+export function readUrgently(
+  calls: StoreCalls,
+  request: Partial<RangeRequest>,
+  options: CallOptions,
+): Promise<RangeResponse> {
+  return calls.urgentRange?.(request, options) ?? calls.range(request, options)
 }

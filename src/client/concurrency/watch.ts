@@ -2,7 +2,7 @@ import type { CancelSignal } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Event, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
-import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
+import type { PriorityOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
 import { WatchQueue } from './watch-queue.js'
 
 /** A pull-based watch with a single reader. The owner must close it. */
@@ -22,11 +22,11 @@ export class Watch implements WatchListener {
   constructor(
     calls: StoreCalls,
     request: Partial<WatchCreateRequest>,
-    { signal, caller }: CallOptions = {},
+    { signal, caller, urgent }: PriorityOptions = {},
   ) {
     this.#request = request
     this.#signal = signal
-    this.#control = calls.watch(this, { caller })
+    this.#control = calls.watch(this, { caller, urgent })
     this.#control.create({ ...request, progressNotify: true })
     signal?.addEventListener('abort', this.#abort)
     if (signal?.aborted) this.close()

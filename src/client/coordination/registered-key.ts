@@ -3,7 +3,7 @@ import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import { Compare, CompareResult, CompareTarget, PutRequest, RequestOp } from '../../wire/index.js'
-import { Session, type StoreCalls } from '../concurrency/index.js'
+import { readUrgently, Session, type StoreCalls } from '../concurrency/index.js'
 import { writeWithLease } from '../lease.js'
 
 export interface RegisteredKeyOptions {
@@ -36,12 +36,19 @@ export class RegisteredKey {
    * Makes the key hold `value` under a live lease. A key that another client wrote is left alone
    * unless `takesOver` is set. It reads before it writes, so it is safe
    * to repeat after an unknown outcome. Must not be called concurrently.
+   * @param onMissing Called if the key does not exist, ahead of the write, which may take long.
    */
-  async claim(value: Buffer, takesOver: boolean, signal: CancelSignal): Promise<Claim> {
+  async claim(
+    value: Buffer,
+    takesOver: boolean,
+    signal: CancelSignal,
+    onMissing?: () => void,
+  ): Promise<Claim> {
     const { calls, key } = this.#options
     for (let attempt = 0; attempt < maxAttempts; attempt++) {
-      const { kvs, header } = await calls.range({ key }, { signal })
+      const { kvs, header } = await readUrgently(calls, { key }, { signal })
       const [stored] = kvs
+      if (stored === undefined) onMissing?.()
       const holder = [...this.#sessions].find(({ lease }) => lease === stored?.lease)
       this.#dropLost(holder)
       const readRevision = header?.revision ?? 0

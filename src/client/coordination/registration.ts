@@ -121,9 +121,14 @@ export class Registration<Value> implements AsyncDisposable {
     const { clock } = this.#options
     let claim: Claim | undefined = first
     let failures = 0
+    const onMissing = (): void => {
+      this.#error ??= this.#lostError()
+    }
     while (!this.#closed.aborted) {
       try {
-        claim ??= await this.#enqueue(() => this.#key.claim(this.#value, false, this.#closed))
+        claim ??= await this.#enqueue(() =>
+          this.#key.claim(this.#value, false, this.#closed, onMissing),
+        )
         this.#error = claim.session === undefined ? this.#displacedError() : undefined
         const sinceMs = clock.nowMs()
         await this.#untilChanged(claim)
@@ -144,13 +149,13 @@ export class Registration<Value> implements AsyncDisposable {
 
   /** Resolves when `claim` may be out of date. */
   #untilChanged({ revision, session }: Claim): Promise<void> {
-    const { calls, clock, key, name } = this.#options
+    const { calls, clock, key } = this.#options
     return withLinkedSource(this.#closed, async (signal) => {
       const filters = session === undefined ? [FilterType.NOPUT] : []
       const watch = new SingleStreamWatch(
         calls,
         { key, startRevision: revision + 1, filters },
-        { signal },
+        { signal, urgent: true },
       )
       const timer = clock.schedule(recheckMs, () => watch.close())
       const onLost = (): void => {
@@ -163,12 +168,7 @@ export class Registration<Value> implements AsyncDisposable {
         for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
           const last = events.at(-1)
           if (last?.type === EventType.PUT && last.kv.lease === session?.lease) continue
-          this.#error = this.#named(
-            new MetastoreError(
-              'session-expired',
-              `${quote(name)} was deleted or overwritten, or its lease expired`,
-            ),
-          )
+          this.#error = this.#lostError()
           return
         }
       } catch (error) {
@@ -180,6 +180,11 @@ export class Registration<Value> implements AsyncDisposable {
         watch.close()
       }
     })
+  }
+
+  #lostError(): KeyError {
+    const message = `${quote(this.#options.name)} was deleted or overwritten, or its lease expired`
+    return this.#named(new MetastoreError('session-expired', message))
   }
 
   #displacedError(): KeyError {

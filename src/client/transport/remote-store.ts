@@ -27,7 +27,13 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from '../../wire/index.js'
-import type { CallOptions, StoreCalls, WatchControl, WatchListener } from '../concurrency/index.js'
+import type {
+  CallOptions,
+  PriorityOptions,
+  StoreCalls,
+  WatchControl,
+  WatchListener,
+} from '../concurrency/index.js'
 import {
   Channel,
   type ChannelOptions,
@@ -39,7 +45,7 @@ import {
 import { KeepAliveStream } from './keep-alive-stream.js'
 import { responseOf, responsesOf, type StartCall } from './open-call.js'
 import type { Method, Rpc, RpcOptions } from './rpc.js'
-import { WatchStream } from './watch-stream.js'
+import { WatchStream, type WatchStreamOptions } from './watch-stream.js'
 
 export interface RemoteStoreOptions extends ChannelOptions {
   /** Timeout for each request, including retries. */
@@ -70,6 +76,8 @@ export class RemoteStore implements StoreCalls, Rpc {
   readonly #closing = new CancelSource()
   readonly #pending = new Set<CancelSource>()
   readonly #watches: WatchStream
+  /** A stream delivers in order, so a backlog on the other one would hide the loss of a lock. */
+  readonly #urgentWatches: WatchStream
   readonly #keepAlives: KeepAliveStream
 
   constructor(options: RemoteStoreOptions) {
@@ -80,12 +88,14 @@ export class RemoteStore implements StoreCalls, Rpc {
     this.#credentials = credentialsOf(options)
     this.#channel = new Channel(options)
     this.#keepAlives = new KeepAliveStream(options.clock)
-    this.#watches = new WatchStream({
+    const watchOptions: WatchStreamOptions = {
       channel: this.#channel,
       clock: options.clock,
       credentials: this.#credentials,
       failOver: (link, error) => this.#failOver(link, error),
-    })
+    }
+    this.#watches = new WatchStream(watchOptions)
+    this.#urgentWatches = new WatchStream(watchOptions)
   }
 
   /** Whether any server has ever accepted a connection. */
@@ -99,6 +109,10 @@ export class RemoteStore implements StoreCalls, Rpc {
 
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
     return this.#read(KvService.range, request, options)
+  }
+
+  urgentRange(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
+    return this.#read(KvService.range, request, { ...options, urgent: true })
   }
 
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse> {
@@ -149,9 +163,9 @@ export class RemoteStore implements StoreCalls, Rpc {
     return LeaseKeepAliveResponse.decode(bytes)
   }
 
-  watch(listener: WatchListener): WatchControl {
+  watch(listener: WatchListener, { urgent }: PriorityOptions = {}): WatchControl {
     if (this.#closing.aborted) throw new MetastoreError('client-closed')
-    return this.#watches.watch(listener)
+    return (urgent ? this.#urgentWatches : this.#watches).watch(listener)
   }
 
   /** Fails pending requests with `client-closed` and stops all watches. Idempotent. */
@@ -160,6 +174,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     this.#closing.abort(error)
     for (const source of [...this.#pending]) source.abort(error)
     this.#watches.end(error)
+    this.#urgentWatches.end(error)
     this.#keepAlives.close()
     this.#channel.close()
   }
@@ -167,7 +182,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   #read<Request, Response>(
     method: Method<Request, Response>,
     request: Partial<Request>,
-    options: CallOptions = {},
+    options: PriorityOptions = {},
   ): Promise<Response> {
     return this.#call(method, request, { ...options, repeatable: true }, readCanceledError)
   }
@@ -253,7 +268,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   ): Promise<Response> {
     const request = method.request.encode(method.request.create(init))
     const attempt: Attempt = {
-      connect: (signal) => this.#connect(signal),
+      connect: (signal) => this.#connect(signal, options),
       startOn: (link) => {
         this.#keepAlives.follow(link)
         beforeSend?.(link)
@@ -313,10 +328,10 @@ export class RemoteStore implements StoreCalls, Rpc {
     }
   }
 
-  async #connect(signal: CancelSignal): Promise<Link> {
-    // Wait for pending watches to be created, so they see this write.
+  async #connect(signal: CancelSignal, { urgent }: PriorityOptions): Promise<Link> {
+    // Wait for pending watches to be created, so they see this write. Urgent ones name a start revision.
     const created = this.#watches.pendingCreation
-    if (created !== undefined) await abortable(created, signal)
+    if (created !== undefined && !urgent) await abortable(created, signal)
     return this.#channel.connect(signal)
   }
 
@@ -331,13 +346,15 @@ export class RemoteStore implements StoreCalls, Rpc {
   #failOver(link: Link, error: unknown): void {
     const channel = this.#channel
     // Creating many watches delays other requests, and each new connection would start over.
-    const isBusy = this.#watches.isCreatingOn(link) && !link.connection.isStalled
+    const isCreating = this.#watches.isCreatingOn(link) || this.#urgentWatches.isCreatingOn(link)
+    const isBusy = isCreating && !link.connection.isStalled
     const isLate = hasCode(error, 'deadline-exceeded', 'request-timed-out') && !isBusy
     const isRejected =
       hasCode(error, 'no-leader') || channel.needsLogin(error) || channel.needsVoter(error)
     if (!isLate && !isRejected) return
     channel.retire(link.connection)
     this.#watches.leave(link)
+    this.#urgentWatches.leave(link)
   }
 }
 

@@ -18,7 +18,7 @@ export interface WatchStreamOptions {
 }
 
 /**
- * Runs all watches of a client on one stream, which is open while there are any. After a temporary
+ * Runs watches on one stream, which is open while there are any. After a temporary
  * error, they resume together on the next server.
  */
 export class WatchStream implements WatchHost {
