@@ -49,6 +49,7 @@ export function withRequestLimits(routes: readonly Route[], options: RequestLimi
           peer: sender.peer,
           client: limits.clientOf(sender),
         }),
+      watchUploads: ({ peer }) => budget.watchUploads(peer),
       ...elementLimits(method, options),
       ...senderLimits(method, options.store),
     }

@@ -42,6 +42,8 @@ export interface CallContext {
   readonly responseMemory?: ResponseMemory | undefined
   /** Whether sending a response takes no memory besides its encoding. */
   readonly sendsWithoutCopy?: boolean
+  /** Returns a function that tells whether a request that this one has overtaken is still arriving. */
+  watchUploads?(): (() => boolean) | undefined
   /** The call's timeout, measured from its start. Undefined if the client set no deadline. */
   readonly timeoutMs: number | undefined
   /**

@@ -49,6 +49,10 @@ export class UnaryCall extends ServerCall {
     this.#end({ code: statusCodes.internal, message })
   }
 
+  watchUploads(): (() => boolean) | undefined {
+    return this.#route.method.limits?.watchUploads?.(this)
+  }
+
   override onSent(bytes: number): void {
     super.onSent(bytes)
     this.#large?.send()

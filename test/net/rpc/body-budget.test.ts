@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { RequestBody } from '../../../src/net/rpc/requests/request-body.js'
-import { tinyBodyBudget } from '../../support/tiny-body-budget.js'
+import { bodyOpener, tinyBodyBudget } from '../../support/tiny-body-budget.js'
 
 function setUp() {
   const { budget, clock } = tinyBodyBudget(100, 100)
@@ -64,4 +64,17 @@ test('at the bound, unauthenticated, stalled and then the heaviest senders are d
   open('x', 30)
   for (const name of ['b2', 'b3', 'b4', 'c']) open(name, 30)
   expect(events).toEqual(['b1', 'dropped x', 'dropped a', 'dropped b4'])
+})
+
+test("a watch of a connection's uploads ignores those that begin later", () => {
+  const { budget } = tinyBodyBudget(1000)
+  const sender = { peer: { address: 'a' } }
+  const open = () => bodyOpener(budget, 'a')(sender, {})
+  const earlier = open()
+  earlier.admit(100, false)
+  const isUploading = budget.watchUploads(sender.peer)
+  open().admit(100, false)
+  expect(isUploading()).toBe(true)
+  earlier.run(100)
+  expect(isUploading()).toBe(false)
 })

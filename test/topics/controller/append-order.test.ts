@@ -37,7 +37,7 @@ test.each([
     const text = 'x'.repeat(sequence === 0 ? 1_000_000 : 10)
     const via = members[sequence % members.length]
     appends.push(topic.beginAppend(text, via, { producerId: 7n, sequence }))
-    await topic.clock.advance(500)
+    await topic.clock.advance(30)
   }
   const responses = await topic.clock.complete(Promise.all(appends))
   expect(responses.map(({ baseOffset }) => baseOffset)).toEqual(arrivals)
@@ -67,7 +67,9 @@ function setUp() {
 
 test('appends wait while a slow link makes progress, and then share one commit', async () => {
   const { clock, append } = setUp()
-  const early = [5, 3, 4].map((sequence) => append(sequence))
+  const early = [5, 3, 4].map((sequence) =>
+    append(sequence, { watchUploads: () => () => clock.nowMs() < 12_000 }),
+  )
   for (const sequence of [0, 1, 2]) {
     await clock.advance(4000)
     void append(sequence)
@@ -76,7 +78,7 @@ test('appends wait while a slow link makes progress, and then share one commit',
 })
 
 test.each([
-  ['after 5 s', 15, undefined, 5020],
+  ['soon without a deadline', 15, undefined, 270],
   ['after 10 s to a patient client', 1, 60_000, 10_020],
   ["within the client's timeout", 1, 1000, 510],
   ['at once if it is wider than a pipeline', 16, undefined, 10],
@@ -89,7 +91,10 @@ test.each([
 test('a canceled append stops waiting, and leaves its retry waiting', async () => {
   const { clock, append } = setUp()
   const signal = new CancelSource()
-  const appends = Promise.all([append(1, { signal }), append(1)])
+  const appends = Promise.all([
+    append(1, { signal, timeoutMs: 60_000 }),
+    append(1, { timeoutMs: 60_000 }),
+  ])
   clock.schedule(1000, () => signal.abort(undefined))
   clock.schedule(2000, () => void append(0))
   expect(await clock.complete(appends)).toEqual(['sequence-out-of-order at 1000', 'stored at 2010'])

@@ -34,7 +34,11 @@ export function topicsRoutes(topics: Topics): Route[] {
     storeRoute(service.acceptDataLoss, (request, options) => topics.acceptLoss(request, options)),
     storeRoute(service.exportRecords, (request, options) => topics.exportRecords(request, options)),
     unary(service.append, (request, context) =>
-      topics.append(request, { ...callOptions(context), timeoutMs: context.timeoutMs }),
+      topics.append(request, {
+        ...callOptions(context),
+        timeoutMs: context.timeoutMs,
+        watchUploads: () => context.watchUploads?.(),
+      }),
     ),
     storeRoute(service.read, (request, options) => topics.read(request, options)),
     storeRoute(service.wait, (request, options) => topics.wait(request, options)),

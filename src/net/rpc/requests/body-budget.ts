@@ -24,6 +24,8 @@ export type BodyState = 'idle' | 'waiting' | 'receiving' | 'stalled' | 'running'
 /** What the budget needs of a request's body. */
 export interface BudgetedBody {
   readonly isAnonymous: boolean
+  /** Whether its message is arriving or waiting for memory. */
+  readonly isUploading: boolean
   readonly unreservedBytes: number
   /** The part of its current message that has not arrived. */
   readonly missingBytes: number
@@ -85,6 +87,12 @@ export class BodyBudget {
     const bodies = this.#connections.get(peer)?.bodies
     bodies?.delete(body)
     if (bodies?.size === 0) this.#connections.delete(peer)
+  }
+
+  /** Returns a function that tells whether any request that `peer` is sending now has yet to start. */
+  watchUploads(peer: Peer): () => boolean {
+    const bodies = [...(this.#connections.get(peer)?.bodies ?? [])]
+    return () => bodies.some((body) => body.isUploading)
   }
 
   /** Records that `body` has entered `state`. */

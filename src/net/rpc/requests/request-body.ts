@@ -71,6 +71,10 @@ export class RequestBody implements BudgetedBody {
     return this.#owner.client === undefined
   }
 
+  get isUploading(): boolean {
+    return this.#state !== 'idle' && this.#state !== 'running'
+  }
+
   get unreservedBytes(): number {
     return this.#unreservedBytes
   }

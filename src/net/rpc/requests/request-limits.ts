@@ -26,6 +26,8 @@ export interface RequestLimits {
    * {@link clientOf}. Never rejects.
    */
   readonly identify?: (sender: Sender) => Promise<void>
+  /** See `BodyBudget.watchUploads`. Not set on an I/O thread. */
+  watchUploads?(sender: Sender): () => boolean
   /** Maximum message size for unauthenticated senders. At least {@link smallRequestBytes}. */
   readonly anonymousBytes: number
   /** Maximum number of list elements in a message, across all nesting levels. */

@@ -8,10 +8,10 @@ import { type Clock, pause } from '../../../base/time/clock.js'
 import type { AppendRequest, AppendResponse } from '../../../wire/index.js'
 import { expectedSequenceOf, maxAppendsInFlight } from '../../partitions/index.js'
 
-/** How long an append waits while none of its missing predecessors is stored. */
+/** How long an append waits while none of its missing predecessors is stored or arriving. */
 const maxGapMs = 10_000
-/** Used if the request states no timeout. Our own client states none, and gives up after 10 s. */
-const defaultGapMs = 5000
+/** Used if the request states no timeout. Our own client states none, although it may have a short one. */
+const defaultGapMs = 250
 /** Predecessors may go through other members, which only a resend reveals. */
 const minResendDelayMs = 50
 const maxResendDelayMs = 2000
@@ -23,6 +23,8 @@ export interface OrderOptions {
   readonly signal?: CancelSignal
   /** The client's timeout. Half of it is left for reporting a gap. */
   readonly timeoutMs?: number | undefined
+  /** See `CallContext.watchUploads`. */
+  readonly watchUploads?: () => (() => boolean) | undefined
 }
 
 interface Append {
@@ -32,6 +34,15 @@ interface Append {
   predecessorError?: unknown
   /** Aborted to end its wait. */
   wait?: CancelSource
+}
+
+interface Gap {
+  /** The sequence number that the partition expects. */
+  expected: number
+  /** The time of the last progress. */
+  sinceMs: number
+  readonly deadlineMs: number
+  isUploading?: (() => boolean) | undefined
 }
 
 /**
@@ -70,22 +81,17 @@ export class AppendOrder {
 
   async #sendInOrder(append: Append, send: Send, options: OrderOptions): Promise<AppendResponse> {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options
-    const deadlineMs = this.#clock.nowMs() + timeoutMs / 2
-    const gapMs = options.timeoutMs === undefined ? defaultGapMs : maxGapMs
-    let gap = { expected: -1, sinceMs: 0 }
+    const gap: Gap = { expected: -1, sinceMs: 0, deadlineMs: this.#clock.nowMs() + timeoutMs / 2 }
     for (;;) {
       try {
         return await this.#attempt(append, send)
       } catch (error) {
         const expected = expectedSequenceOf(error)
         if (expected === undefined) throw error
-        const nowMs = this.#clock.nowMs()
-        if (expected > gap.expected) gap = { expected, sinceMs: nowMs }
-        const leftMs = Math.min(deadlineMs, gap.sinceMs + gapMs) - nowMs
+        if (expected > gap.expected) Object.assign(gap, { expected, sinceMs: this.#clock.nowMs() })
         if (!append.isDue && !this.#hasPredecessor(append)) {
-          if (leftMs <= 0 || !mayBeEarly(append, expected)) throw error
-          const delayMs = Math.max(minResendDelayMs, nowMs - gap.sinceMs)
-          await this.#wait(append, Math.min(delayMs, maxResendDelayMs, leftMs), signal)
+          if (!mayBeEarly(append, expected) || !(await this.#waitForGap(append, gap, options)))
+            throw error
         }
         await this.#followPredecessor(append, signal)
         if (signal?.aborted) throw error
@@ -109,6 +115,24 @@ export class AppendOrder {
     // The producer must resend both, so it gets the same temporary error for both.
     const { predecessorError } = append
     if (hasCode(predecessorError, 'leader-failed', 'partition-leaderless')) throw predecessorError
+  }
+
+  /** Waits until a resend is due. Returns false if it is time to report the gap. */
+  async #waitForGap(append: Append, gap: Gap, options: OrderOptions): Promise<boolean> {
+    const { signal, timeoutMs } = options
+    gap.isUploading ??= options.watchUploads?.()
+    while (gap.isUploading?.() && !signal?.aborted) {
+      await this.#wait(append, minResendDelayMs, signal)
+      gap.sinceMs = this.#clock.nowMs()
+      if (append.isDue) return true
+    }
+    const nowMs = this.#clock.nowMs()
+    const gapMs = timeoutMs === undefined ? defaultGapMs : maxGapMs
+    const leftMs = Math.min(gap.deadlineMs, gap.sinceMs + gapMs) - nowMs
+    if (leftMs <= 0) return false
+    const delayMs = Math.max(minResendDelayMs, nowMs - gap.sinceMs)
+    await this.#wait(append, Math.min(delayMs, maxResendDelayMs, leftMs), signal)
+    return true
   }
 
   #wait(append: Append, delayMs: number, signal: CancelSignal | undefined): Promise<void> {
