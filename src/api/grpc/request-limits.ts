@@ -38,7 +38,7 @@ const maxListElements = 65_536
 export function withRequestLimits(routes: readonly Route[], options: RequestLimitOptions): Route[] {
   const { clock } = options
   const memory = (options.budget ?? new MemoryBudget(clock)).requests
-  const maxUnreservedBytes = Math.max(minUnreservedBytes, memory.capacity)
+  const maxUnreservedBytes = Math.max(minUnreservedBytes, 2 * memory.capacity)
   const budget = new BodyBudget({ memory, clock, maxUnreservedBytes })
   return routes.map((route) => {
     const { method } = route

@@ -68,8 +68,6 @@ export abstract class Exchange extends Responder {
   listener: ExchangeListener = noListener
   /** Whether the client has gone, which a listener that is set later is not told. */
   isLost = false
-  /** Whether the server has stopped reading the connection. The body emits `suspension` on a change. */
-  isSuspended = false
   /** Receives the errors passed to {@link fail}. */
   onInternalError: (error: unknown) => void = () => {}
   /** Headers added to every response on this exchange. */
@@ -192,11 +190,6 @@ export class Http2Exchange extends Exchange implements StreamListener {
 
   onSent(bytes: number): void {
     this.listener.onSent(bytes)
-  }
-
-  onSuspended(isSuspended: boolean): void {
-    this.isSuspended = isSuspended
-    this.body.emit('suspension')
   }
 
   override allowBody(bytes: number): void {

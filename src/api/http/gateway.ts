@@ -159,7 +159,6 @@ class Requests {
       limits,
       sender: senderOf(exchange),
       contentLength: exchange.contentLength,
-      isSuspended: () => exchange.isSuspended,
       onAdmitted: (bytes: number) => exchange.allowBody(bytes),
     }
     this.#body = new JsonBody(

@@ -30,8 +30,6 @@ export interface JsonBodyOptions {
   readonly sender: Sender
   /** The declared size of the whole body, if any. */
   readonly contentLength?: number | undefined
-  /** See `Exchange.isSuspended`. */
-  readonly isSuspended?: () => boolean
   /** Called when there is memory for an object of up to `bytes`. */
   readonly onAdmitted?: (bytes: number) => void
 }
@@ -161,12 +159,6 @@ class ObjectText {
   admit(isComplete: boolean): boolean {
     if (this.#body === undefined || this.failure !== undefined) return true
     if (this.#isReleased) throw new BodyError('Canceled', 'client disconnected')
-    if (!this.#isAdmitted && !isComplete && this.#options.isSuspended?.()) {
-      // Memory for an object that cannot arrive would lie idle, so leave the queue meanwhile.
-      this.#body.close()
-      this.#body = this.#openBody()
-      return false
-    }
     const { maxBytes, contentLength = maxBytes, limits, sender, onAdmitted } = this.#options
     const isLimited = this.#isAnonymous && limits.rejection(sender) !== undefined
     const allowedBytes = isLimited ? limits.anonymousBytes : maxBytes
@@ -180,14 +172,14 @@ class ObjectText {
   /** @throws BodyError if the client disconnects */
   async turn(source: Readable): Promise<void> {
     const wake = () => this.#wake()
-    source.once('close', wake).once('suspension', wake)
+    source.once('close', wake)
     // A body that was read to its end is destroyed too.
     const isLost = () => source.destroyed && !source.readableEnded
     if (!isLost())
       await new Promise<void>((resolve) => {
         this.#wake = resolve
       })
-    source.off('close', wake).off('suspension', wake)
+    source.off('close', wake)
     if (isLost()) throw new BodyError('Canceled', 'client disconnected')
   }
 

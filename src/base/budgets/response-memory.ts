@@ -27,14 +27,15 @@ export class ResponseMemory {
   readonly small: ResponsePool
   readonly medium: ResponsePool
   readonly large: ResponsePool
+  /** For the buffers that watch streams share. It overlaps the others, so that no read waits for it. */
+  readonly events: ResponsePool
   readonly capacity: number
   /** How many calls have been reset with their responses unsent. */
   resetCount = 0
   readonly #onReset: ResponseMemoryLimits['onReset']
   readonly #backlogs = new Set<Backlog>()
-  /** How many backlogs hold each shared buffer. These belong to no pool, so nothing waits for them. */
+  /** How many backlogs hold each shared buffer. */
   readonly #holders = new Map<Buffer, number>()
-  #sharedBytes = 0
   #unsentBytes = 0
   #largest: Backlog | undefined
 
@@ -46,20 +47,26 @@ export class ResponseMemory {
     this.small = new ResponsePool(clock, capacity / 6)
     this.medium = new ResponsePool(clock, capacity / 3)
     this.large = new ResponsePool(clock, capacity / 2)
+    this.events = new ResponsePool(clock, (capacity * 2) / 3)
   }
 
   get used(): number {
-    return this.small.used + this.medium.used + this.large.used + this.#sharedBytes
+    return this.small.used + this.medium.used + this.large.used + this.events.used
   }
 
   get waitingCount(): number {
-    return this.small.waitingCount + this.medium.waitingCount + this.large.waitingCount
+    return (
+      this.small.waitingCount +
+      this.medium.waitingCount +
+      this.large.waitingCount +
+      this.events.waitingCount
+    )
   }
 
   /** Whether streams should buffer as little as they can. */
   get isScarce(): boolean {
     const { small, medium } = this
-    const usedBytes = small.used + medium.used + this.#sharedBytes
+    const usedBytes = small.used + medium.used + this.events.used
     return small.waitingCount + medium.waitingCount > 0 || usedBytes > medium.capacity / 4
   }
 
@@ -69,7 +76,7 @@ export class ResponseMemory {
   }
 
   rejectWaiting(error: unknown): void {
-    for (const pool of [this.small, this.medium, this.large]) pool.rejectWaiting(error)
+    for (const pool of [this.small, this.medium, this.large, this.events]) pool.rejectWaiting(error)
   }
 
   reportReset(client: ClientId, reason = 'its memory was needed for other responses'): void {
@@ -84,7 +91,7 @@ export class ResponseMemory {
       const after = before + holders
       if (after === 0) this.#holders.delete(buffer)
       else this.#holders.set(buffer, after)
-      if (before === 0 || after === 0) this.#sharedBytes += holders * buffer.length
+      if (before === 0 || after === 0) this.events.charge('shared', holders * buffer.length)
     }
   }
 
@@ -110,7 +117,7 @@ export class ResponseMemory {
   }
 
   #exceeds(factor: number): boolean {
-    const bytes = this.#unsentBytes + this.#sharedBytes - (this.#largest?.unsentBytes ?? 0)
+    const bytes = this.#unsentBytes + this.events.used - (this.#largest?.unsentBytes ?? 0)
     return bytes > factor * this.capacity
   }
 }
@@ -118,12 +125,15 @@ export class ResponseMemory {
 /** One request's room for a response that the host does not have yet. Its owner releases it. */
 export class Reservation {
   readonly #memory: ResponseMemory
+  readonly #pool: ResponsePool | undefined
   readonly #claimant: Claimant
   readonly #client: ClientId
   #bytes = 0
   #turnEndsMs = Number.NEGATIVE_INFINITY
 
-  constructor(memory: ResponseMemory, claimant: Claimant = {}) {
+  /** By default, the size selects the pool. */
+  constructor(memory: ResponseMemory, claimant: Claimant = {}, pool?: ResponsePool) {
+    this.#pool = pool
     this.#memory = memory
     this.#claimant = claimant
     this.#client = claimant.client ?? programClient
@@ -137,8 +147,8 @@ export class Reservation {
   tryGrow(bytes: number): boolean {
     if (bytes <= this.#bytes) return true
     if (bytes > this.#memory.maxResponseBytes) return false
-    const pool = this.#memory.poolFor(bytes)
-    const isAdmitted = this.#bytes > 0 && pool === this.#memory.poolFor(this.#bytes)
+    const pool = this.#poolFor(bytes)
+    const isAdmitted = this.#bytes > 0 && pool === this.#poolFor(this.#bytes)
     const hasRoom = isAdmitted
       ? pool.fits(this.#client, bytes, this.#bytes)
       : pool.admits(this.#client, bytes)
@@ -155,7 +165,7 @@ export class Reservation {
     this.release()
     if (bytes > memory.maxResponseBytes) return Promise.reject(tooLargeError(memory))
     if (this.tryGrow(bytes)) return undefined
-    const pool = memory.poolFor(bytes)
+    const pool = this.#poolFor(bytes)
     const hasTurn = memory.clock.nowMs() < this.#turnEndsMs && bytes <= pool.capacity / 16
     if (hasTurn && pool.fits(this.#client, 0)) {
       this.resize(bytes)
@@ -172,8 +182,8 @@ export class Reservation {
     const before = this.#bytes
     if (bytes === before) return
     this.#bytes = bytes
-    const from = this.#memory.poolFor(before)
-    const to = this.#memory.poolFor(bytes)
+    const from = this.#poolFor(before)
+    const to = this.#poolFor(bytes)
     if (from === to) to.charge(this.#client, bytes - before)
     else {
       if (bytes > 0) to.charge(this.#client, bytes)
@@ -184,6 +194,10 @@ export class Reservation {
   /** Idempotent. */
   release(): void {
     this.resize(0)
+  }
+
+  #poolFor(bytes: number): ResponsePool {
+    return this.#pool ?? this.#memory.poolFor(bytes)
   }
 }
 

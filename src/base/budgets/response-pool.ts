@@ -12,11 +12,11 @@ const ownStallMs = 10_000
 /** Responses that a client has not read yet. */
 export interface Backlog {
   readonly client: ClientId
-  /** What it has taken from its pool. */
-  readonly bytes: number
   /** Includes buffers that it shares with other backlogs. */
   readonly unsentBytes: number
   readonly progress: Progress
+  /** The most that a reset would return to the pool. */
+  bytesIn(pool: ResponsePool): number
   /** Resets the call, and returns its bytes to the pool. */
   discard(): void
 }
@@ -207,12 +207,14 @@ export class ResponsePool {
     for (const { ticket } of this.#queued) {
       wantedBytes += Math.min(ticket?.cost ?? 0, this.capacity / 2)
     }
-    const stalled = [...this.backlogs].filter(({ progress }) => progress.isStalled)
+    const stalled = [...this.backlogs]
+      .filter(({ progress }) => progress.isStalled)
+      .map((backlog) => ({ backlog, bytes: backlog.bytesIn(this) }))
     const stalledBytes = stalled.reduce((sum, { bytes }) => sum + bytes, 0)
     // Resets are pointless while the readers that make progress leave no room.
     if (!this.#fitsAll(this.#queue.first?.cost ?? 0, stalledBytes)) wantedBytes = 0
     this.#isResetting = true
-    for (const backlog of stalled.sort((left, right) => right.bytes - left.bytes)) {
+    for (const { backlog } of stalled.sort((left, right) => right.bytes - left.bytes)) {
       const isNeeded = wantedBytes > 0 && this.#used + wantedBytes > this.capacity
       const blocksItself = this.#waitsForShare(backlog.client)
       if (isNeeded || (blocksItself && backlog.progress.overdueMs >= ownStallMs)) backlog.discard()

@@ -37,7 +37,15 @@ export class UnsentResponses implements Backlog {
     return this.#unsentBytes
   }
 
-  get bytes(): number {
+  /** A shared buffer stays whole until its last byte is sent. */
+  bytesIn(pool: ResponsePool): number {
+    if (pool !== this.#memory.events) return this.#ownBytes
+    return this.#shared
+      .flatMap(({ buffers }) => buffers)
+      .reduce((sum, { length }) => sum + length, 0)
+  }
+
+  get #ownBytes(): number {
     const ownBytes = Math.min(this.#unsentBytes, this.#options.maxOwnBytes ?? this.#unsentBytes)
     return ownBytes > 0 ? ownBytes + callBytes : 0
   }
@@ -47,7 +55,7 @@ export class UnsentResponses implements Backlog {
     const change = Math.max(unsentBytes, 0) - this.#unsentBytes
     if (change === 0) return
     const { pool } = this.#options
-    const chargedBytes = this.bytes
+    const chargedBytes = this.#ownBytes
     if (this.#unsentBytes === 0) this.progress.restart()
     this.#unsentBytes += change
     if (change < 0) this.#onSent(-change)
@@ -55,9 +63,11 @@ export class UnsentResponses implements Backlog {
       this.#shared.push({ buffers: shared, end: this.#sentBytes + unsentBytes })
       this.#memory.countShared(shared, 1)
     }
-    const addedBytes = this.bytes - chargedBytes
-    if (this.bytes === 0) pool.backlogs.delete(this)
+    const addedBytes = this.#ownBytes - chargedBytes
+    if (this.#ownBytes === 0) pool.backlogs.delete(this)
     else pool.backlogs.add(this)
+    if (this.#shared.length === 0) this.#memory.events.backlogs.delete(this)
+    else this.#memory.events.backlogs.add(this)
     if (addedBytes !== 0) pool.charge(this.client, addedBytes)
     this.#memory.countUnsent(this, addedBytes)
     if (change > 0) this.#memory.limitOverdraft(this)

@@ -19,7 +19,6 @@ import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import type { Http2Settings } from '../../net/rpc/http2-server.js'
 import { canReusePorts } from '../../net/rpc/listeners.js'
-import { maxExcessBytes } from '../../net/rpc/requests/request-limits.js'
 import type { IoThreadOptions } from '../../net/threads/main/io-thread.js'
 import type { IoThreads } from '../../net/threads/main/io-threads.js'
 import type { ListenUrl, MemberConfiguration } from '../configuration/index.js'
@@ -59,7 +58,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   const threads = await createThreads(configuration)
   const hosts: Host[] = []
   const addHost = async (served: Served) => {
-    const host = await makeHost(configuration, reporting, served)
+    const host = await makeHost(options, reporting, served)
     hosts.push(host)
     return host
   }
@@ -90,7 +89,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
       ...reporting,
       script: packagePath('dist', 'io-thread.js'),
       calls: callStarter,
-      http2: http2Settings(configuration),
+      http2: http2Settings(options),
       webSettings: site,
       webFunctions: siteServices(memberOf('all', callStarter)),
       logger,
@@ -188,14 +187,14 @@ function ownNames(configuration: MemberConfiguration): Set<string> {
   return new Set(webUrls.map((url) => new URL(url).hostname))
 }
 
-function http2Settings(configuration: MemberConfiguration): Http2Settings {
+function http2Settings({ configuration, store }: ClientListenerOptions): Http2Settings {
   return {
     maxReceiveBytes: maxMessageBytes(configuration),
     maxConcurrentStreams: configuration.maxConcurrentStreams,
     keepaliveIntervalMs: configuration.keepaliveIntervalMs,
     keepaliveTimeoutMs: configuration.keepaliveTimeoutMs,
     minPingIntervalMs: configuration.minPingIntervalMs,
-    maxExcessBytes: maxExcessBytes / Math.max(configuration.ioThreads ?? 0, 1),
+    wideWindowBytes: store.budget.requests.capacity / Math.max(configuration.ioThreads ?? 0, 1),
     hasMemoryBudget: true,
   }
 }
@@ -221,15 +220,15 @@ async function createThreads({
 
 /** grpc-js is imported lazily because loading it takes about 60 ms of CPU time. */
 async function makeHost(
-  configuration: MemberConfiguration,
+  listener: ClientListenerOptions,
   reporting: ErrorReporting,
   served: Served,
 ): Promise<Host> {
-  const { grpcServer, timesCalls, reusesPorts } = configuration
+  const { grpcServer, timesCalls, reusesPorts } = listener.configuration
   const options = {
     ...served,
     ...reporting,
-    ...http2Settings(configuration),
+    ...http2Settings(listener),
     timesCalls,
     reusesPorts,
   }

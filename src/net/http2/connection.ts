@@ -7,17 +7,13 @@ import type { RequestHeaders } from './headers.js'
 import { Keepalive, type KeepaliveTicks, PingPolicy } from './keepalive.js'
 import {
   ConnectionError,
+  defaultWindowBytes,
   encodeSettings,
   errorCodes,
   type OwnSettings,
   PeerSettings,
 } from './protocol.js'
-import {
-  connectionWindowBytes,
-  narrowWindowBytes,
-  type ReceiveWindows,
-  type WindowedConnection,
-} from './receive-windows.js'
+import { narrowWindowBytes, ReceiveWindow, WindowGrants } from './receive-windows.js'
 import type { Http2Stream } from './stream.js'
 import { Streams } from './streams.js'
 
@@ -26,7 +22,7 @@ export interface ConnectionOptions {
   /** See {@link StreamsOptions.hasMemoryBudget}. */
   readonly hasMemoryBudget?: boolean | undefined
   /** These two are shared by all connections of a server. */
-  readonly windows?: ReceiveWindows
+  readonly grants?: WindowGrants
   readonly flushScheduler: FlushScheduler
   /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
   readonly minPingIntervalMs?: number | undefined
@@ -45,15 +41,20 @@ export interface ConnectionOptions {
   readonly onInternalError: (error: unknown) => void
 }
 
+/** The largest connection window, unless a stream's is larger. */
+const connectionWindowBytes = 4 * 1024 * 1024
+
 const pingPayload = Buffer.alloc(8)
 
 /** The server side of an HTTP/2 connection (RFC 9113). Owns the socket. */
-export class Http2Connection implements WindowedConnection {
+export class Http2Connection {
   readonly #socket: Socket
   readonly #options: ConnectionOptions
   readonly #writeBuffer: WriteBuffer
   readonly #writer: FrameWriter
   readonly #streams: Streams
+  readonly #grants: WindowGrants
+  readonly #window: ReceiveWindow
   readonly #decoder: FrameDecoder
   readonly #parser: FrameParser
   readonly #keepalive = new Keepalive()
@@ -61,14 +62,12 @@ export class Http2Connection implements WindowedConnection {
   /** Set while the server waits for the client. */
   #progress: Progress | undefined
   #checkedBytes = 0
-  #unacknowledgedSettings = 1
-  #isSuspended = false
   #goAwayReceived = false
   /** In `closing`, we have finished sending and are waiting for the client to close. */
   #state: 'open' | 'draining' | 'closing' | 'closed' = 'open'
 
   constructor(socket: Socket, options: ConnectionOptions) {
-    const { settings } = options
+    const { settings, grants = new WindowGrants() } = options
     const peerSettings = new PeerSettings()
     this.#socket = socket
     this.#options = options
@@ -81,23 +80,32 @@ export class Http2Connection implements WindowedConnection {
       writer,
       peerSettings,
       settings,
-      onExcess: (bytes) => options.windows?.count(this, bytes),
+      onExcess: (bytes) => {
+        grants.excessBytes += bytes
+      },
       onIdle: () => this.#closeIfDone(),
       onInternalError: options.onInternalError,
     })
     this.#writeBuffer = writeBuffer
     this.#writer = writer
     this.#streams = streams
-    writer.settings(encodeSettings(settings))
+    this.#grants = grants
+    this.#window = new ReceiveWindow(grants, {
+      maxBytes: Math.max(connectionWindowBytes, settings.initialWindowBytes),
+      nowMs: options.nowMs,
+      hasWaitingStreams: () =>
+        streams.table.all().some((each) => each.unconsumedBytes >= narrowWindowBytes),
+      setWide: (isWide) => this.#sendSettings(isWide),
+      credit: (bytes) => writer.windowUpdate(0, bytes),
+    })
+    this.#sendSettings(this.#window.isWide)
+    writer.windowUpdate(0, this.#window.sizeBytes - defaultWindowBytes)
     const handler = new FrameHandler({
       streams,
       writer,
       peerSettings,
       maxHeaderListBytes: settings.maxHeaderListBytes,
-      receiveWindowBytes: Math.max(connectionWindowBytes, settings.initialWindowBytes),
-      onSettingsAcknowledged: () => {
-        if (--this.#unacknowledgedSettings === 0) options.windows?.onSettled(this)
-      },
+      window: this.#window,
       onStream: options.onStream,
       onPing: () => this.#onPing(),
       onGoAway: () => this.#onGoAway(),
@@ -134,28 +142,16 @@ export class Http2Connection implements WindowedConnection {
     if (hasOutput ? this.#progress.isGone : this.#progress.isStalled) this.#socket.destroy()
   }
 
-  get hasWaitingStreams(): boolean {
-    return this.#streams.table.all().some((each) => each.unconsumedBytes * 2 >= narrowWindowBytes)
-  }
-
-  setNarrow(isNarrow: boolean): void {
+  #sendSettings(isWide: boolean): void {
     const { settings } = this.#options
-    const initialWindowBytes = isNarrow ? narrowWindowBytes : settings.initialWindowBytes
-    this.#unacknowledgedSettings++
+    const initialWindowBytes = isWide ? settings.initialWindowBytes : narrowWindowBytes
     this.#writer.settings(encodeSettings({ ...settings, initialWindowBytes }))
     this.#streams.setReceiveWindow(initialWindowBytes)
   }
 
-  setSuspended(isSuspended: boolean): void {
-    this.#isSuspended = isSuspended
-    for (const stream of this.#streams.table.all()) stream.listener.onSuspended?.(isSuspended)
-    if (isSuspended) this.#socket.pause()
-    else this.#onDrain()
-  }
-
   /** Call periodically. Pings an idle client, and disconnects it if it does not respond. */
   checkKeepalive(ticks: KeepaliveTicks): void {
-    if (this.#isWaitingForClient || this.#isSuspended) return
+    if (this.#isWaitingForClient) return
     const action = this.#keepalive.tick(ticks)
     if (action === 'close') this.#socket.destroy()
     if (action === 'ping') this.#writer.ping(pingPayload, false)
@@ -194,8 +190,7 @@ export class Http2Connection implements WindowedConnection {
       this.#fail(thrown)
       return
     }
-    const { excessBytes } = this.#streams
-    if (excessBytes > 0) this.#options.windows?.check(this, excessBytes)
+    if (this.#streams.excessBytes > 0 && this.#grants.isShort) this.#window.narrow()
     // Stop reading from a client that is not reading responses, or they would pile up.
     if (this.#writeBuffer.isCongested) this.#socket.pause()
   }
@@ -243,7 +238,7 @@ export class Http2Connection implements WindowedConnection {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     this.#streams.closeAll()
-    this.#options.windows?.remove(this)
+    this.#grants.release(this.#window)
     this.#options.onClose(this)
   }
 
@@ -251,7 +246,7 @@ export class Http2Connection implements WindowedConnection {
   #onDrain(): void {
     if (this.#writeBuffer.isOverLimit) this.#socket.destroy()
     if (this.#writeBuffer.isCongested) return
-    if (!this.#isSuspended) this.#socket.resume()
+    this.#socket.resume()
     if (this.#state === 'closing' || this.#state === 'closed') return
     try {
       this.#streams.sendPending()

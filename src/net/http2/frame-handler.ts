@@ -3,23 +3,21 @@ import { type FrameWriter, isBdpPing } from './frame-writer.js'
 import { findHeaderError, HeaderDecoder, type RequestHeaders } from './headers.js'
 import {
   ConnectionError,
-  defaultWindowBytes,
   errorCodes,
   type PeerSettings,
   protocolError,
   StreamError,
 } from './protocol.js'
+import type { ReceiveWindow } from './receive-windows.js'
 import { ServerStream } from './stream.js'
 import type { Streams } from './streams.js'
 
 export interface FrameHandlerOptions {
   readonly streams: Streams
+  readonly window: ReceiveWindow
   readonly writer: FrameWriter
   readonly peerSettings: PeerSettings
   readonly maxHeaderListBytes: number
-  /** The connection-level receive window, shared by all streams. */
-  readonly receiveWindowBytes: number
-  readonly onSettingsAcknowledged: () => void
   readonly onStream: (stream: ServerStream, headers: RequestHeaders) => void
   /** Called after a ping's acknowledgement has been queued. May throw a ConnectionError. */
   readonly onPing: () => void
@@ -34,14 +32,11 @@ export class FrameHandler implements FrameListener {
   readonly #options: FrameHandlerOptions
   readonly #streams: Streams
   readonly #headerDecoder: HeaderDecoder
-  /** Bytes received since the last connection-level WINDOW_UPDATE. */
-  #creditBytes = 0
 
   constructor(options: FrameHandlerOptions) {
     this.#options = options
     this.#streams = options.streams
     this.#headerDecoder = new HeaderDecoder(options.maxHeaderListBytes)
-    options.writer.windowUpdate(0, options.receiveWindowBytes - defaultWindowBytes)
   }
 
   headers(streamId: number, endStream: boolean, bytes: Buffer, start: number, end: number): void {
@@ -78,7 +73,7 @@ export class FrameHandler implements FrameListener {
     end: number,
     flowBytes: number,
   ): void {
-    this.#creditConnection(flowBytes)
+    this.#options.window.onData(flowBytes)
     const stream = this.#streams.table.get(streamId)
     if (stream === undefined) {
       this.#checkNotIdle(streamId, 'DATA')
@@ -114,10 +109,6 @@ export class FrameHandler implements FrameListener {
     peerSettings.apply(bytes, start, end)
     writer.acknowledgeSettings()
     this.#streams.onPeerSettings(peerSettings.initialWindowBytes - windowBytesBefore)
-  }
-
-  settingsAcknowledged(): void {
-    this.#options.onSettingsAcknowledged()
   }
 
   ping(payload: Buffer): void {
@@ -162,17 +153,6 @@ export class FrameHandler implements FrameListener {
     }
     stream.checkLength(0, true)
     this.#streams.onRemoteEnd(stream)
-  }
-
-  /**
-   * Replenishes the connection window before the bytes are consumed, so that one unread stream
-   * cannot block the others. Memory is bounded by the stream windows and a limit on their total.
-   */
-  #creditConnection(bytes: number): void {
-    this.#creditBytes += bytes
-    if (this.#creditBytes * 2 < this.#options.receiveWindowBytes) return
-    this.#options.writer.windowUpdate(0, this.#creditBytes)
-    this.#creditBytes = 0
   }
 
   #checkNotIdle(streamId: number, frame: string): void {

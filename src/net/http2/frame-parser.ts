@@ -125,7 +125,6 @@ export interface FrameListener {
   ): void
   resetStream(streamId: number): void
   settings(bytes: Buffer, start: number, end: number): void
-  settingsAcknowledged?(): void
   ping(payload: Buffer): void
   goAway(): void
   windowUpdate(streamId: number, bytes: number): void
@@ -310,7 +309,6 @@ export class FrameDecoder implements FrameSink {
       if (!this.#settingsReceived) throw protocolError('the first SETTINGS frame is an ACK')
       expectLength(end - start, 0, 'SETTINGS ACK')
       this.#limits.count('empty')
-      this.#listener.settingsAcknowledged?.()
       return
     }
     this.#limits.count('settings')

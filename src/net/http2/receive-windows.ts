@@ -1,120 +1,131 @@
-import type { Clock, Timer } from '../../base/time/clock.js'
+import type { Clock } from '../../base/time/clock.js'
 
-/** The stream window while memory is short, and so all that a waiting request then holds. */
+/** The stream window of a connection without a grant, and so all that its waiting requests hold. */
 export const narrowWindowBytes = 16 * 1024
-/** The least connection window. A client can send this much before it learns of a narrower one. */
-export const connectionWindowBytes = 4 * 1024 * 1024
-const checkIntervalMs = 1000
+/** Half of a connection window is always open, so the smallest one still matches etcd's 64 KiB. */
+const minConnectionBytes = 128 * 1024
+/** Memory is short once waiting requests hold this part of the capacity beyond their narrow windows. */
+const shortFraction = 1 / 4
+/** Data that arrives within this time is one burst. A connection that has had none since is idle. */
+const burstMs = 1000
 
-export interface WindowedConnection {
+/**
+ * With wide stream windows, a client can send its whole connection window before it learns that
+ * memory is short. So a server grants them only while those windows add up to its capacity.
+ */
+export class WindowGrants {
+  /** What waiting requests hold beyond a narrow window each. */
+  excessBytes = 0
+  readonly #capacity: number
+  /** The least recently active is first. */
+  readonly #grants = new Map<ReceiveWindow, number>()
+  #grantedBytes = 0
+
+  constructor(capacity = Number.POSITIVE_INFINITY) {
+    this.#capacity = capacity
+  }
+
+  get isShort(): boolean {
+    return this.excessBytes > this.#capacity * shortFraction
+  }
+
+  /** Whether `bytes` can go to a connection that has shown no need for them. */
+  canSpare(bytes: number): boolean {
+    return this.#grantedBytes + bytes <= this.#capacity / 2
+  }
+
+  /** Replaces a window's grant, narrowing idle connections to make room. Returns whether it has one. */
+  renew(window: ReceiveWindow, bytes: number): boolean {
+    const grows = bytes > (this.#grants.get(window) ?? 0)
+    this.release(window)
+    if (grows && this.isShort) return false
+    for (const other of this.#grants.keys()) {
+      if (this.#grantedBytes + bytes <= this.#capacity) break
+      if (!other.isIdle) return false
+      other.narrow()
+    }
+    this.#grants.set(window, bytes)
+    this.#grantedBytes += bytes
+    return true
+  }
+
+  release(window: ReceiveWindow): void {
+    this.#grantedBytes -= this.#grants.get(window) ?? 0
+    this.#grants.delete(window)
+  }
+}
+
+export interface WindowOwner extends Pick<Clock, 'nowMs'> {
+  /** The largest connection window. */
+  readonly maxBytes: number
   /** Whether any stream holds back its sender. */
-  readonly hasWaitingStreams: boolean
-  /** Advertises narrow or wide stream windows. */
-  setNarrow(isNarrow: boolean): void
-  /** Stops or resumes reading the socket. */
-  setSuspended(isSuspended: boolean): void
+  hasWaitingStreams(): boolean
+  /** Advertises wide or narrow stream windows. */
+  setWide(isWide: boolean): void
+  /** Adds to the connection window. */
+  credit(bytes: number): void
 }
 
 /**
- * Bounds the excess: what waiting requests have received beyond a narrow window. Windows are wide
- * until the excess reaches its limit. A connection that then adds to it goes through these states:
- *
- * 1. `suspended`: its windows are narrowed, and what it has already sent stays in the kernel.
- * 2. `settling`: there is room for that, so it is read up to the client's acknowledgement.
- * 3. `narrow`: flow control holds it back, until none of its requests waits.
+ * One connection's flow control. Its window grows with the bursts that it sends, and is replenished
+ * as they arrive, so that a waiting request never holds up keep-alives or other streams.
  */
-export class ReceiveWindows {
-  readonly #clock: Clock
-  readonly #maxExcessBytes: number
-  /** With their excess, which cannot shrink while they are not read. Oldest first. */
-  readonly #suspended = new Map<WindowedConnection, number>()
-  readonly #settling = new Set<WindowedConnection>()
-  /** The connections in any of the three states. */
-  readonly #narrowed = new Set<WindowedConnection>()
-  #excessBytes = 0
-  #suspendedBytes = 0
-  #timer: Timer | undefined
-  #resumeTimer: Timer | undefined
+export class ReceiveWindow {
+  /** The connection window. */
+  sizeBytes: number
+  isWide: boolean
+  readonly #grants: WindowGrants
+  readonly #owner: WindowOwner
+  #uncreditedBytes = 0
+  #unreviewedBytes = 0
+  #burstBytes = 0
+  #burstStartMs = Number.NEGATIVE_INFINITY
 
-  constructor(clock: Clock, maxExcessBytes: number) {
-    this.#clock = clock
-    this.#maxExcessBytes = maxExcessBytes
+  constructor(grants: WindowGrants, owner: WindowOwner) {
+    this.#grants = grants
+    this.#owner = owner
+    this.sizeBytes = grants.canSpare(owner.maxBytes) ? owner.maxBytes : minConnectionBytes
+    this.isWide = grants.renew(this, this.sizeBytes)
   }
 
-  /** Records a change in a connection's excess. */
-  count(connection: WindowedConnection, bytes: number): void {
-    this.#excessBytes += bytes
-    const held = this.#suspended.get(connection)
-    if (held !== undefined) {
-      this.#suspended.set(connection, held + bytes)
-      this.#suspendedBytes += bytes
-    }
-    if (bytes < 0) this.#resumeSoon()
+  get isIdle(): boolean {
+    return this.#owner.nowMs() - this.#burstStartMs > 2 * burstMs
   }
 
-  /** Call after a read that leaves the connection with an excess. */
-  check(connection: WindowedConnection, excessBytes: number): void {
-    if (this.#excessBytes <= this.#maxExcessBytes || this.#narrowed.has(connection)) return
-    this.#narrowed.add(connection)
-    this.#suspended.set(connection, excessBytes)
-    this.#suspendedBytes += excessBytes
-    connection.setNarrow(true)
-    connection.setSuspended(true)
-    this.#resumeSoon()
-    this.#timer ??= this.#clock.schedule(checkIntervalMs, () => this.#review())
+  onData(bytes: number): void {
+    this.#uncreditedBytes += bytes
+    this.#unreviewedBytes += bytes
+    if (this.#unreviewedBytes >= narrowWindowBytes) this.#review()
+    if (this.#uncreditedBytes * 2 < this.sizeBytes) return
+    this.#owner.credit(this.#uncreditedBytes)
+    this.#uncreditedBytes = 0
   }
 
-  /** The client has acknowledged all settings. */
-  onSettled(connection: WindowedConnection): void {
-    if (this.#settling.delete(connection)) this.#resumeSoon()
-  }
-
-  /** Call after the connection's streams are closed. */
-  remove(connection: WindowedConnection): void {
-    this.#suspended.delete(connection)
-    this.#narrowed.delete(connection)
-    this.onSettled(connection)
-    if (this.#narrowed.size > 0) return
-    this.#timer?.cancel()
-    this.#timer = undefined
-  }
-
-  get #canResume(): boolean {
-    const expectedBytes = this.#settling.size * connectionWindowBytes
-    const activeBytes = this.#excessBytes - this.#suspendedBytes + expectedBytes
-    return this.#suspended.size > 0 && activeBytes <= this.#maxExcessBytes
-  }
-
-  /** Deferred, because resuming runs requests and the caller is in the middle of another. */
-  #resumeSoon(): void {
-    if (!this.#canResume) return
-    this.#resumeTimer ??= this.#clock.schedule(0, () => {
-      this.#resumeTimer = undefined
-      while (this.#canResume) this.#resumeOldest()
-    })
-  }
-
-  #resumeOldest(): void {
-    const [oldest] = this.#suspended
-    if (oldest === undefined) return
-    const [connection, bytes] = oldest
-    this.#suspended.delete(connection)
-    this.#suspendedBytes -= bytes
-    this.#settling.add(connection)
-    connection.setSuspended(false)
+  narrow(): void {
+    this.#grants.release(this)
+    this.#setWide(false)
   }
 
   #review(): void {
-    for (const connection of this.#narrowed) {
-      if (this.#suspended.has(connection) || connection.hasWaitingStreams) continue
-      this.#narrowed.delete(connection)
-      connection.setNarrow(false)
-    }
-    // Neither a client that never acknowledges nor a stream that is never read may block the others.
-    this.#settling.clear()
-    this.#resumeOldest()
-    this.#resumeSoon()
-    const isNeeded = this.#narrowed.size > 0
-    this.#timer = isNeeded ? this.#clock.schedule(checkIntervalMs, () => this.#review()) : undefined
+    const nowMs = this.#owner.nowMs()
+    const isNewBurst = nowMs - this.#burstStartMs > burstMs
+    if (isNewBurst) this.#burstStartMs = nowMs
+    this.#burstBytes = (isNewBurst ? 0 : this.#burstBytes) + this.#unreviewedBytes
+    this.#unreviewedBytes = 0
+    const before = this.sizeBytes
+    if (this.#burstBytes * 2 >= before) this.sizeBytes = Math.min(4 * before, this.#owner.maxBytes)
+    const addedBytes = this.sizeBytes - before
+    const asks = this.isWide
+      ? isNewBurst || addedBytes > 0
+      : isNewBurst && !this.#owner.hasWaitingStreams()
+    // The client must learn of narrower streams before it gets a larger window.
+    if (asks) this.#setWide(this.#grants.renew(this, this.sizeBytes))
+    if (addedBytes > 0) this.#owner.credit(addedBytes)
+  }
+
+  #setWide(isWide: boolean): void {
+    if (isWide === this.isWide) return
+    this.isWide = isWide
+    this.#owner.setWide(isWide)
   }
 }

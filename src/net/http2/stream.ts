@@ -20,8 +20,6 @@ export interface StreamListener {
   onReset(): void
   /** Called when response body bytes have moved to the connection's write buffer. */
   onSent(bytes: number): void
-  /** The server stops or resumes reading the connection. */
-  onSuspended?(isSuspended: boolean): void
 }
 
 /** A request and its response. Writes after the end or a reset are silently dropped. */

@@ -194,16 +194,6 @@ export class Http2Call implements CallTransport, StreamListener {
     this.#call?.onSent(bytes)
   }
 
-  /** Memory for a message that cannot arrive would lie idle, so leave the queue meanwhile. */
-  onSuspended(isSuspended: boolean): void {
-    if (this.#admittedBytes > 0 || this.#pendingReads === 0 || this.#reader?.hasMessage) return
-    if (!isSuspended) this.#resume()
-    else {
-      this.#body?.close()
-      this.#body = undefined
-    }
-  }
-
   get #bufferedBytes(): number {
     return this.#reader === undefined ? 0 : this.#reader.bufferedBytes
   }

@@ -6,8 +6,8 @@ import {
   Http2Connection,
   type Http2Stream,
   keepaliveSchedule,
-  ReceiveWindows,
   type RequestHeaders,
+  WindowGrants,
 } from '../http2/index.js'
 import { SocketPeer } from './call-context.js'
 import type { CallSink } from './call-transport.js'
@@ -32,8 +32,8 @@ export interface Http2Settings
   readonly hasMemoryBudget: boolean
   /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
   readonly minPingIntervalMs?: number
-  /** The limit of {@link ReceiveWindows}. By default, windows never narrow. */
-  readonly maxExcessBytes?: number
+  /** The capacity of {@link WindowGrants}. By default, windows never narrow. */
+  readonly wideWindowBytes?: number
 }
 
 export interface Http2ServerOptions extends Http2Settings {
@@ -60,7 +60,7 @@ export class Http2Server {
   readonly #options: Http2ServerOptions
   readonly #connections = new Set<Http2Connection>()
   readonly #flushScheduler = new FlushScheduler()
-  readonly #windows: ReceiveWindows
+  readonly #grants: WindowGrants
   readonly #callSettings: Http2CallSettings
   readonly #stopTicking: readonly (() => void)[]
 
@@ -70,7 +70,7 @@ export class Http2Server {
     this.#web = web
     this.#options = options
     const { maxReceiveBytes, clock, onInternalError } = options
-    this.#windows = new ReceiveWindows(clock, options.maxExcessBytes ?? Number.POSITIVE_INFINITY)
+    this.#grants = new WindowGrants(options.wideWindowBytes)
     const prefixBuffer = Buffer.alloc(messagePrefixBytes)
     this.#callSettings = { maxReceiveBytes, clock, onInternalError, prefixBuffer }
     const { keepaliveIntervalMs = 7_200_000, keepaliveTimeoutMs = 20_000 } = options
@@ -94,7 +94,7 @@ export class Http2Server {
         maxHeaderListBytes,
       },
       hasMemoryBudget: this.#options.hasMemoryBudget,
-      windows: this.#windows,
+      grants: this.#grants,
       flushScheduler: this.#flushScheduler,
       minPingIntervalMs: this.#options.minPingIntervalMs,
       nowMs: () => clock.nowMs(),

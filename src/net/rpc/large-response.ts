@@ -73,12 +73,17 @@ export class LargeResponse implements Evictable {
     // Segments share their buffers, so sending some of them frees nothing.
     this.#hold(sizeBytes)
     this.#evictLater()
-    this.send()
+    this.#send()
     if (this.#memory.large.waitingCount > 0) this.evict()
   }
 
+  onSent(bytes: number): void {
+    this.#held.progress.advance(bytes)
+    this.#send()
+  }
+
   /** Sends as many chunks as the transport has room for. */
-  send(): void {
+  #send(): void {
     if (this.#isBusy || this.#closed.aborted) return
     this.#isBusy = true
     for (let next = this.#segments.at(-1); next !== undefined; next = this.#segments.at(-1)) {
@@ -117,7 +122,6 @@ export class LargeResponse implements Evictable {
   #takeChunk(bytes: Buffer): Buffer {
     const end = this.#sink.splitsFields ? this.#offset + chunkBytes : bytes.length
     const chunk = bytes.subarray(this.#offset, end)
-    this.#held.progress.advance(chunk.length)
     this.#offset = end < bytes.length ? end : 0
     if (this.#offset === 0) {
       this.#segments.pop()
@@ -133,7 +137,7 @@ export class LargeResponse implements Evictable {
       if (this.#closed.aborted) return
       this.#isBusy = false
       // Sending comes first, so that every reload makes progress even if it is evicted at once.
-      this.send()
+      this.#send()
       if (this.#segments.at(-1) === segment) this.#hold(segment.sizeBytes)
     } catch (error) {
       if (!this.#closed.aborted) this.#sink.reset(error)

@@ -55,7 +55,7 @@ export class UnaryCall extends ServerCall {
 
   override onSent(bytes: number): void {
     super.onSent(bytes)
-    this.#large?.send()
+    this.#large?.onSent(bytes)
   }
 
   override onCancel(): void {

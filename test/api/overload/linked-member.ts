@@ -5,7 +5,6 @@ import { errorMapping, memberServices } from '../../../src/api/grpc/index.js'
 import { MemoryBudget } from '../../../src/base/budgets/memory-budget.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { Http2Host } from '../../../src/net/rpc/http2-host.js'
-import { maxExcessBytes } from '../../../src/net/rpc/requests/request-limits.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../sim/simulated-member.js'
 import { testLimits } from '../../support/member-store.js'
@@ -49,7 +48,7 @@ export async function linkedMember(availableBytes: number, sharesUser = false) {
     responseMemory: budget.responses,
     maxReceiveBytes: 2 * mebibyte,
     maxConcurrentStreams: 1000,
-    maxExcessBytes,
+    wideWindowBytes: budget.requests.capacity,
     clock,
     onInternalError: (error) => errors.push(error),
   })

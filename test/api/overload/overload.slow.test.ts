@@ -64,6 +64,8 @@ test.each(times(cases(8), (at) => at + 1))(
       event: await count(KvService.put, putOf('config', 1e6), receive(events, 1e6)),
       list: await count(KvService.range, rangeOf(data)),
     })
+    // As on etcd, a connection's window may have to grow first.
+    await work()
     const alone = await work()
     expect(alone).toEqual({ put: 1, get: 1, event: 1, list: 1 })
 
@@ -138,6 +140,7 @@ test.each([
   [1, 150, 1_000_000],
   [150, 1, 1_000_000],
   [40, 40, 100_000],
+  [2000, 1, 60_000],
 ])(
   '%i connections that each send %i puts of %i bytes only wait',
   async (connections, puts, size) => {
@@ -146,11 +149,33 @@ test.each([
     await member.links.pass(500)
     const body = putOf('key', size)
     const calls = clients.flatMap(({ call }) => times(puts, () => call(KvService.put, body)))
+    const small = () =>
+      Promise.all(clients.slice(-50).map(({ call }) => call(KvService.range, rangeOf(data))))
+    await member.links.pass(500)
+    expect(await member.links.roundTrips(small())).toBeLessThanOrEqual(2)
     const results = await member.links.complete(Promise.all(calls))
     expect(new Set(results.map(({ status }) => status))).toEqual(new Set(['0']))
-    await member.links.pass(1500)
-    for (const { session } of clients) {
-      expect(session.remoteSettings.initialWindowSize).toBeGreaterThan(2 * mebibyte)
-    }
+    await member.links.pass(2500)
+    await member.links.complete(clients[0].call(KvService.put, body))
+    expect(await member.links.roundTrips(clients[0].call(KvService.put, body))).toBe(1)
   },
 )
+
+test('each of 100 replicas puts 30 kB in one round trip', async () => {
+  await using member = await linkedMember(512 * mebibyte, true)
+  const clients = times(100, () => member.client())
+  await member.links.pass(500)
+  const calls = clients.map(({ call }) => call(KvService.put, putOf('key', 30_000)))
+  expect(await member.links.roundTrips(Promise.all(calls))).toBe(1)
+})
+
+test('watchers that replay more than the budget holds take turns', async () => {
+  await using member = await linkedMember(32 * mebibyte)
+  for (let at = 0; at < 400; at++) await member.put(`data/${at}`, 4000)
+  const replays = times(100, (at) => {
+    const request = watchOf({ ...data, startRevision: 2 + at })
+    return receive(member.client(1e6, 65_535).open(WatchService.watch, request), 1e6)
+  })
+  await member.links.complete(Promise.all(replays))
+  expect(member.resets).toEqual([])
+})

@@ -27,7 +27,7 @@ export class WaitingEvents {
 
 /**
  * Encodes a watch stream's responses only when there is memory for them, because one event may go
- * to thousands of streams whose transports each copy it. The stream is paused meanwhile.
+ * to thousands of streams. The stream is paused meanwhile.
  */
 export class BudgetedWatchSink implements ResponseSink<WatchResponse> {
   readonly #sink: ResponseSink<WatchResponse>
@@ -56,7 +56,7 @@ export class BudgetedWatchSink implements ResponseSink<WatchResponse> {
 
   send(response: WatchResponse): boolean {
     const isFirst = this.#waiting.length === 0
-    if (isFirst && (!this.#memory.isScarce || sizeOf(response) <= freeBytes)) {
+    if (isFirst && (this.#hasRoom || sizeOf(response) <= freeBytes)) {
       this.#isFull = !this.#sink.send(response)
       return !this.#isFull
     }
@@ -70,6 +70,12 @@ export class BudgetedWatchSink implements ResponseSink<WatchResponse> {
     this.#drainListener = listener
   }
 
+  get #hasRoom(): boolean {
+    const { events } = this.#memory
+    if (!this.#context.sendsWithoutCopy) return !this.#memory.isScarce
+    return events.waitingCount === 0 && events.used < events.capacity / 2
+  }
+
   #reset(): void {
     const { signal, peer, caller } = this.#context
     if (signal.aborted) return
@@ -78,7 +84,8 @@ export class BudgetedWatchSink implements ResponseSink<WatchResponse> {
   }
 
   async #sendWaiting(): Promise<void> {
-    const reservation = new Reservation(this.#memory, callOptions(this.#context))
+    const pool = this.#context.sendsWithoutCopy ? this.#memory.events : undefined
+    const reservation = new Reservation(this.#memory, callOptions(this.#context), pool)
     try {
       for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
         const waiting = reservation.reserve(Math.min(sizeOf(next), this.#memory.maxResponseBytes))

@@ -28,8 +28,7 @@ export function watchRoutes(store: Store): Route[] {
   }
   return [
     stream(method, (requests, sink, context) => {
-      // Without a copy, waiting events would take as much memory as sent ones.
-      const memory = context.sendsWithoutCopy ? undefined : context.responseMemory
+      const { responseMemory: memory } = context
       const budgeted = memory ? new BudgetedWatchSink(sink, context, memory, events) : sink
       return watch(store, requests, budgeted, context).catch(throwAsWatch)
     }),
@@ -51,9 +50,10 @@ async function watch(
   try {
     for await (const request of requests) {
       serve(watches, request)
+      if (++served % requestsPerTurn !== 0) continue
       // Create and cancel responses ignore backpressure, so pause reading requests instead.
       await paced.ready()
-      if (++served % requestsPerTurn === 0) await nextTurn()
+      await nextTurn()
     }
     await aborted(context.signal)
   } finally {

@@ -12,9 +12,6 @@ export interface Sender extends Pick<CallContext, 'metadata' | 'peer'> {
 /** Requests up to this size skip all limits: they cost little more than their stream or connection. */
 export const smallRequestBytes = 4 * 1024
 
-/** HTTP/2 windows narrow once the requests that wait for memory hold this much. */
-export const maxExcessBytes = 8 * 1024 * 1024
-
 /**
  * Per-method limits that a transport checks before buffering, decompressing or decoding a request.
  */
