@@ -44,6 +44,9 @@ export interface ConnectionOptions {
 /** The largest connection window, unless a stream's is larger. */
 const connectionWindowBytes = 4 * 1024 * 1024
 
+/** Narrows a connection well before its limit on unconsumed requests would reset a stream. */
+const maxExcessBytes = 16 * 1024 * 1024
+
 const pingPayload = Buffer.alloc(8)
 
 /** The server side of an HTTP/2 connection (RFC 9113). Owns the socket. */
@@ -190,7 +193,8 @@ export class Http2Connection {
       this.#fail(thrown)
       return
     }
-    if (this.#streams.excessBytes > 0 && this.#grants.isShort) this.#window.narrow()
+    if (this.#streams.excessBytes > (this.#grants.isShort ? 0 : maxExcessBytes))
+      this.#window.narrow()
     // Stop reading from a client that is not reading responses, or they would pile up.
     if (this.#writeBuffer.isCongested) this.#socket.pause()
   }

@@ -83,7 +83,14 @@ test.each(times(cases(8), (at) => at + 1))(
     })
     for (const pauseMs of [200, 1000, 8000]) {
       await links.pass(pauseMs)
-      expect(await work(), `beside ${others.length} others`).toEqual(alone)
+      const beside = await work()
+      // The smallest budget cannot keep every window wide, so an upload may have to ask for one.
+      const upload = availableBytes === 128 * mebibyte ? expect.toBeOneOf([1, 2]) : 1
+      expect(beside, `beside ${others.length} others`).toEqual({
+        ...alone,
+        put: upload,
+        event: upload,
+      })
     }
     expect(member.resets).toEqual([])
     expect(peakBytes).toBeLessThanOrEqual(budget.capacity)
@@ -137,14 +144,15 @@ test('opening 4,000 watches takes one round trip', async () => {
 })
 
 test.each([
-  [1, 150, 1_000_000],
-  [150, 1, 1_000_000],
-  [40, 40, 100_000],
-  [2000, 1, 60_000],
+  [1, 150, 1_000_000, 128],
+  [1, 250, 1_000_000, 4096],
+  [150, 1, 1_000_000, 128],
+  [40, 40, 100_000, 128],
+  [2000, 1, 60_000, 128],
 ])(
-  '%i connections that each send %i puts of %i bytes only wait',
-  async (connections, puts, size) => {
-    await using member = await linkedMember(128 * mebibyte)
+  '%i connections that each send %i puts of %i bytes only wait, with %i MiB',
+  async (connections, puts, size, mebibytes) => {
+    await using member = await linkedMember(mebibytes * mebibyte)
     const clients = times(connections, () => member.client())
     await member.links.pass(500)
     const body = putOf('key', size)
@@ -152,7 +160,8 @@ test.each([
     const small = () =>
       Promise.all(clients.slice(-50).map(({ call }) => call(KvService.range, rangeOf(data))))
     await member.links.pass(500)
-    expect(await member.links.roundTrips(small())).toBeLessThanOrEqual(2)
+    // The client first sends a frame of each of its puts, which can fill the connection window.
+    expect(await member.links.roundTrips(small())).toBeLessThanOrEqual(3)
     const results = await member.links.complete(Promise.all(calls))
     expect(new Set(results.map(({ status }) => status))).toEqual(new Set(['0']))
     await member.links.pass(2500)
