@@ -154,14 +154,18 @@ test.each([
   async (connections, puts, size, mebibytes) => {
     await using member = await linkedMember(mebibytes * mebibyte)
     const clients = times(connections, () => member.client())
+    // Like keep-alive streams, these are older than the puts. Node 24's client sends older streams first.
+    const watches = clients
+      .slice(-50)
+      .map(({ open }) => open(WatchService.watch, watchOf(data)).resume())
     await member.links.pass(500)
     const body = putOf('key', size)
     const calls = clients.flatMap(({ call }) => times(puts, () => call(KvService.put, body)))
-    const small = () =>
-      Promise.all(clients.slice(-50).map(({ call }) => call(KvService.range, rangeOf(data))))
     await member.links.pass(500)
-    // The client first sends a frame of each of its puts, which can fill the connection window.
-    expect(await member.links.roundTrips(small())).toBeLessThanOrEqual(3)
+    for (const watch of watches) watch.write(watchOf(data))
+    const created = Promise.all(watches.map((watch) => receive(watch, 1)))
+    // Node 20's client first sends a frame of each put, which can fill the connection window.
+    expect(await member.links.roundTrips(created)).toBeLessThanOrEqual(3)
     const results = await member.links.complete(Promise.all(calls))
     expect(new Set(results.map(({ status }) => status))).toEqual(new Set(['0']))
     await member.links.pass(2500)

@@ -50,7 +50,7 @@ test.each(hostKinds)('unread responses count until they are read or dropped (%s)
   const spy = vi.spyOn(UnsentResponses.prototype, 'set')
   onTestFinished(() => spy.mockRestore())
   const backlogs = () => [...new Set(spy.mock.contexts as UnsentResponses[])]
-  const usedBytes = () => backlogs().reduce((sum, { bytes }) => sum + bytes, 0)
+  const usedBytes = () => backlogs().reduce((sum, { unsentBytes }) => sum + unsentBytes, 0)
   const poll = <T>(look: () => T) => expect.poll(look, { interval: 2 })
 
   for (const [name, open] of Object.entries(transports)) {
