@@ -1,4 +1,4 @@
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
@@ -91,6 +91,9 @@ test("yarn 4 runs the command and the library with Plug'n'Play", async () => {
   const registry = (await project.run('npm', '--silent', 'config', 'get', 'registry')).trim()
   const settings = `npmRegistryServer: "${registry}"\nenableTelemetry: false\n`
   writeFileSync(join(project.path, '.yarnrc.yml'), settings)
+  // ajv-formats runs with our ajv, but yarn also resolves the newest one for it, which may not install.
+  const { ajv } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8')).dependencies
+  await project.run('npm', 'pkg', 'set', `resolutions.ajv=${ajv}`)
   await project.run('node', yarn4, 'add', `metastore-server@${inject('tarball')}`)
   expect(await project.run('node', yarn4, 'metastore', '--version')).toContain('etcd Version')
   project.add('programs')
