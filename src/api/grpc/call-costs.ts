@@ -18,9 +18,14 @@ export interface CallCostsOptions {
   readonly slowCallMs: number
   /** Slow-request threshold for the apply or read stage. */
   readonly slowApplyMs: number
+  readonly hasLeader: () => boolean
   /** Undefined if tracing is disabled. */
   readonly tracing: Tracing | undefined
 }
+
+const loadHint = 'run "metastore top" to see which clients cause the load'
+const quorumHint =
+  'this member has no leader, so it may not reach a quorum; run "metastore status" to see which members are down'
 
 /**
  * Measures unary requests. Slow ones are logged without keys or values, at most once per method
@@ -52,7 +57,9 @@ export function callCosts(options: CallCostsOptions): Interceptor {
         const cost = { path, context, status, startedMs, endedMs, stages, keys }
         tracing?.record(cost)
         const isSlow = durationMs > slowCallMs || workMsOf(stages) > slowApplyMs
-        if (mayBeSlow && isSlow) warnings.warn('slow request', fieldsOf(cost))
+        if (!mayBeSlow || !isSlow) return
+        const hint = options.hasLeader() ? loadHint : quorumHint
+        warnings.warn('slow request', { ...fieldsOf(cost), hint })
       },
     }
   }
@@ -90,7 +97,6 @@ function fieldsOf({ path, context, status, startedMs, endedMs, stages, keys }: C
     keys,
     requestBytes: context.receivedBytes,
     responseBytes: context.sentBytes,
-    hint: 'run "metastore top" to see which clients cause the load',
   }
 }
 

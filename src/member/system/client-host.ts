@@ -145,6 +145,7 @@ async function servicesOf(options: ClientListenerOptions, logger: Logger): Promi
         clock: systemClock,
         logger,
         tracing,
+        hasLeader: () => store.getRaftStatus().leaderId !== 0n,
         slowCallMs: configuration.slowCallMs,
         slowApplyMs: configuration.slowApplyMs,
       }),

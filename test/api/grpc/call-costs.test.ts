@@ -34,7 +34,11 @@ interface MeasuredMember extends AsyncDisposable {
   readonly lines: readonly Line[]
 }
 
-async function serve(slowCallMs: number, slowApplyMs: number): Promise<MeasuredMember> {
+async function serve(
+  slowCallMs: number,
+  slowApplyMs: number,
+  hasLeader = true,
+): Promise<MeasuredMember> {
   const store = await openMemberStore({ onBackgroundError: () => {} })
   const lines: Line[] = []
   const clock = systemClock
@@ -52,7 +56,7 @@ async function serve(slowCallMs: number, slowApplyMs: number): Promise<MeasuredM
     {
       routes,
       interceptors: [
-        callCosts({ clock, logger, slowCallMs, slowApplyMs, tracing }),
+        callCosts({ clock, logger, slowCallMs, slowApplyMs, tracing, hasLeader: () => hasLeader }),
         ...interceptors,
       ],
       errorToStatus: errorMapping(silentLogger),
@@ -150,3 +154,15 @@ describe('OpenTelemetry tracing', () => {
     expect(await loadTracing(systemClock)).toBeUndefined()
   })
 })
+
+test.each([
+  [true, 'cause the load'],
+  [false, 'quorum'],
+])(
+  'the hint for a slow request depends on whether there is a leader (%s)',
+  async (hasLeader, hint) => {
+    await using member = await serve(0, 0, hasLeader)
+    await member.client.call(KvService.put, PutRequest.create({ key: bytes('k') }))
+    expect(JSON.stringify(member.lines)).toContain(hint)
+  },
+)
