@@ -35,6 +35,8 @@ export async function openData(given: Startup, discardsData: boolean): Promise<O
   const tls = await openTls(startup)
   const { bootstrap, members } = await joinIfNew(startup, found, tls, discardsData)
   const { identity, hasData } = bootstrap
+  const isForced = hasData && configuration.forceNewCluster
+  if (!isForced) await bootstrap.requireNoRecordedLoss()
   const work = new WorkCounts()
   const identified = { ...startup, identity, members, hasData, tls, work }
   let directory: DataDirectory | undefined
@@ -61,11 +63,14 @@ export async function openData(given: Startup, discardsData: boolean): Promise<O
   cleanup.defer(() => peers.close())
   if (bootstrap.mustAskPeers) {
     const others = members.filter(({ id }) => id !== identity.memberId)
-    bootstrap.requireFirstStart(await peers.bootstrapCheck.findConflict(others, signal))
-    // A peer may have reported that this member was removed.
+    const conflict = await peers.bootstrapCheck.findConflict(others, signal)
+    bootstrap.requireAnswer(conflict)
+    if (conflict !== undefined) rejections.onReplaced(conflict.peerId)
+    // A peer may also have reported that this member was removed.
     if (fatalErrors.first !== undefined) throw fatalErrors.first
     directory = await bootstrap.openDirectory(logger)
   }
+  await bootstrap.forgetLoss(isForced)
   await warnOfCopies(bootstrap, logger)
   const location = disk.logStorage ?? directory?.storage
   const space = await openSpace(startup)

@@ -1,3 +1,4 @@
+import { hasCode } from '../base/errors/errors.js'
 import type { Bootstrap } from './bootstrap/bootstrap.js'
 import type { PeerHostOptions } from './peer-host.js'
 import { removedError } from './self-replacement.js'
@@ -11,10 +12,12 @@ export class PeerRejections
   readonly #bootstrap: Bootstrap
   #hasPeers: (() => boolean) | undefined
   #earlyRemoval: Error | undefined
+  #recording: Promise<void> | undefined
 
   constructor(startup: Startup, bootstrap: Bootstrap) {
     this.#startup = startup
     this.#bootstrap = bootstrap
+    startup.cleanup.defer(async () => this.#recording)
   }
 
   readonly onRemoved = (isEmpty: boolean): void => {
@@ -39,7 +42,15 @@ export class PeerRejections
   }
 
   #report(error: Error): void {
-    const { configuration, fatalErrors } = this.#startup
-    if (!(this.#bootstrap.hasData && configuration.forceNewCluster)) fatalErrors.report(error)
+    const { configuration, environment, fatalErrors } = this.#startup
+    if (this.#bootstrap.hasData && configuration.forceNewCluster) return
+    if (hasCode(error, 'data-lost')) {
+      this.#recording ??= this.#bootstrap.lossMarker?.write().catch((cause: unknown) => {
+        environment.logger.warn('failed to record that this member has lost its data', {
+          error: cause,
+        })
+      })
+    }
+    fatalErrors.report(error)
   }
 }

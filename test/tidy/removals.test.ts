@@ -45,6 +45,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 remove, 1 replaceFile',
     'the folder that a finished restore has emptied, and the record of a new directory',
   ],
+  'member/data-directory/loss-marker.ts': ['1 remove', 'an empty marker'],
   'member/data-directory/min-version.ts': ['1 replaceFile', 'a version marker'],
   'member/data-directory/restore-target.ts': [
     '5 remove, 1 rename',

@@ -14,6 +14,7 @@ import {
   isSameMember,
   type MemberIdentity,
 } from '../data-directory/data-directory.js'
+import { LossMarker, removeLossMarkers } from '../data-directory/loss-marker.js'
 import type { MemberDisk } from '../environment.js'
 import type { BootstrapConflict } from './bootstrap-check.js'
 
@@ -85,18 +86,41 @@ export class Bootstrap {
     return this.#options
   }
 
-  /**
-   * @throws MetastoreError `data-lost` if a peer reports that this member has run before,
-   * `data-directory-unusable` if that cannot be ruled out
-   */
-  requireFirstStart(conflict: BootstrapConflict | undefined): void {
-    if (conflict === undefined) return
+  /** Undefined for a member without a data directory. */
+  get lossMarker(): LossMarker | undefined {
+    const options = this.#options
+    return (
+      options &&
+      new LossMarker(options.disk.fileSystem, options.dataDirectory, this.identity.memberId)
+    )
+  }
+
+  /** @throws MetastoreError `data-lost` if an earlier start has learned that */
+  async requireNoRecordedLoss(): Promise<void> {
+    const marker = this.lossMarker
+    if (!(await marker?.exists())) return
+    const problem =
+      `member ${toHexId(this.identity.memberId)} has already been bootstrapped and has lost its data, as a peer reported earlier; ` +
+      'start it with --replace and its name to rejoin as a new member, or restore a backup; ' +
+      `to create a new, empty cluster instead, delete ${marker?.path}`
+    throw this.#error('data-lost', problem)
+  }
+
+  /** Removes the markers of earlier members. Its own may just have been written, and stays unless forced. */
+  async forgetLoss(isForced: boolean): Promise<void> {
+    const options = this.#options
+    const kept = isForced ? undefined : this.lossMarker
+    if (options) await removeLossMarkers(options.disk.fileSystem, options.dataDirectory, kept)
+  }
+
+  /** @throws MetastoreError `data-directory-unusable` if a peer could not tell whether this member has run before */
+  requireAnswer(conflict: BootstrapConflict | undefined): void {
+    if (conflict === undefined || conflict.response === 'remembers') return
     const member = `member ${toHexId(this.identity.memberId)}`
     const peer = `member ${toHexId(conflict.peerId)}`
     if (conflict.response === 'incompatible') {
       throw this.#error('data-directory-unusable', `${peer}: ${incompatiblePeer}`)
     }
-    if (conflict.response === 'remembers') throw this.replacedError(conflict.peerId)
     const problem = `timed out asking ${peer} whether ${member} has already been bootstrapped; try again`
     throw this.#error('data-directory-unusable', problem)
   }

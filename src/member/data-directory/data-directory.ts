@@ -13,6 +13,7 @@ import type { DiskLock, MemberDisk } from '../environment.js'
 import { DataCopies, isSetAsideMarker } from './data-copies.js'
 import { belongsToEtcd, importRecordName, isCreatedByImport } from './etcd-files.js'
 import { hexId, newerRecordProblem, parseJson } from './json-record.js'
+import { isLossMarker } from './loss-marker.js'
 import { MinVersion } from './min-version.js'
 import { buildingFolder } from './restored-files.js'
 import { rejectNewerData } from './version-check.js'
@@ -354,7 +355,8 @@ async function requireNoForeignFiles(
   }
   const isImported = entries.includes(importRecordName)
   for (const entry of entries) {
-    if (namesInNewDirectory.includes(entry) || entry === spec.logEntry) continue
+    if (namesInNewDirectory.includes(entry) || entry === spec.logEntry || isLossMarker(entry))
+      continue
     if (isImported && !isCreatedByImport(entry)) continue
     const isFolder = spec.folders.includes(entry)
     if (!isFolder || (await spec.disk.fileSystem.list(join(spec.path, entry))).length > 0) {

@@ -12,6 +12,7 @@ import {
   recordFileName,
   withReason,
 } from './data-directory.js'
+import { removeLossMarkers } from './loss-marker.js'
 import { buildingFolder, isCreatedByRestore, isCreatedByStart } from './restored-files.js'
 
 /** In the data directory's building folder. */
@@ -124,6 +125,7 @@ export class RestoreTarget {
       configured: { identity, source: undefined },
     })
     await fill(directory).finally(() => directory.close())
+    await removeLossMarkers(this.#files, dataDirectory)
     for (const folder of this.#folders) {
       const names = (await this.#builtNames(folder)).filter((name) => name !== recordFileName)
       invariant(names.every(isCreatedByRestore), 'restored-files.ts lists all restored files')

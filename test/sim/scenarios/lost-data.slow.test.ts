@@ -20,12 +20,12 @@ describe.each(engineFlags)('a member with %s that has lost its data', (engine) =
     const rejection = new RegExp(
       `${dataDirectory}: member ${lostId} has already been bootstrapped, according to member (${otherIds.join('|')});`,
     )
-    for (let round = 0; round < 2; round++) {
-      const start = () => expect(cluster.start(lost)).rejects.toThrow(rejection)
+    for (const expected of [rejection, /already been bootstrapped .* reported earlier/]) {
+      const start = () => expect(cluster.start(lost)).rejects.toThrow(expected)
       expect(await durationMs(cluster, start)).toBeLessThan(5000)
       const { disk } = cluster.machine(lost)
       disk.handTo(cluster.clock)
-      expect(await cluster.complete(disk.exists(dataDirectory))).toBe(false)
+      expect(await cluster.complete(disk.list(dataDirectory))).toEqual([`data-lost-${lostId}`])
     }
     await cluster.converged()
     expect(await read(cluster, one, 'key')).toBe('value')

@@ -183,3 +183,33 @@ test('a corrupt record of the directories is reported by name', async () => {
   stored.corrupt(at, 0)
   await expect(cluster.start('a')).rejects.toThrow(`${file} is corrupt`)
 })
+
+test.each([
+  ['at their start', false],
+  ['after their start', true],
+])(
+  'members that learn of their loss %s form no cluster once the survivor stops',
+  async (_, isLate) => {
+    const cluster = await SimulatedCluster.start({ flags: [impatient] })
+    await put(cluster, 'a', 'key', 'value')
+    for (const name of ['b', 'c']) cluster.wipeDisk(name)
+    for (const name of ['b', 'c']) {
+      if (isLate) {
+        cluster.partition(name)
+        await cluster.start(name)
+        cluster.heal()
+      } else cluster.launch(name)
+      expect(await cluster.exited(name)).toMatchObject({ code: 'data-lost' })
+      cluster.machine(name).disk.losePower()
+    }
+    await cluster.stop('a')
+    for (const name of ['b', 'c']) cluster.launch(name)
+    for (const name of ['b', 'c']) {
+      const { message } = await cluster.exited(name)
+      cluster.machine(name).disk.erase(/empty cluster instead, delete (.*)/.exec(message)[1])
+    }
+    for (const name of ['b', 'c']) cluster.launch(name)
+    await cluster.converged()
+    expect(await read(cluster, 'b', 'key')).toBeUndefined()
+  },
+)
