@@ -159,8 +159,9 @@ export interface Cluster {
    */
   addMember(request: Partial<MemberAddRequest>, options?: CallOptions): Promise<MemberAddResponse>
   /**
-   * Removes a member permanently. The member shuts down.
-   * @throws MetastoreError `member-not-found`, `too-few-started-members`, `unhealthy-cluster`
+   * Removes a member permanently. If it is running, its partitions move first, and it shuts down.
+   * @throws MetastoreError `member-not-found`, `too-few-started-members`, `unhealthy-cluster`,
+   * `broker-in-use`
    */
   removeMember(
     request: Partial<MemberRemoveRequest>,

@@ -67,6 +67,9 @@ export interface ClusterServiceParts
   readonly onHealed: (learner: MemberInfo, replaced: MemberInfo | undefined) => void
 }
 
+/** Moves data off a running member. Throws to reject the member's removal. */
+type Drain = (id: bigint, signal: CancelSignal) => Promise<void>
+
 /** One log entry: the Raft configuration change and the matching member record updates. */
 interface PlannedChange {
   readonly raft: readonly MemberChange[]
@@ -87,6 +90,7 @@ export class ClusterService implements Cluster {
   readonly #heardMs = new Map<bigint, number>()
   /** Settles when all changes requested so far have been processed. */
   #lastChange: Promise<unknown> = Promise.resolve()
+  #drain: Drain | undefined
 
   constructor(parts: ClusterServiceParts) {
     this.members = parts.members
@@ -105,6 +109,16 @@ export class ClusterService implements Cluster {
   close(): void {
     this.#release()
     this.#timer?.cancel()
+  }
+
+  /** Sets what the leader does before it removes a running member. Other changes wait for it. */
+  beforeRemoval(drain: Drain): void {
+    this.#drain = drain
+  }
+
+  /** On the leader, the members in contact with it, including itself. */
+  activeMembers(): ReadonlySet<bigint> {
+    return this.#condition().active
   }
 
   async addMember(
@@ -236,12 +250,20 @@ export class ClusterService implements Cluster {
     await node.readIndex({ signal })
     const { term, nodeId } = node.status()
     await this.#waitForFollowers(signal)
-    const now = node.status()
-    if (now.state !== 'leader' || now.term !== term) throw new MetastoreError('not-leader')
-    const planned = this.#plan(request)
+    const plan = () => {
+      const now = node.status()
+      if (now.state !== 'leader' || now.term !== term) throw new MetastoreError('not-leader')
+      return this.#plan(request)
+    }
+    const planned = plan()
     if (planned === undefined) return
     if (planned.raft.some(({ kind, id }) => kind === 'remove' && id === nodeId)) {
       await this.#handOver(signal)
+    }
+    if (request.remove !== undefined && this.activeMembers().has(request.remove.id)) {
+      await this.#drain?.(request.remove.id, signal)
+      // Another member may have failed meanwhile.
+      plan()
     }
     if (request.add !== undefined) await this.#parts.openToPeers()
     const options = { signal, onlyInTerm: term }

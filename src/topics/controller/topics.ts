@@ -28,6 +28,7 @@ import { Brokers } from './metadata/brokers.js'
 import { type BackupDatabase, startMetadataBackup } from './metadata/metadata-backup.js'
 import { startHealer } from './placement/healer.js'
 import { replicaCapacity } from './placement/replica-capacity.js'
+import { Resizer } from './placement/resizer.js'
 import { describeQuorum } from './quorum.js'
 import { AppendOrder, type OrderOptions } from './routing/append-order.js'
 import { PartitionCalls } from './routing/partition-calls.js'
@@ -58,6 +59,7 @@ interface Work {
   readonly broker: LocalBroker
   readonly backup: BackgroundTask | undefined
   readonly healer: BackgroundTask
+  readonly resizer: Resizer
   readonly changes: TopicChanges
   readonly partitions: PartitionCalls
 }
@@ -88,6 +90,9 @@ export class Topics {
     this.#appendOrder = new AppendOrder(clock)
     this.brokers = new Brokers(store)
     this.catalog = new Catalog(store)
+    store.cluster.beforeRemoval(async (id, signal) => {
+      if (store.isPrefixReserved) await (await this.#begin()).resizer.drain(id, signal)
+    })
     store.onTopics(() => this.#beginSoon())
     if (store.isPrefixReserved) this.#beginSoon()
   }
@@ -178,6 +183,7 @@ export class Topics {
     this.#isClosed = true
     const work = await this.#work?.catch(() => undefined)
     await work?.healer.close()
+    await work?.resizer.close()
     await work?.backup?.close()
     await work?.broker.close()
   }
@@ -235,6 +241,7 @@ export class Topics {
     counts.isStorageFailing = false
     counts.unhealthy = () => broker.health.summary().totals
     const { catalog, brokers } = this
+    const { metadata, health } = broker
     const refresh = async (name: string, options: CallOptions): Promise<void> => {
       const found = await catalog.find({ name, topicId: 0 }, true, options)
       const revision = found?.stored.modRevision ?? 0
@@ -244,6 +251,7 @@ export class Topics {
       broker,
       backup: open && startMetadataBackup({ store, clock, counts, onError, open }),
       healer: startHealer({ store, clock, capacity, onError, brokers, metadata: broker.metadata }),
+      resizer: new Resizer({ store, clock, capacity, onError, brokers, metadata, health }),
       changes: new TopicChanges({ store, clock, counts, capacity, broker, brokers, catalog }),
       partitions: new PartitionCalls({ broker, clock, refresh, memory: store.budget.responses }),
     }

@@ -121,6 +121,12 @@ export class HealthMonitor {
     return this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition)).some(isLost)
   }
 
+  /** Whether the broker is reachable and has not reported its replica as impaired. */
+  seemsIntact(topic: TopicMetadata, partition: number, broker: bigint): boolean {
+    const impaired = this.#impaired(groupIdOf(topic.id, partition), [broker])
+    return this.#options.reaches(broker) && impaired.length === 0
+  }
+
   /** Asks the partition's brokers now. Those that do not respond are left out. */
   async lostReplicas(
     topic: TopicMetadata,
@@ -138,6 +144,7 @@ export class HealthMonitor {
   /** Polls these brokers without waiting for the next round. */
   async refresh(brokers: readonly bigint[], signal: CancelSignal | undefined): Promise<void> {
     await Promise.all(brokers.map((id) => this.#poll(id, signal)))
+    this.#refreshLocal()
   }
 
   /** Idempotent. */
