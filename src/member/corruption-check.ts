@@ -58,11 +58,19 @@ interface Verdict {
   readonly isSettled: boolean
 }
 
-/** Identifies corrupt members, assuming that the majority hash is correct. */
-export function judge(hashes: ReadonlyMap<bigint, Comparable>): Verdict {
+/**
+ * Identifies corrupt members, assuming that the majority hash is correct. A learner counts only if
+ * it has a comparable hash, so that one that is down does not raise the majority.
+ */
+export function judge(
+  hashes: ReadonlyMap<bigint, Comparable>,
+  learnerIds: readonly bigint[] = [],
+): Verdict {
   const known = [...hashes].filter(([, hash]) => hash !== undefined && hash !== incomparable)
   const count = (wanted: Comparable) => known.filter(([, hash]) => hash === wanted).length
-  const right = known.find(([, hash]) => hash !== damaged && count(hash) * 2 > hashes.size)
+  const absent = learnerIds.filter((id) => hashes.has(id) && known.every(([each]) => each !== id))
+  const counted = hashes.size - absent.length
+  const right = known.find(([, hash]) => hash !== damaged && count(hash) * 2 > counted)
   const differ = new Set(known.map(([, hash]) => hash)).size > 1
   const isSettled = !differ && ![...hashes.values()].includes(undefined)
   if (right === undefined) {
@@ -103,7 +111,7 @@ export class CorruptionCheck {
    */
   async checkThisMember(signal?: CancelSignal): Promise<void> {
     const { memberId } = this.#options
-    const { corrupt } = judge(await this.#hashes(0, signal))
+    const { corrupt } = await this.#judge(await this.#hashes(0, signal))
     if (corrupt.includes(memberId)) throw corruptError(memberId)
   }
 
@@ -158,7 +166,7 @@ export class CorruptionCheck {
       if (hasCode(error, 'data-corrupt')) await store.stopCorruptMember(memberId)
       throw error
     })
-    const verdict = judge(hashes)
+    const verdict = await this.#judge(hashes)
     if (verdict.corrupt.length > 0 || verdict.isUndecided) {
       const members = [...hashes].map(([id, hash]) => `${toHexId(id)}: ${hash}`)
       logger.error('data hash mismatch between members', { members })
@@ -168,6 +176,12 @@ export class CorruptionCheck {
       await store.alarm({ action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT })
     }
     return verdict
+  }
+
+  async #judge(hashes: ReadonlyMap<bigint, Comparable>): Promise<Verdict> {
+    const members = await this.#options.store.members()
+    const learnerIds = members.filter(({ isLearner }) => isLearner).map(({ id }) => id)
+    return judge(hashes, learnerIds)
   }
 
   /** Returns the hashes of all members at a revision, or at the current one for 0. */

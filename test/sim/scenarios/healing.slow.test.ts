@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { AlarmType } from '../../../src/wire/index.js'
-import { SimulatedCluster } from '../simulated-cluster.js'
+import { peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
 import { expectEqualData, leaderFirst, put, read, replaced } from './requests.js'
 
 const wanted = 'the value that all have'
@@ -43,6 +43,16 @@ test('a member with diverged data is detected at startup, reported and stopped, 
   expect(await membersInAlarm(cluster, leader)).toEqual([stoppedId])
   await put(cluster, leader, 'key', 'later')
   await expect(cluster.start(stopped)).rejects.toThrow(differs)
+})
+
+test('a learner that is down does not keep a diverged member from being replaced', async () => {
+  const { cluster, leader, stopped, stoppedId } = await startWithStopped(['--auto-replace'])
+  const standby = { peerUrls: [peerUrlOf('standby')], isLearner: true }
+  await cluster.complete(cluster.store(leader).cluster.addMember(standby))
+  changeStoredValue(cluster, stopped)
+  await cluster.start(stopped)
+  await replaced(cluster, stopped, stoppedId)
+  expect(await read(cluster, stopped, 'key')).toBe(wanted)
 })
 
 test.each([
