@@ -147,7 +147,8 @@ async function joinIfNew(
   const oldData = hasData ? bootstrap.directoryOptions : undefined
   // Joining removes the old member, so this comes first. The data moves only once it has succeeded.
   if (oldData !== undefined) await DataDirectory.copies(oldData).requireRoom()
-  const found = await findCluster(configuration, { clock, network, tls, signal })
+  const formerId = hasData ? identity.memberId : undefined
+  const found = await findCluster(configuration, { clock, network, tls, signal, formerId })
   if (oldData !== undefined) {
     logger.warn("moved the member's data aside", await DataDirectory.setAside(oldData))
   }

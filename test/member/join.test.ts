@@ -20,6 +20,7 @@ test("a member cannot join with another member's name, but can spell its URL dif
     firstUrl,
   )
   const added = await first.member.store.cluster.addMember({ peerUrls: [ownUrl], isLearner: true })
+  let formerId: bigint | undefined
   const joinAs = (name: string, ...flags: readonly string[]) => {
     const words = [
       '--name',
@@ -36,7 +37,7 @@ test("a member cannot join with another member's name, but can spell its URL dif
     ]
     const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
     if (invocation.kind !== 'serve') throw new Error('nothing to serve')
-    const options = { ...system, tls: () => ({}), signal: undefined, timeoutMs: 0 }
+    const options = { ...system, tls: () => ({}), signal: undefined, formerId, timeoutMs: 0 }
     return findCluster(invocation.configuration, options)
   }
   await expect(joinAs('a')).rejects.toThrow('is already named "a"')
@@ -44,6 +45,10 @@ test("a member cannot join with another member's name, but can spell its URL dif
   expect((await joinAs('b')).identity.memberId).toBe(added.member?.id)
   const byName = `first=${firstUrl},b=${ownUrl.replace('127.0.0.1', 'localhost')}`
   expect((await joinAs('b', '--initial-cluster', byName)).identity.memberId).toBe(added.member?.id)
+  expect((await joinAs('b', '--replace', 'b')).identity.memberId).toBe(added.member?.id)
+  // A member that discards its data may have voted, so it must not get the same ID again.
+  formerId = added.member?.id
+  await expect(joinAs('b', '--replace', 'b')).rejects.toThrow('no member is named "b"')
 })
 
 test('a join outlasts its deadline while the timeout is still backing off', async () => {

@@ -20,6 +20,8 @@ export interface FindClusterOptions {
   readonly network: Pick<MemberNetwork, 'describeCluster' | 'lookUp'>
   readonly tls: () => ConnectionOptions
   readonly signal: AbortSignal | undefined
+  /** The ID under which this member stored the data that it is discarding. */
+  readonly formerId?: bigint | undefined
   /** Default: two request timeouts plus the time for which the replaced member must be unreachable. */
   readonly timeoutMs?: number
 }
@@ -34,9 +36,9 @@ const retryIntervalMs = 200
  */
 export async function findCluster(
   configuration: MemberConfiguration,
-  { clock, network, tls, signal, timeoutMs }: FindClusterOptions,
+  { clock, network, tls, signal, formerId, timeoutMs }: FindClusterOptions,
 ): Promise<FoundCluster> {
-  const { name, engine, initialCluster, replacedMember: replaces, replaceAfterMs } = configuration
+  const { name, engine, initialCluster, replaceAfterMs } = configuration
   const { initialAdvertisePeerUrls: ownUrls } = configuration
   const others = initialCluster.filter((member) => member.name !== name)
   const urls = others.flatMap(({ peerUrls }) => peerUrls)
@@ -55,15 +57,11 @@ export async function findCluster(
       try {
         const ask = (request: Partial<PeerClusterRequest>) =>
           network.describeCluster(url, PeerClusterRequest.create(request), tls, limits)
-        const request = { name, peerUrls: [...ownUrls], replaces, silentMs: replaceAfterMs }
-        // A request that fails here may still be executed later. Tying it to the current members
-        // keeps it from removing the one that a later request adds.
-        const membershipId = replaces === '' ? 0n : membershipIdOf(await ask({}))
-        let cluster = await ask({ ...request, membershipId })
-        if (cluster.joiningId === 0n && replaces === '') {
-          const peerUrls = await addedUrls(cluster, ownUrls, (host) => network.lookUp(host, signal))
-          if (peerUrls !== undefined) cluster = await ask({ ...request, peerUrls })
-        }
+        const cluster = await requestId(configuration, {
+          ask,
+          lookUp: (host) => network.lookUp(host, signal),
+          formerId,
+        })
         const { clusterId, joiningId: memberId } = cluster
         if (memberId !== 0n) {
           const initialMembers = cluster.founders.map(clusterMember)
@@ -90,6 +88,42 @@ export async function findCluster(
     }
     await pause(clock, retryIntervalMs, signal ?? new CancelSource())
   }
+}
+
+interface IdRequestOptions extends Pick<FindClusterOptions, 'formerId'> {
+  readonly ask: (request: Partial<PeerClusterRequest>) => Promise<PeerCluster>
+  readonly lookUp: MemberNetwork['lookUp']
+}
+
+/** Asks one peer for this member's ID. `joiningId` is 0 if an operator must add the member first. */
+async function requestId(
+  configuration: MemberConfiguration,
+  { ask, lookUp, formerId }: IdRequestOptions,
+): Promise<PeerCluster> {
+  const { name, replacedMember: replaces, replaceAfterMs: silentMs } = configuration
+  const peerUrls = [...configuration.initialAdvertisePeerUrls]
+  const cluster = await ask(replaces === '' ? { name, peerUrls } : {})
+  if (replaces === '' && cluster.joiningId !== 0n) return cluster
+  // A removed member has nothing to replace, as after --force-new-cluster. It joins as a new one.
+  const wasRemoved = replaces === name && !isListed(cluster, { name, peerUrls, formerId })
+  if (replaces !== '' && !wasRemoved) {
+    // A request that fails here may still be executed later. Tying it to the current members
+    // keeps it from removing the one that a later request adds.
+    return ask({ name, peerUrls, replaces, silentMs, membershipId: membershipIdOf(cluster) })
+  }
+  const added = await addedUrls(cluster, peerUrls, lookUp)
+  return added === undefined ? { ...cluster, joiningId: 0n } : ask({ name, peerUrls: added })
+}
+
+/** Whether the cluster still has the member that ran under this ID or name, or at these URLs. */
+function isListed(
+  { members }: PeerCluster,
+  own: Pick<ClusterMember, 'name' | 'peerUrls'> & Pick<FindClusterOptions, 'formerId'>,
+): boolean {
+  return members.some(({ memberId, name, peerUrls }) => {
+    if (memberId === own.formerId || name === own.name) return true
+    return name !== '' && peerUrls.some((url) => own.peerUrls.includes(url))
+  })
 }
 
 /** Returns the URLs of a member that has not started yet, if they resolve as `ownUrls` do. */
