@@ -44,7 +44,10 @@ export class ClusterLog {
   healed({ id, name }: MemberInfo, replaced: MemberInfo | undefined): void {
     const replacedId = replaced && toHexId(replaced.id)
     const fields = { memberId: toHexId(id), name, ...(replacedId && { replacedId }) }
-    this.#logger.info('learner caught up and was promoted automatically', fields)
+    const message = replaced?.isLearner
+      ? 'learner caught up and replaced another learner'
+      : 'learner caught up and was promoted automatically'
+    this.#logger.info(message, fields)
   }
 
   #added(member: MemberInfo, members: readonly MemberInfo[]): void {

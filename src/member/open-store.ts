@@ -99,7 +99,9 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
     onHealed: (learner, replaced) => {
       log.healed(learner, replaced)
-      audit?.record({ action: 'Cluster.AutoPromote', request: { id: learner.id } })
+      if (!replaced?.isLearner) {
+        audit?.record({ action: 'Cluster.AutoPromote', request: { id: learner.id } })
+      }
       if (replaced) audit?.record({ action: 'Cluster.AutoRemove', request: { id: replaced.id } })
     },
     onOwnWrite:

@@ -33,6 +33,7 @@ import {
   type MemberLimits,
   planHealing,
   requireAddable,
+  requireFreeUrls,
   requireMember,
   requireMovable,
   requirePromotable,
@@ -61,8 +62,8 @@ export interface ClusterServiceParts
   /** Starts accepting peer connections. Called before a member is added. */
   readonly openToPeers: () => Promise<void>
   /**
-   * Called after the leader automatically promotes a learner. `replaced` is the member it replaced,
-   * if any.
+   * Called after the leader automatically promotes a learner or completes a replacement. The learner
+   * has taken the role of `replaced`, if there is one.
    */
   readonly onHealed: (learner: MemberInfo, replaced: MemberInfo | undefined) => void
 }
@@ -129,9 +130,9 @@ export class ClusterService implements Cluster {
   }
 
   /**
-   * Adds a learner that replaces an unavailable member once it has caught up. The swap is atomic,
-   * so the quorum never grows. The learner may reuse the old member's URLs. The old member must
-   * have been unreachable for `silentMs`. For `membershipId`, see {@link requireUnchanged}.
+   * Adds a learner that replaces an unavailable member once it has caught up, and takes its role. The
+   * swap is atomic, so the quorum never grows. The learner may reuse the old member's URLs. The old
+   * member must have been unreachable for `silentMs`. For `membershipId`, see {@link requireUnchanged}.
    * @throws MetastoreError `member-not-found`, `member-runs`, `member-name-exists`, and the errors
    * of {@link addMember}
    */
@@ -217,15 +218,18 @@ export class ClusterService implements Cluster {
     })
   }
 
-  /** Promotes a learner that qualifies for automatic promotion. */
+  /** Completes a replacement, or promotes a learner that qualifies for automatic promotion. */
   async #heal(): Promise<void> {
     const { node, proposer, limits, onHealed } = this.#parts
     const { state, term, nodeId } = node.status()
     if (state !== 'leader') return
-    const healing = planHealing(this.#condition(), nodeId, limits)
+    const condition = this.#condition()
+    const healing = planHealing(condition, nodeId, limits)
     if (healing === undefined) return
     const { learner, replaced } = healing
-    const { raft, record } = promotion(learner, replaced)
+    const { raft, record } = replaced?.isLearner
+      ? learnerRemoval(condition.members, replaced.id)
+      : promotion(learner, replaced)
     await proposer.changeMembers(raft, { members: [...record] }, { onlyInTerm: term })
     onHealed(learner, replaced)
   }
@@ -316,7 +320,8 @@ export class ClusterService implements Cluster {
     }
     if (remove !== undefined) {
       requireRemovable(condition, remove.id, limits)
-      return removal(remove.id)
+      const { isLearner } = requireMember(members, remove.id)
+      return isLearner ? learnerRemoval(members, remove.id) : removal(remove.id)
     }
     if (update !== undefined) {
       requireMovable(condition, update.id, update.peerUrls)
@@ -337,6 +342,7 @@ export class ClusterService implements Cluster {
 
   /**
    * Also removes any earlier replacement for the same member, which has restarted without its data.
+   * That bounds replacements at one per member, so the learner limit does not apply to them.
    */
   #planReplacement(condition: ClusterCondition, add: AddedMember): PlannedChange {
     const replaced = requireReplaceable(condition, add.replaces)
@@ -351,7 +357,7 @@ export class ClusterService implements Cluster {
     const earlier = condition.members.filter(({ replaces }) => replaces === replaced.id)
     const left = [replaced, ...earlier]
     const members = condition.members.filter((member) => !left.includes(member))
-    requireAddable({ ...condition, members }, { ...add, isLearner: true }, this.#parts.limits)
+    requireFreeUrls(members, add.peerUrls)
     return together([
       addition({ ...add, isLearner: true }, replaced.id),
       ...earlier.map(({ id }) => removal(id)),
@@ -388,6 +394,17 @@ function addition(
 function promotion({ id, peerUrls }: MemberInfo, replaced: MemberInfo | undefined): PlannedChange {
   const voter = addition({ memberId: id, peerUrls: [...peerUrls], isLearner: false })
   return replaced === undefined ? voter : together([voter, removal(replaced.id)])
+}
+
+/**
+ * Also makes the learner's replacement an ordinary learner. A replacement that still referred to a
+ * removed member would be promoted.
+ */
+function learnerRemoval(members: readonly MemberInfo[], learnerId: bigint): PlannedChange {
+  const record = members
+    .filter(({ replaces }) => replaces === learnerId)
+    .map(({ id, peerUrls }) => MemberRecord.create({ memberId: id, peerUrls: [...peerUrls] }))
+  return together([removal(learnerId), { raft: [], record }])
 }
 
 function together(changes: readonly PlannedChange[]): PlannedChange {

@@ -14,6 +14,7 @@ export interface ClusterCondition {
 }
 
 export interface MemberLimits {
+  /** Does not count learners that are replacing a member. */
   readonly maxLearners: number
   /** Whether to reject changes that could cause quorum loss (etcd's `--strict-reconfig-check`). */
   readonly strict: boolean
@@ -36,7 +37,8 @@ export function requireAddable(
     if (countActive(voters, active) < quorum) throw new MetastoreError('unhealthy-cluster')
   }
   requireFreeUrls(members, added.peerUrls)
-  if (added.isLearner && members.length - voters.length >= maxLearners) {
+  const standbys = members.filter(({ isLearner, replaces }) => isLearner && replaces === undefined)
+  if (added.isLearner && standbys.length >= maxLearners) {
     throw new MetastoreError('too-many-learners')
   }
 }
@@ -150,7 +152,7 @@ export function requirePromotable(
 }
 
 /**
- * Returns the leader's next automatic promotion, if any, and the member that the learner replaces.
+ * Returns the next learner to promote or swap in automatically, if any, and the member it replaces.
  */
 export function planHealing(
   condition: ClusterCondition,
@@ -213,7 +215,8 @@ export function checkedPeerUrls(urls: readonly string[]): string[] {
   return trimmed.sort()
 }
 
-function requireFreeUrls(others: readonly MemberInfo[], urls: readonly string[]): void {
+/** @throws MetastoreError `peer-url-exists` */
+export function requireFreeUrls(others: readonly MemberInfo[], urls: readonly string[]): void {
   const taken = new Set(others.flatMap(({ peerUrls }) => peerUrls))
   if (urls.some((url) => taken.has(url))) throw new MetastoreError('peer-url-exists')
 }
