@@ -216,7 +216,10 @@ function networkOptions(
     ownUrls: () => members.ownUrls,
     isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
     isUntrusted: (id) => members.isUntrusted(id),
-    onRemoved: () => options.onRemoved(admission.isEmpty),
+    // A stranger may belong to another bootstrap, so it cannot stop a member that has data.
+    onRemoved: (isStranger) => {
+      if (!isStranger || admission.isEmpty) options.onRemoved(admission.isEmpty)
+    },
     directoryId: () => admission.directoryId,
     // Introductions are process requests, so those are accepted from any peer.
     accepts: (from, directoryId, groupId) =>

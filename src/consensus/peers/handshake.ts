@@ -15,6 +15,9 @@ const keys = {
   directory: 'metastore-directory-id',
 } as const
 
+/** Once all initial members are replaced, this is all that an empty one can learn from its flags' URLs. */
+export const removedAndMisdirected = 'another member has this address, and the caller was removed'
+
 interface Identity {
   readonly clusterId: bigint
   readonly memberId: MemberId
@@ -58,9 +61,12 @@ export function callMetadata(own: Identity, peer: MemberId): Readonly<Record<str
  */
 export function identifyCaller(context: CallContext, own: Identity, known: KnownCallers): Sender {
   if (idIn(context, keys.cluster) !== own.clusterId) throw new MetastoreError('cluster-mismatch')
-  if (idIn(context, keys.to) !== own.memberId) throw new MetastoreError('member-mismatch')
   const from = idIn(context, keys.from)
-  if (from !== undefined && known.isRemoved(from)) throw new MetastoreError('member-removed')
+  const isRemoved = from !== undefined && known.isRemoved(from)
+  if (idIn(context, keys.to) !== own.memberId) {
+    throw new MetastoreError('member-mismatch', isRemoved ? removedAndMisdirected : undefined)
+  }
+  if (isRemoved) throw new MetastoreError('member-removed')
   const fromUrls = context.metadata(keys.fromUrls)
   if (fromUrls === undefined) throw new MetastoreError('member-mismatch', incompatibleCaller)
   const urls = fromUrls.split(',').filter((url) => url !== '')

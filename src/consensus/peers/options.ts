@@ -50,8 +50,8 @@ export interface PeerNetworkOptions {
    * dropped, and requests and snapshots are rejected with `no-leader`. Defaults to true.
    */
   readonly accepts?: (from: MemberId, directoryId: bigint, groupId: bigint) => boolean
-  /** Called when a peer reports that this member was removed. */
-  readonly onRemoved?: () => void
+  /** Called when a peer reports that this member was removed. A stranger is not the member that was dialed. */
+  readonly onRemoved?: (isStranger: boolean) => void
   /**
    * Describes the cluster to a joining member. Resolves with undefined (the default) if it is not
    * yet known.

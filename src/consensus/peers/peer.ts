@@ -12,6 +12,7 @@ import type { MemberId } from '../raft/index.js'
 import { firstVersionWithTunnels, incompatiblePeer } from './compatibility.js'
 import { ExitDetector } from './exit-detector.js'
 import { PeerService } from './generated/services.js'
+import { removedAndMisdirected } from './handshake.js'
 import { Link, timedOut } from './link.js'
 import { maxEncodedBytes, splitMessage } from './message-stream.js'
 import type { PeerAddress, PeerSettings } from './options.js'
@@ -299,7 +300,8 @@ export class Peer {
   }
 
   #checkRemoval(reason: string): void {
-    if (reason === errorCatalogue['member-removed'].message) this.#settings.onRemoved()
+    if (reason === errorCatalogue['member-removed'].message) this.#settings.onRemoved(false)
+    else if (reason === removedAndMisdirected) this.#settings.onRemoved(true)
   }
 
   /** Also resets the backoff, unless the connection was short-lived. */

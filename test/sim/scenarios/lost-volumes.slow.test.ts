@@ -213,3 +213,15 @@ test.each([
     expect(await read(cluster, 'b', 'key')).toBeUndefined()
   },
 )
+
+test('a member replaces itself again after every initial member has been replaced', async () => {
+  const cluster = await SimulatedCluster.start({ flags })
+  await put(cluster, 'a', 'key', 'value')
+  for (const name of ['a', 'b', 'c', 'a']) {
+    const formerId = cluster.idOf(name)
+    cluster.wipeDisk(name)
+    cluster.launch(name)
+    await replaced(cluster, name, formerId)
+  }
+  expect(await read(cluster, 'a', 'key')).toBe('value')
+})

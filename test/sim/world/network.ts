@@ -55,6 +55,7 @@ export interface NetworkHost {
   readonly directoryId: bigint
   accepts(sender: NetworkHost, groupId: bigint): boolean
   trusts(caller: NetworkHost): boolean
+  hasRemoved(member: bigint): boolean
   reportRemoval(): void
   describe(request: PeerClusterRequest): Promise<PeerCluster>
 }

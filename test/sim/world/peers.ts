@@ -46,6 +46,7 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     const { port } = url
     this.addresses.add(`${this.machine}:${port}`)
     for (const other of this.#network.hosts) other.connect(this)
+    this.#dialStrangers()
     return port
   }
 
@@ -128,7 +129,7 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
 
   admits(caller: NetworkHost): boolean {
     if (this.#isClosed || caller.clusterId !== this.clusterId) return false
-    if (this.#options.isRemoved?.(caller.id)) {
+    if (this.hasRemoved(caller.id)) {
       this.#network.afterDelay(this.machine, caller.machine, () => caller.reportRemoval())
       return false
     }
@@ -151,9 +152,13 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     return this.#options.isUntrusted?.(caller.id) !== true
   }
 
-  reportRemoval(): void {
+  hasRemoved(member: bigint): boolean {
+    return this.#options.isRemoved?.(member) === true
+  }
+
+  reportRemoval(isStranger = false): void {
     this.process.run(() => {
-      if (!this.#isClosed) this.#options.onRemoved?.()
+      if (!this.#isClosed) this.#options.onRemoved?.(isStranger)
     })
   }
 
@@ -161,6 +166,24 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     const cluster = await this.#options.describeCluster?.(request)
     if (cluster === undefined) throw unreachable()
     return cluster
+  }
+
+  /** Models the handshake with a member that has taken over a listed peer's address. */
+  #dialStrangers(): void {
+    const network = this.#network
+    for (const [id, urls] of this.peers) {
+      for (const other of network.hosts) {
+        if (other.id === id || other.clusterId !== this.clusterId || !other.hasRemoved(this.id))
+          continue
+        if (!urls.some((url) => other.addresses.has(new URL(url).host))) continue
+        if (
+          network.isCut(this.machine, other.machine) ||
+          network.isCut(other.machine, this.machine)
+        )
+          continue
+        network.afterDelay(other.machine, this.machine, () => this.reportRemoval(true))
+      }
+    }
   }
 
   #canReach(other: NetworkHost): boolean {
