@@ -381,7 +381,7 @@ export interface Store {
   readonly auth: Auth
   readonly cluster: Cluster
   /** Each probe rejects if a linearizable read, or a write, would fail. */
-  readonly health: { read(): Promise<void>; write(): Promise<void> }
+  readonly health: { read(): Promise<void>; write(): Promise<void>; isJoining(): boolean }
   readonly history: StoreHistory
   /** Opens a watch stream that sends its responses to `sink`. The caller must close it. */
   watch(

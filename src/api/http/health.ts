@@ -9,14 +9,32 @@ import type { WorkCounts } from './work-counts.js'
 /** Rejects with the reason if the check fails. */
 type Check = () => Promise<void>
 
+interface CheckResult {
+  readonly name: string
+  readonly hasPassed: boolean
+  readonly line: string
+}
+
+function runCheck(name: string, check: Check): Promise<CheckResult> {
+  return check().then(
+    () => ({ name, hasPassed: true, line: `[+]${name} ok` }),
+    (error: unknown) => ({
+      name,
+      hasPassed: false,
+      line: `[-]${name} failed: ${messageOf(error)}`,
+    }),
+  )
+}
+
 /** Health endpoints for load balancers and supervisors. */
 export class HealthEndpoints {
   readonly #store: Store
   readonly #work: WorkCounts
   readonly #checks: Readonly<Record<'livez' | 'readyz', ReadonlyMap<string, Check>>>
-  /** Run only by name: restarting or draining a member whose keys are fine would not help. */
+  /** Checks that etcd lacks. `partitions` runs only by name: draining a member would not help. */
   readonly #optional: ReadonlyMap<string, Check> = new Map([
     ['partitions', async () => this.#requireHealthyPartitions()],
+    ['replicas', () => this.#read(false).then(() => this.#requireReplicas())],
   ])
   /** The probe write in flight, shared by concurrent health checks. */
   #probe: Promise<unknown> | undefined
@@ -67,17 +85,15 @@ export class HealthEndpoints {
     const chosen = [...all].filter(([each]) =>
       name === undefined ? !excluded.has(each) : each === name,
     )
-    const results = await Promise.all(
-      chosen.map(async ([each, check]) => {
-        const problem = await check().then(() => undefined, messageOf)
-        return {
-          problem,
-          line: problem === undefined ? `[+]${each} ok` : `[-]${each} failed: ${problem}`,
-        }
-      }),
-    )
+    const results = await Promise.all(chosen.map(([each, check]) => runCheck(each, check)))
+    const isCurrent = results.some((each) => each.name === 'linearizable_read' && each.hasPassed)
+    if (name === undefined && isCurrent && !excluded.has('replicas')) {
+      const replicas = await runCheck('replicas', () => this.#requireReplicas())
+      // A ready member lists the same checks as etcd.
+      if (!replicas.hasPassed) results.push(replicas)
+    }
     const lines = results.map(({ line }) => `${line}\n`).join('')
-    const isHealthy = results.every(({ problem }) => problem === undefined)
+    const isHealthy = results.every(({ hasPassed }) => hasPassed)
     if (isHealthy) exchange.respondText(200, `${query.has('verbose') ? lines : ''}ok\n`)
     else exchange.respondText(503, `${lines}\n`)
     return true
@@ -136,8 +152,12 @@ export class HealthEndpoints {
     if (problems !== '') throw new Error(problems)
   }
 
+  async #requireReplicas(): Promise<void> {
+    const awaited = await this.#work.topics.awaitedReplicas()
+    if (awaited !== undefined) throw new Error(awaited)
+  }
+
   #requireVoter(): void {
-    if (this.#store.getRaftStatus().state === 'learner')
-      throw new Error('not supported for learner')
+    if (this.#store.health.isJoining()) throw new Error('not supported for learner')
   }
 }

@@ -49,6 +49,16 @@ export class HealthProbes {
     )
   }
 
+  /**
+   * Whether this member is not a full voter yet. During joint consensus, a quorum still needs a
+   * majority of the old voters, one of which is the dead member that this one replaces.
+   */
+  isJoining(): boolean {
+    const { node } = this.#parts
+    const { voters, votersOutgoing } = node.configuration
+    return !(votersOutgoing.length > 0 ? votersOutgoing : voters).includes(node.status().nodeId)
+  }
+
   async #probe(run: (signal: CancelSource) => Promise<unknown>): Promise<void> {
     const source = new CancelSource()
     try {

@@ -22,6 +22,7 @@ import type { PartitionGroups } from '../partitions/index.js'
 import { acceptLoss } from './accept-loss.js'
 import { Catalog } from './catalog.js'
 import type { HealthMonitor } from './health/health-monitor.js'
+import { Readiness } from './health/readiness.js'
 import type { TopicCounts } from './health/topic-counts.js'
 import { type BrokerNetwork, LocalBroker } from './local-broker.js'
 import { Brokers } from './metadata/brokers.js'
@@ -60,6 +61,7 @@ interface Work {
   readonly backup: BackgroundTask | undefined
   readonly healer: BackgroundTask
   readonly resizer: Resizer
+  readonly readiness: Readiness
   readonly changes: TopicChanges
   readonly partitions: PartitionCalls
 }
@@ -93,6 +95,7 @@ export class Topics {
     store.cluster.beforeRemoval(async (id, signal) => {
       if (store.isPrefixReserved) await (await this.#begin()).resizer.drain(id, signal)
     })
+    options.counts.awaitedReplicas = () => this.#awaitedReplicas()
     store.onTopics(() => this.#beginSoon())
     if (store.isPrefixReserved) this.#beginSoon()
   }
@@ -204,6 +207,12 @@ export class Topics {
     this.catalog.require('read', topic, { caller: { ...anonymous, user: caller.user } })
   }
 
+  /** Waiting does not repair partition storage that cannot be opened. */
+  async #awaitedReplicas(): Promise<string | undefined> {
+    const work = await this.#work?.catch(() => undefined)
+    return work?.readiness.obstacle()
+  }
+
   #beginSoon(): void {
     if (this.#work !== undefined || this.#isClosed) return
     this.#begin().catch((error: unknown) => this.#warn('opening partition storage', error))
@@ -252,6 +261,7 @@ export class Topics {
       backup: open && startMetadataBackup({ store, clock, counts, onError, open }),
       healer: startHealer({ store, clock, capacity, onError, brokers, metadata: broker.metadata }),
       resizer: new Resizer({ store, clock, capacity, onError, brokers, metadata, health }),
+      readiness: new Readiness({ store, clock, capacity, broker, brokers }),
       changes: new TopicChanges({ store, clock, counts, capacity, broker, brokers, catalog }),
       partitions: new PartitionCalls({ broker, clock, refresh, memory: store.budget.responses }),
     }

@@ -108,6 +108,7 @@ export class FakeStore implements Store {
   readonly health: Store['health'] = {
     read: () => this.#answer('health.read', {}, {}, undefined),
     write: () => this.#answer('health.write', {}, {}, undefined),
+    isJoining: () => this.raft.state === 'learner',
   }
   readonly history: Store['history'] = {
     list: (request, options) =>

@@ -118,7 +118,12 @@ export class HealthMonitor {
 
   /** Whether the latest reports, which can lag by a second, show a lost replica. */
   seemsLost(topic: TopicMetadata, partition: number): boolean {
-    return this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition)).some(isLost)
+    return this.impairedIn(topic, partition).some(isLost)
+  }
+
+  /** The partition's impaired replicas, according to the latest reports. */
+  impairedIn(topic: TopicMetadata, partition: number): ImpairedReplica[] {
+    return this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition))
   }
 
   /** Whether the broker is reachable and has not reported its replica as impaired. */
@@ -219,7 +224,7 @@ export class HealthMonitor {
     for (const topic of metadata.topics.values()) {
       for (const [partition, replicas] of topic.partitions.entries()) {
         const leaderId = metadata.leaderOf(topic.name, partition)?.leaderId ?? 0n
-        const impaired = this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition))
+        const impaired = this.impairedIn(topic, partition)
         const health = assess({ replicas, leaderId, impaired }, isUp)
         for (const state of partitionStates) {
           if (!health[state] || ++totals[state] > maxExamples) continue

@@ -15,6 +15,8 @@ export class TopicCounts {
   backupFailures = 0
   /** Counts the cluster's unhealthy partitions, as this member sees them. */
   unhealthy: () => PartitionTotals = () => noPartitions
+  /** Says which replicas keep this member unready, if any. Call it after a linearizable read. */
+  awaitedReplicas: () => Promise<string | undefined> = async () => undefined
   /** Whether the last attempt to open this member's partitions failed. */
   isStorageFailing = false
   /** Time until all partitions of a new topic have leaders. */

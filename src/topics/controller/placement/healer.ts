@@ -50,12 +50,23 @@ export function startHealer(options: HealerOptions): BackgroundTask {
   })
 }
 
-async function heal(healer: HealerOptions, options: CallOptions): Promise<void> {
-  const { store, metadata, brokers, clock, onError } = healer
+interface Losses {
+  readonly lost: LostBrokers
+  /** The topics with a replica on a lost broker. */
+  readonly topics: readonly TopicMetadata[]
+  /** The members that may take those replicas. */
+  readonly living: readonly bigint[]
+}
+
+/** Returns undefined if every broker is a member. */
+export async function findLosses(
+  { store, metadata, brokers }: Pick<HealerOptions, 'store' | 'metadata' | 'brokers'>,
+  options: CallOptions,
+): Promise<Losses | undefined> {
   const known = [...metadata.brokers]
   const members = await store.members()
   const lostIds = known.filter((id) => !members.some((member) => member.id === id))
-  if (lostIds.length === 0) return
+  if (lostIds.length === 0) return undefined
   // A member leaves the list just before it is marked removed. A linearizable read closes that gap.
   const listed = await brokers.list({ linearizable: true }, options)
   // A member without a name has never started.
@@ -74,6 +85,15 @@ async function heal(healer: HealerOptions, options: CallOptions): Promise<void> 
     voters,
     topics,
   )
+  return { lost, topics, living }
+}
+
+async function heal(healer: HealerOptions, options: CallOptions): Promise<void> {
+  const { store, metadata, brokers, clock, onError } = healer
+  const known = [...metadata.brokers]
+  const losses = await findLosses(healer, options)
+  if (losses === undefined) return
+  const { lost, topics, living } = losses
   const added = living.filter((id) => !known.includes(id))
   for (const brokerId of added) await brokers.register({ brokerId }, options)
   // A new broker publishes its limit when it comes online.
@@ -130,7 +150,7 @@ function brokersAfter(
  * Returns undefined if nothing can be done yet.
  * @param room how many more replicas each living broker can take; reduced by those assigned here
  */
-function healTopic(
+export function healTopic(
   topic: TopicMetadata,
   lost: LostBrokers,
   room: Map<bigint, number>,

@@ -1,0 +1,142 @@
+import { topicController } from '../../../base/caller.js'
+import type { CancelSignal } from '../../../base/cancel-signal.js'
+import type { BrokerContext } from '../context.js'
+import type { LocalBroker } from '../local-broker.js'
+import type { Brokers } from '../metadata/brokers.js'
+import {
+  groupIdOf,
+  hostsOf,
+  partitionOf,
+  type TopicMetadata,
+  topicIdOf,
+} from '../metadata/metadata-schema.js'
+import { findLosses, healTopic } from '../placement/healer.js'
+import { ReplicaLimits } from '../placement/replica-limits.js'
+import { within } from '../within.js'
+
+const timeoutMs = 3_000
+
+interface ReadinessOptions extends Pick<BrokerContext, 'store' | 'clock' | 'capacity'> {
+  readonly broker: LocalBroker
+  readonly brokers: Brokers
+}
+
+/**
+ * Keeps a member unready until the replicas that it lost are restored, because an operator then
+ * moves on to the next member. Later faults, and those that waiting cannot repair, do not count:
+ * they could take every member away from key-value clients.
+ */
+export class Readiness {
+  readonly #options: ReadinessOptions
+  /** The groups assigned to this member at startup that it has not seen healthy yet. */
+  readonly #unverified = new Set<bigint>()
+  #startedWithoutReplicas = false
+  #mayAwaitMoves = true
+
+  /** Must be created before the broker's metadata has loaded. */
+  constructor(options: ReadinessOptions) {
+    this.#options = options
+    const release = options.broker.metadata.onChange(() => {
+      release()
+      this.#noteAssignments()
+    })
+  }
+
+  /** Says what the member waits for, if anything. Names no topic, since probes are anonymous. */
+  async obstacle(): Promise<string | undefined> {
+    if (!this.#mayAwaitMoves && this.#unverified.size === 0) return undefined
+    const { clock, broker } = this.#options
+    let count = 0
+    const isKnown = await within(clock, timeoutMs, undefined, async (signal) => {
+      await broker.metadata.until(() => true, signal)
+      count = (await this.#countMoves(signal)) + (await this.#countRebuilds(signal))
+    })
+    if (!isKnown) return 'partition replicas are still starting'
+    if (count === 0) return undefined
+    return `partitions left to copy: ${count}; keep the other members running`
+  }
+
+  #noteAssignments(): void {
+    const { metadata, memberId } = this.#options.broker
+    this.#startedWithoutReplicas = metadata.topics.size > 0
+    for (const topic of metadata.topics.values()) {
+      for (const [partition, replicas] of topic.partitions.entries()) {
+        if (!replicas.includes(memberId)) continue
+        this.#startedWithoutReplicas = false
+        const mayHaveRecords = metadata.leaderOf(topic.name, partition) !== undefined
+        if (mayHaveRecords) this.#unverified.add(groupIdOf(topic.id, partition))
+      }
+    }
+  }
+
+  /** On a replacement, counts the partitions that are moving off removed brokers, or are about to. */
+  async #countMoves(signal: CancelSignal): Promise<number> {
+    const { store, broker, brokers, capacity } = this.#options
+    const { metadata, memberId } = broker
+    // A learner's predecessor has not been removed yet.
+    if (!this.#mayAwaitMoves || store.health.isJoining()) return 0
+    const options = { signal, caller: topicController }
+    const losses = await findLosses({ store, metadata, brokers }, options)
+    const isSuccessor = [...(losses?.lost.values() ?? [])].some((it) => it.successor === memberId)
+    if (losses === undefined || !(isSuccessor || this.#startedWithoutReplicas)) {
+      this.#mayAwaitMoves = false
+      return 0
+    }
+    const limits = new ReplicaLimits({ store, metadata, capacity })
+    const room = new Map(losses.living.map((id) => [id, limits.roomOn(id)]))
+    const isKept = (id: bigint) => !store.wasRemoved(id)
+    let count = 0
+    let mayMove = false
+    for (const topic of losses.topics) {
+      const { moves } = healTopic(topic, losses.lost, room, metadata.online) ?? topic
+      for (const [partition, replicas] of topic.partitions.entries()) {
+        if (hostsOf(topic, partition).every(isKept) || !isMajority(replicas, isKept)) continue
+        mayMove = true
+        // A broker that is merely down counts: its copy may be one of the last two.
+        const isIntact = (id: bigint) => this.#isIntact(id, topic, partition)
+        const canReceive = (id: bigint) => (replicas.includes(id) ? isKept(id) : isIntact(id))
+        if (isMajority(replicas, isIntact) && moves.get(partition)?.every(canReceive)) count++
+      }
+    }
+    this.#mayAwaitMoves &&= mayMove
+    return count
+  }
+
+  /** Counts the replicas that have been damaged since startup, and that running brokers can rebuild. */
+  async #countRebuilds(signal: CancelSignal): Promise<number> {
+    const { broker } = this.#options
+    const { metadata, groups, reconciler, memberId } = broker
+    const stopped = [...this.#unverified].filter((id) => !groups.has(id))
+    for (const topicId of new Set(stopped.map(topicIdOf))) {
+      // The reconciler reports a replica that cannot start.
+      await reconciler.started(topicId, metadata.revision, signal).catch((error: unknown) => {
+        if (signal.aborted) throw error
+      })
+    }
+    let count = 0
+    for (const groupId of this.#unverified) {
+      const topic = metadata.topicWithId(topicIdOf(groupId))
+      const status = groups.status(groupId)
+      if (topic === undefined || status?.condition !== 'rebuilding') {
+        this.#unverified.delete(groupId)
+        continue
+      }
+      const partition = partitionOf(groupId)
+      const isUp = (id: bigint) => metadata.online.has(id) || broker.reaches(id)
+      const isMissing = (id: bigint) =>
+        id === memberId || !isUp(id) || !this.#isIntact(id, topic, partition)
+      if (!status.isRetired && !isMajority(topic.partitions[partition] ?? [], isMissing)) count++
+    }
+    return count
+  }
+
+  #isIntact(id: bigint, topic: TopicMetadata, partition: number): boolean {
+    const { store, broker } = this.#options
+    const impaired = broker.health.impairedIn(topic, partition)
+    return !store.wasRemoved(id) && !impaired.some(({ brokerId }) => brokerId === id)
+  }
+}
+
+function isMajority(replicas: readonly bigint[], counts: (id: bigint) => boolean): boolean {
+  return replicas.filter(counts).length * 2 > replicas.length
+}

@@ -1,0 +1,135 @@
+import { expect, test } from 'vitest'
+import type { Exchange } from '../../../src/api/http/exchange.js'
+import { HealthEndpoints } from '../../../src/api/http/health.js'
+import { AppendRequest, CreateTopicRequest, ReadRequest } from '../../../src/wire/index.js'
+import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
+
+const partitions = [0, 1, 2]
+const three = ['a', 'b', 'c']
+const five = [...three, 'd', 'e']
+const allRecords = partitions.map((partition) => `record ${partition}`)
+const copying = '[-]replicas failed: partitions left to copy'
+
+async function clusterWithTopic(names = three, replicationFactor = 3, seed = 1) {
+  const flags = ['--auto-replace', '--auto-replace-after=2s']
+  const cluster = await SimulatedCluster.start({ names, flags, seed })
+  const topics = cluster.topics('a')
+  const topic = { name: 't', partitions: partitions.length, replicationFactor }
+  await cluster.complete(topics.create(CreateTopicRequest.create(topic), {}))
+  for (const [partition, text] of allRecords.entries()) {
+    const request = AppendRequest.create({ topic: 't', partition, records: [Buffer.from(text)] })
+    await cluster.complete(topics.append(request, {}))
+  }
+  return cluster
+}
+
+async function readyz(cluster: SimulatedCluster, name: string, query = ''): Promise<string> {
+  const services = cluster.machine(name).port?.services
+  let body = 'not serving'
+  if (services === undefined) return body
+  const respondText = (_status: number, text: string) => {
+    body = text.trim()
+  }
+  const pages = new HealthEndpoints(services.store, services.work)
+  await cluster.complete(
+    pages.checks({ respondText } as Exchange, 'readyz', undefined, new URLSearchParams(query)),
+  )
+  return body
+}
+
+async function untilReady(cluster: SimulatedCluster, name: string, query = ''): Promise<void> {
+  const endMs = cluster.clock.nowMs() + 60_000
+  for (;;) {
+    const body = await readyz(cluster, name, query)
+    if (body === 'ok') return
+    if (cluster.clock.nowMs() > endMs) throw new Error(`${name} is not ready: ${body}`)
+    await cluster.advance(5)
+  }
+}
+
+async function replaceVolume(cluster: SimulatedCluster, name: string, query = ''): Promise<void> {
+  cluster.wipeDisk(name)
+  cluster.launch(name)
+  await untilReady(cluster, name, query)
+}
+
+async function losePartitionFiles(cluster: SimulatedCluster, name: string): Promise<void> {
+  await cluster.stop(name)
+  const { disk } = cluster.machine(name)
+  disk.erase(`${dataDirectory}/partitions`)
+  cluster.launch(name)
+  await untilReady(cluster, name)
+}
+
+/** Each partition's records, or the error from reading them. */
+function recordsOn(cluster: SimulatedCluster, name: string): Promise<string[]> {
+  const reads = partitions.map((partition) =>
+    cluster
+      .topics(name)
+      .read(ReadRequest.create({ topic: 't', partition }), {})
+      .then(({ records }) => records.join(), String),
+  )
+  return cluster.complete(Promise.all(reads))
+}
+
+test.each([
+  { names: three, seed: 1 },
+  { names: five, seed: 3 },
+])('a topic survives replacing the volumes of $names (seed $seed)', async ({ names, seed }) => {
+  const cluster = await clusterWithTopic(names, 3, seed)
+  for (const name of names) await replaceVolume(cluster, name)
+  expect(await recordsOn(cluster, 'a')).toEqual(allRecords)
+})
+
+test('without the replicas check, the same procedure keeps the quorum but loses records', async () => {
+  const cluster = await clusterWithTopic()
+  for (const name of three) await replaceVolume(cluster, name, 'exclude=replicas')
+  expect(await recordsOn(cluster, 'a')).not.toEqual(allRecords)
+  for (const name of three) await untilReady(cluster, name)
+})
+
+test('a topic survives losing the partition files of each member in turn', async () => {
+  const cluster = await clusterWithTopic()
+  for (const name of three) await losePartitionFiles(cluster, name)
+  expect(await recordsOn(cluster, 'a')).toEqual(allRecords)
+})
+
+test('only the replacement waits for a source that is down, even after restarts', async () => {
+  const cluster = await clusterWithTopic()
+  await replaceVolume(cluster, 'a', 'exclude=replicas')
+  cluster.kill('b')
+  for (const name of ['a', 'c']) {
+    await cluster.stop(name)
+    await cluster.start(name)
+  }
+  await cluster.advance(10_000)
+  expect(await readyz(cluster, 'a')).toContain(copying)
+  expect(await readyz(cluster, 'c')).toBe('ok')
+  cluster.launch('b')
+  await untilReady(cluster, 'a')
+})
+
+test('a replacement with another name waits too', async () => {
+  const cluster = await clusterWithTopic()
+  cluster.kill('c')
+  await cluster.advance(10_000)
+  cluster.launch('d', ['--replace=c'])
+  await untilReady(cluster, 'd')
+  await replaceVolume(cluster, 'a')
+  expect(await recordsOn(cluster, 'd')).toEqual(allRecords)
+})
+
+test.each([1, 2])('a topic with %i replicas keeps no member unready', async (replicas) => {
+  const cluster = await clusterWithTopic(three, replicas)
+  await replaceVolume(cluster, 'a')
+  await losePartitionFiles(cluster, 'b')
+  for (const name of three) expect(await readyz(cluster, name)).toBe('ok')
+})
+
+test('a replacement without room for its replicas becomes ready', async () => {
+  const cluster = await clusterWithTopic()
+  cluster.wipeDisk('a')
+  cluster.launch('a', ['--max-partition-replicas=1'])
+  await untilReady(cluster, 'a')
+  expect(await recordsOn(cluster, 'a')).toEqual(allRecords)
+})
