@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { TopicsRun } from '../topics/controller/topics-run.js'
+import { runDrillSeed } from './drill/drill.js'
 import { findPlantedBug, plantedBugs } from './planted-bugs/find-planted-bug.js'
 import { runSeeds } from './run/pool.js'
 import { runSeed } from './run/run-seed.js'
@@ -28,6 +29,7 @@ Runs are deterministic: the same seed gives the same run.
                 takes --seeds, --seed, --twice, --trace and --plant
   --volumes     lose any number of volumes instead, and start the members in any order;
                 takes --seeds, --seed, --trace and --plant
+  --drill       chain maintenance procedures instead; takes --seeds, --seed and --trace
   --topic-changes
                 create, fill, move and delete many topics instead; takes --seeds and --seed
 
@@ -46,14 +48,18 @@ const { values } = parseArgs({
     plant: { type: 'string' },
     topics: { type: 'boolean', default: false },
     volumes: { type: 'boolean', default: false },
+    drill: { type: 'boolean', default: false },
     'topic-changes': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
 
+const note = (line: string) => values.trace && process.stdout.write(`${line}\n`)
+
 if (values.help) process.stdout.write(usage)
 else if (values.topics) await simulateTopics()
 else if (values.volumes) await simulateVolumes()
+else if (values.drill) await runEach('--drill', (seed) => runDrillSeed(seed, note))
 else if (values['topic-changes'])
   await runEach('--topic-changes', (seed) => new TopicsRun(seed).play())
 else if (values.planted || values.plant !== undefined) await findPlantedBugs()
@@ -92,7 +98,6 @@ async function simulateTopics(): Promise<void> {
 function simulateVolumes(): Promise<void> {
   const planted = volumeBugs.filter(({ name }) => values.plant && name.includes(values.plant))
   for (const { inject } of planted) inject()
-  const note = (line: string) => values.trace && process.stdout.write(`${line}\n`)
   return runEach('--volumes', (seed) => runVolumeSeed(seed, note))
 }
 
