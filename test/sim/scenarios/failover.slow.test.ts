@@ -57,7 +57,8 @@ test('a leader that restarts before any refusal is replaced at its first pre-vot
   }
   const killedMs = cluster.clock.nowMs()
   cluster.kill(leader, 'power')
-  cluster.launch(leader)
+  // With a shorter timeout, it asks before the others whatever each of them draws.
+  cluster.launch(leader, ['--election-timeout=2000'])
   await put(cluster, other, 'key', 'value')
   expect(askedMs - killedMs).toBeLessThan(4800)
   expect(cluster.clock.nowMs() - askedMs).toBeLessThan(quickMs)
