@@ -207,9 +207,15 @@ export class ArchiveWriter {
   async reach({ index }: Position): Promise<void> {
     const tenure = this.#tenure
     this.#urgentIndex = Math.max(this.#urgentIndex, index)
+    // The new base would hide that the previous one has disappeared, so check for that first.
+    if (tenure?.hasBase) {
+      tenure.runCheckAtMs = 0
+      tenure.baseCheckAtMs = 0
+    }
     this.#sleep.abort(undefined)
     while (tenure !== undefined && tenure === this.#tenure) {
-      if (tenure.run.position.index >= index) return
+      const isChecked = tenure.baseCheckAtMs > 0 || this.#isDraining
+      if (isChecked && tenure.run.position.index >= index) return
       await pause(this.#options.clock, pollMs / 10, this.#closing)
       if (this.#closing.aborted) break
     }
