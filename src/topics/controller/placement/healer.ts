@@ -1,6 +1,5 @@
 import { BackgroundTask } from '../../../base/background-task.js'
 import { topicController } from '../../../base/caller.js'
-import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { invariant } from '../../../base/errors/errors.js'
 import { pause } from '../../../base/time/clock.js'
 import type { CallOptions, MemberInfo, ReplicatedStore } from '../../../store/index.js'
@@ -19,6 +18,8 @@ import { within } from '../within.js'
 import { ReplicaLimits } from './replica-limits.js'
 
 const intervalMs = 1_000
+/** How long new brokers may take to come online. */
+const onlineTimeoutMs = 1_000
 
 export interface HealerOptions
   extends Pick<BrokerContext, 'store' | 'clock' | 'capacity' | 'onError'> {
@@ -88,18 +89,26 @@ export async function findLosses(
   return { lost, topics, living }
 }
 
+/** Registers members as brokers, and waits briefly for them to come online and publish their limits. */
+export async function addBrokers(
+  { metadata, brokers, clock }: Pick<HealerOptions, 'metadata' | 'brokers' | 'clock'>,
+  ids: readonly bigint[],
+  options: CallOptions,
+): Promise<void> {
+  for (const brokerId of ids) await brokers.register({ brokerId }, options)
+  await within(clock, onlineTimeoutMs, options.signal, (signal) =>
+    metadata.until(() => ids.every((id) => metadata.online.has(id)), signal),
+  )
+}
+
 async function heal(healer: HealerOptions, options: CallOptions): Promise<void> {
-  const { store, metadata, brokers, clock, onError } = healer
+  const { store, metadata, brokers, onError } = healer
   const known = [...metadata.brokers]
   const losses = await findLosses(healer, options)
   if (losses === undefined) return
   const { lost, topics, living } = losses
   const added = living.filter((id) => !known.includes(id))
-  for (const brokerId of added) await brokers.register({ brokerId }, options)
-  // A new broker publishes its limit when it comes online.
-  const untilOnline = (signal: CancelSignal) =>
-    metadata.until(() => added.every((id) => metadata.online.has(id)), signal)
-  await within(clock, intervalMs, options.signal, untilOnline)
+  await addBrokers(healer, added, options)
   const limits = new ReplicaLimits({ store, metadata, capacity: healer.capacity })
   for (const topic of topics) {
     const room = new Map(living.map((id) => [id, limits.roomOn(id)]))

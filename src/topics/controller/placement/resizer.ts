@@ -11,6 +11,7 @@ import type { Brokers } from '../metadata/brokers.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { allHostsOf, type TopicMetadata, withMoves } from '../metadata/metadata-schema.js'
 import { within } from '../within.js'
+import { addBrokers } from './healer.js'
 import { ReplicaLimits } from './replica-limits.js'
 import { planDrain, planGrowth, type Remaining } from './resize-plan.js'
 
@@ -18,8 +19,6 @@ import { planDrain, planGrowth, type Remaining } from './resize-plan.js'
 const drainTimeoutMs = 3_000
 const drainPollMs = 100
 const growIntervalMs = 1_000
-/** How long new brokers may take to come online. */
-const onlineTimeoutMs = 1_000
 /** How long a drained member is not given its replicas back, so that its removal can be retried. */
 const retryWindowMs = 120_000
 
@@ -137,7 +136,7 @@ export class Resizer {
     leaving: bigint | undefined,
     options: CallOptions,
   ): Promise<Remaining> {
-    const { store, metadata, brokers, clock } = this.#options
+    const { store, metadata } = this.#options
     const members = (await store.members())
       .filter(({ id, name, isLearner }) => metadata.brokers.has(id) || (!isLearner && name !== ''))
       .map(({ id }) => id)
@@ -147,10 +146,7 @@ export class Resizer {
     const registered = members.filter((id) => metadata.brokers.has(id)).length
     if (topics.some(({ replicationFactor }) => replicationFactor > registered)) {
       const added = running.filter((id) => !metadata.brokers.has(id))
-      for (const brokerId of added) await brokers.register({ brokerId }, options)
-      await within(clock, onlineTimeoutMs, options.signal, (signal) =>
-        metadata.until(() => added.every((id) => metadata.online.has(id)), signal),
-      )
+      await addBrokers(this.#options, added, options)
     }
     const online = running.filter((id) => metadata.online.has(id))
     return { members, room: new Map(online.map((id) => [id, this.#limits.roomOn(id)])) }
