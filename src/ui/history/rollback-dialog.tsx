@@ -13,7 +13,13 @@ import {
   rollBack,
   type Scope,
 } from './rollback-store.js'
-import { describeAction, describeOutcome, describePreview, describeRisks } from './rollback-text.js'
+import {
+  describeAction,
+  describeFailedUndo,
+  describeOutcome,
+  describePreview,
+  describeRisks,
+} from './rollback-text.js'
 import { TextField } from './text-field.js'
 
 const maxListedKeys = 100
@@ -48,8 +54,7 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
   const revert = (undo: Rollback) =>
     rollBack(server, undo).then(
       () => tell('Rollback undone.'),
-      (error: Error) =>
-        tell(`Undo failed: ${error.message}. To retry, roll back to revision ${undo.target}.`),
+      (error: Error) => tell(describeFailedUndo(undo, error)),
     )
   const run = async (previewed: RollbackPreview, button: HTMLElement) => {
     setFailure(undefined)

@@ -44,6 +44,10 @@ export function describeOutcome({ target }: Rollback, outcome: RollbackOutcome):
   return skipped === 0 ? done : `${done} Skipped ${formatCounted(skipped, 'leased key')}.`
 }
 
+export function describeFailedUndo({ target }: Rollback, error: Error): string {
+  return `Undo failed: ${error.message}. To retry, roll back to revision ${target}.`
+}
+
 function countDeleted(changes: readonly KeyDiff[]): number {
   return changes.filter(({ after }) => after === undefined).length
 }

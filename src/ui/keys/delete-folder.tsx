@@ -4,7 +4,7 @@ import { useSurroundings } from '../base/hooks.js'
 import type { Header, RangeResponse } from '../base/messages.js'
 import type { Server } from '../base/server.js'
 import { rollBack } from '../history/rollback-store.js'
-import { describeOutcome } from '../history/rollback-text.js'
+import { describeFailedUndo, describeOutcome } from '../history/rollback-text.js'
 
 const maxListedKeys = 100
 
@@ -19,7 +19,7 @@ export function DeleteFolder({ folder }: { readonly folder: Bytes }) {
     try {
       tell(describeOutcome(rollback, await rollBack(server, rollback)))
     } catch (error) {
-      tell(`Undo failed: ${(error as Error).message}. To retry, roll back to revision ${target}.`)
+      tell(describeFailedUndo(rollback, error as Error))
     }
   }
   const run = async () => {
