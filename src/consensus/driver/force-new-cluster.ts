@@ -33,15 +33,9 @@ export async function forceNewCluster(
   const others = membersOf(before).filter((id) => id !== memberId)
   if (others.length === 0 || !isMember(before, memberId)) return recovered
   const encoder = new ProposalEncoder(memberId, 0)
-  const changes = [
-    ...(before.votersOutgoing.length > 0 ? [change([], noContext)] : []),
-    ...(before.voters.includes(memberId)
-      ? []
-      : [change([{ kind: 'add-voter', id: memberId }], noContext)]),
-    ...others.map((id) =>
-      change([{ kind: 'remove', id }], encoder.encode(envelopeOf(removalOf(id)))),
-    ),
-  ]
+  const changes = changesToSoleVoter(before, memberId, (id) =>
+    encoder.encode(envelopeOf(removalOf(id))),
+  )
   const last = recovered.entries.at(-1) ?? recovered.previous
   // A crash while a snapshot is installed can leave the stored term behind the log.
   const term = Math.max(recovered.hardState.term, last.term) + 1
@@ -61,6 +55,22 @@ export async function forceNewCluster(
 }
 
 const noContext = Buffer.alloc(0)
+
+/** The changes that leave `memberId` as the only member. `contextOf` describes each removal. */
+export function changesToSoleVoter(
+  before: Configuration,
+  memberId: MemberId,
+  contextOf: (removed: MemberId) => Uint8Array = () => noContext,
+): ConfigurationChange[] {
+  const others = membersOf(before).filter((id) => id !== memberId)
+  return [
+    ...(before.votersOutgoing.length > 0 ? [change([], noContext)] : []),
+    ...(before.voters.includes(memberId)
+      ? []
+      : [change([{ kind: 'add-voter', id: memberId }], noContext)]),
+    ...others.map((id) => change([{ kind: 'remove', id }], contextOf(id))),
+  ]
+}
 
 /** Single-member changes skip joint consensus, including on later replay. */
 function change(changes: readonly MemberChange[], context: Uint8Array): ConfigurationChange {

@@ -2,7 +2,7 @@ import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-import type { CallOptions } from '../../store/index.js'
+import type { CallOptions, ReplicatedStore } from '../../store/index.js'
 import { AcceptDataLossResponse, ReadRequest, type ReadResponse } from '../../wire/index.js'
 import type { LocalBroker } from './local-broker.js'
 import { groupIdOf, hostsOf, type TopicMetadata } from './metadata/metadata-schema.js'
@@ -17,17 +17,19 @@ interface AcceptLossParts {
   readonly broker: LocalBroker
   readonly partitions: PartitionCalls
   readonly clock: Clock
+  readonly store: Pick<ReplicatedStore, 'wasRemoved'>
 }
 
 /**
- * Has the first broker whose replica is lost restart the partition, and waits for its leader.
+ * Has one of its brokers restart the partition from the best replica, and waits for its leader. It
+ * restarts empty only if all its brokers were removed.
  * @throws MetastoreError `topic-not-found`, `partition-not-lost`, `partition-leaderless`
  */
 export async function acceptLoss(
   topic: TopicMetadata,
   partition: number,
   parts: AcceptLossParts,
-  { signal }: CallOptions,
+  { signal = new CancelSource() }: CallOptions,
 ): Promise<AcceptDataLossResponse> {
   const { broker } = parts
   const what = `partition ${partition} of topic ${excerpt(topic.name)}`
@@ -35,20 +37,23 @@ export async function acceptLoss(
     throw new MetastoreError('topic-not-found', `${what} does not exist`)
   }
   const hosts = hostsOf(topic, partition)
+  await broker.metadata.until(() => broker.metadata.revision >= topic.modRevision, signal)
   const lost = await broker.health.lostReplicas(topic, partition, signal)
-  const [first] = lost
-  if (first === undefined) {
-    const advice = hosts.every((id) => broker.reaches(id))
-      ? ''
-      : '; start its brokers that are down'
+  const survivors = broker.stranded.survivorsOf(topic, partition)
+  const running = survivors.filter((id) => broker.reaches(id))
+  const damaged = lost.find(({ brokerId }) => survivors.includes(brokerId))?.brokerId
+  // Only the Raft logs of the survivors show for certain whether they can do without the others.
+  const asked = damaged ?? (survivors.length < hosts.length ? running[0] : undefined)
+  if (survivors.length === 0) {
+    await broker.stranded.restartFrom(emptiestBroker(parts, what), topic, partition, signal)
+  } else if (asked === undefined || !(await accepts(asked, topic, partition, broker, signal))) {
+    const advice =
+      running.length === survivors.length
+        ? ''
+        : '; start its brokers that are down, or remove them from the cluster'
     const message = `${what} is not lost, so there is no loss to accept${advice}`
     throw new MetastoreError('partition-not-lost', message)
   }
-  const request = {
-    groupId: groupIdOf(topic.id, partition),
-    acceptLoss: { topicId: topic.id, revision: topic.modRevision },
-  }
-  await broker.ask(first.brokerId, request, signal ?? new CancelSource())
   const found = await readWhenLed(topic.name, partition, parts, signal)
   if (found === undefined) {
     const message = `the loss was accepted, but ${what} has no leader yet`
@@ -59,12 +64,39 @@ export async function acceptLoss(
   return AcceptDataLossResponse.create({ lost, firstOffset, endOffset })
 }
 
+async function accepts(
+  brokerId: bigint,
+  { id: topicId, modRevision: revision }: TopicMetadata,
+  partition: number,
+  broker: LocalBroker,
+  signal: CancelSignal,
+): Promise<boolean> {
+  const request = { groupId: groupIdOf(topicId, partition), acceptLoss: { topicId, revision } }
+  try {
+    await broker.ask(brokerId, request, signal)
+    return true
+  } catch (error) {
+    if (hasCode(error, 'partition-not-lost')) return false
+    throw error
+  }
+}
+
+/** @throws MetastoreError `too-few-brokers` */
+function emptiestBroker({ broker, store }: AcceptLossParts, what: string): bigint {
+  const { metadata } = broker
+  const [emptiest] = [...metadata.online]
+    .filter((id) => !store.wasRemoved(id) && broker.reaches(id))
+    .sort((one, other) => metadata.loadOf(one).replicas - metadata.loadOf(other).replicas)
+  if (emptiest !== undefined) return emptiest
+  throw new MetastoreError('too-few-brokers', `no broker is online to restart ${what}: try again`)
+}
+
 /** Other replicas stay lost until they notice the restart. Undefined on timeout. */
 async function readWhenLed(
   topic: string,
   partition: number,
   { partitions, clock }: AcceptLossParts,
-  signal: CancelSignal | undefined,
+  signal: CancelSignal,
 ): Promise<ReadResponse | undefined> {
   const request = ReadRequest.create({ topic, partition, earliest: true, maxRecords: 1 })
   let found: ReadResponse | undefined

@@ -24,6 +24,7 @@ import { acceptLocalLoss, impairmentOf } from './health/impairments.js'
 import { Metadata } from './metadata/metadata.js'
 import { partitionOf, topicIdOf } from './metadata/metadata-schema.js'
 import { Reconciler } from './placement/reconciler.js'
+import { StrandedPartitions } from './placement/stranded-partitions.js'
 import { startCleaner } from './retention.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './routing/broker-calls.js'
 import { needsConfirmation, readAsLeader } from './routing/leader-reads.js'
@@ -53,6 +54,7 @@ export class LocalBroker {
   readonly groups: PartitionGroups
   readonly reconciler: Reconciler
   readonly health: HealthMonitor
+  readonly stranded: StrandedPartitions
   readonly #context: BrokerContext
   readonly #network: BrokerNetwork
   readonly #calls: BrokerCalls
@@ -73,7 +75,9 @@ export class LocalBroker {
     this.metadata = metadata
     const ask = this.ask.bind(this)
     const reaches = this.reaches.bind(this)
+    this.stranded = new StrandedPartitions({ ...options, metadata })
     this.health = new HealthMonitor({
+      stranded: this.stranded,
       memberId,
       store,
       groups,
@@ -151,6 +155,7 @@ export class LocalBroker {
   /** Goes offline and stops all partitions, keeping their data. Idempotent. */
   async close(): Promise<void> {
     await this.health.close()
+    await this.stranded.close()
     await this.#heartbeat.close()
     await this.#calls.close()
     await this.#waitingReads.close()
@@ -229,8 +234,9 @@ export class LocalBroker {
       )
     }
     if (targetId !== undefined) await groups.transferLeadership(groupId, targetId, { signal })
-    else if (request.acceptLoss !== undefined) await acceptLocalLoss(this.#context, groupId)
-    else if (started !== undefined) {
+    else if (request.acceptLoss !== undefined) {
+      await acceptLocalLoss(this.#context, groupId, () => this.stranded.acceptLoss(groupId, signal))
+    } else if (started !== undefined) {
       await reconciler.started(started.topicId, started.revision, signal)
     } else if (stopped !== undefined) {
       await reconciler.stopped(stopped.topicId, stopped.revision, signal)

@@ -115,7 +115,7 @@ export class Topics {
     const { stored } = await this.catalog.get(wanted, 'write', { ...options, linearizable: true })
     const { clock, store } = this.#options
     const { broker, partitions } = await this.#begin()
-    const parts = { broker, partitions, clock }
+    const parts = { broker, partitions, clock, store }
     return { ...(await acceptLoss(stored, partition, parts, options)), header: store.header() }
   }
 

@@ -14,9 +14,11 @@ import type { ExportRange } from './records/record-export.js'
 import type { ReadLimits, Retention } from './records/record-store.js'
 import { Rebuild } from './recovery/rebuild.js'
 import type { RebuildSources } from './recovery/rebuild-plan.js'
+import type { Seed } from './recovery/stranded.js'
 import { TransferQueue } from './replica/catch-up.js'
 import { Replica } from './replica/replica.js'
 import type { AppendOptions, ReadOptions } from './replica/replica-options.js'
+import type { Takeover } from './replica/takeover.js'
 import type { ConditionListener, PartitionStatus } from './status.js'
 import {
   DiskStorage,
@@ -286,12 +288,18 @@ export class PartitionGroups {
   /**
    * Restarts a lost partition from what survives. Call it on any member whose replica is `lost`.
    * Resolves with false, and changes nothing, if the local replica is not lost.
+   * `onSeed` runs before the chosen replica is told.
    * @throws MetastoreError `partition-not-found`
    */
-  async acceptLoss(id: bigint): Promise<boolean> {
+  async acceptLoss(id: bigint, onSeed?: (seed: Seed) => Promise<void>): Promise<boolean> {
     const rebuild = this.#rebuilds.get(id)
     if (rebuild === undefined) this.#replica(id)
-    return rebuild?.acceptLoss() ?? false
+    return rebuild?.acceptLoss(onSeed) ?? false
+  }
+
+  /** Undefined unless the local replica is running and healthy. */
+  takeover(id: bigint): Takeover | undefined {
+    return this.#rebuilds.has(id) ? undefined : this.#replicas.get(id)?.takeover
   }
 
   /** Stops all replicas and keeps their data. Idempotent. */

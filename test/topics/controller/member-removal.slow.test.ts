@@ -80,13 +80,14 @@ test('a member gets its replicas back if its removal is not retried', async () =
   expect(topic.status(2n)?.endOffset).toBe(1)
 })
 
-test('a dead member can be removed, but the last copy that it leaves cannot', async () => {
+test('a dead member can be removed, but a copy that cannot move yet cannot', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   await topic.append('one')
+  topic.at(1n).groups?.reportDamage(topic.groupId, { file: 'log', reason: 'a test' })
   topic.crash(2n, true)
   await topic.clock.advance(3_000)
   await remove(topic, 2n, 3n)
-  expect(await replicasOf(topic, 3n)).toEqual([1n, 2n])
+  expect(await replicasOf(topic, 3n)).toContain(1n)
   await expect(remove(topic, 1n, 3n)).rejects.toMatchObject(rejection('too few working replicas'))
   await topic.delete()
   await remove(topic, 1n, 3n)

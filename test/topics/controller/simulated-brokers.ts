@@ -37,13 +37,13 @@ export interface RunningBroker {
 export type AlterGroups = (groups: PartitionGroups, memberId: bigint) => PartitionGroups
 
 /**
- * Three real members in the simulated environment. Their peer network is replaced by one without
+ * Real members, three by default, in the simulated environment. Their peer network is replaced by one without
  * latency, in which a test can partition each Raft group separately.
  */
 export class SimulatedBrokers {
   readonly clock = new SimulatedClock()
   readonly random: Random
-  readonly ids = [1n, 2n, 3n] as const
+  ids: readonly bigint[] = [1n, 2n, 3n]
   readonly fatal: unknown[] = []
   /** Opens a member's metadata backup, if set. */
   openBackup: ((memberId: bigint) => Promise<BackupDatabase>) | undefined
@@ -85,11 +85,11 @@ export class SimulatedBrokers {
   }
 
   /** Starts a member from its disk, without waiting until it is ready. */
-  start(id: bigint): void {
+  start(id: bigint, ...flags: string[]): void {
     const process = new SimulatedProcess(this.clock, ++this.#lives)
     this.#processes.set(id, process)
     this.disk(id).handTo(process)
-    this.#startMember(id, process).catch((error: unknown) => this.#failed(process, error))
+    this.#startMember(id, process, flags).catch((error: unknown) => this.#failed(process, error))
   }
 
   /** Crashes a member. With `losesPower`, unsynced data is lost. */
@@ -125,7 +125,7 @@ export class SimulatedBrokers {
     for (const network of this.#networks.values()) network.heal()
   }
 
-  async #startMember(id: bigint, process: SimulatedProcess): Promise<void> {
+  async #startMember(id: bigint, process: SimulatedProcess, flags: string[]): Promise<void> {
     const { clock, random, openBackup } = this
     let groups: PartitionGroups | undefined
     const environment = simulatedEnvironment(
@@ -153,7 +153,7 @@ export class SimulatedBrokers {
     )
     const { disk, network } = environment
     await this.#recordIdentity(id, disk)
-    await Member.start(configurationOf(id), {
+    await Member.start(configurationOf(id, flags), {
       ...environment,
       heapBytes: this.heapBytes.get(id),
       disk: openBackup === undefined ? disk : { ...disk, openTopicsBackup: () => openBackup(id) },
@@ -229,12 +229,13 @@ export class SimulatedBrokers {
 }
 
 /** The member serves without waiting for a leader, so that requests can race with elections. */
-function configurationOf(id: bigint): MemberConfiguration {
+function configurationOf(id: bigint, flags: string[]): MemberConfiguration {
   const words = [
     `--name=m${id}`,
     `--data-dir=${dataDirectory}`,
     '--engine=memory',
     '--wait-cluster-ready-timeout=1ms',
+    ...flags,
   ]
   const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
   if (invocation.kind !== 'serve') throw new Error(`not a server command: ${words.join(' ')}`)
@@ -260,6 +261,7 @@ function asObject(groups: PartitionGroups): PartitionGroups {
     onConditionChange: (...args) => groups.onConditionChange(...args),
     reportDamage: (...args) => groups.reportDamage(...args),
     acceptLoss: (...args) => groups.acceptLoss(...args),
+    takeover: (...args) => groups.takeover(...args),
     close: () => groups.close(),
   }
 }

@@ -12,10 +12,11 @@ import {
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { groupIdOf, hostsOf, type TopicMetadata } from '../metadata/metadata-schema.js'
+import type { StrandedPartitions } from '../placement/stranded-partitions.js'
 import { within } from '../within.js'
 import { logConditions } from './condition-log.js'
 import { HealthLog, type HealthSummary } from './health-log.js'
-import { Impairments } from './impairments.js'
+import { Impairments, removedReplica } from './impairments.js'
 import {
   assess,
   dataLost,
@@ -33,6 +34,7 @@ const maxExamples = 5
 export interface HealthMonitorOptions
   extends Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'logger'> {
   readonly metadata: Metadata
+  readonly stranded: Pick<StrandedPartitions, 'needsOperator' | 'survivorsOf'>
   readonly reaches: (id: bigint) => boolean
   readonly ask: (
     id: bigint,
@@ -71,11 +73,12 @@ export class HealthMonitor {
 
   /** Visits the partitions only if something has changed since the last call. */
   summary(): HealthSummary {
-    const { metadata, reaches } = this.#options
+    const { metadata, store, reaches } = this.#options
     this.#refreshLocal()
+    const removed = [...metadata.brokers].filter((id) => store.wasRemoved(id))
     const up = new Set([...metadata.online].filter(reaches))
     const digests = [...this.#reports].map(([id, { digest }]) => `${id}:${digest}`)
-    const inputs = `${metadata.revision} ${[...up]} ${digests}`
+    const inputs = `${metadata.revision} ${[...up]} ${removed} ${digests}`
     if (this.#summary?.inputs !== inputs) this.#summary = { inputs, value: this.#summarize(up) }
     return this.#summary.value
   }
@@ -83,10 +86,12 @@ export class HealthMonitor {
   /** Adds each partition's health to a topic's description. */
   annotate(topic: Topic): Topic {
     this.#refreshLocal()
+    const stored = this.#options.metadata.topicWithId(topic.topicId)
     const partitions = topic.partitions.map((each) => {
       const hosts = new Map([...each.replicas, ...each.movingTo].map((it) => [it.brokerId, it]))
       const isUp = (id: bigint) => hosts.get(id)?.isOnline === true && this.#options.reaches(id)
       const impaired = this.#impaired(groupIdOf(topic.topicId, each.partition), [...hosts.keys()])
+      if (stored) impaired.push(...this.#removed(stored, each.partition, impaired))
       const replicas = each.replicas.map(({ brokerId }) => brokerId)
       const health = assess({ replicas, leaderId: each.leaderId, impaired }, isUp)
       const { offline: isOffline, underReplicated: isUnderReplicated } = health
@@ -101,7 +106,7 @@ export class HealthMonitor {
    * @throws MetastoreError `partition-data-lost`
    */
   async requireNotLost(name: string, partition: number, signal: CancelSignal): Promise<void> {
-    const { metadata, store, reaches } = this.#options
+    const { metadata, store, stranded, reaches } = this.#options
     const topic = metadata.topics.get(name)
     if (topic === undefined) return
     this.#refreshLocal()
@@ -110,7 +115,8 @@ export class HealthMonitor {
     if (lost === undefined) return
     const members = await store.members()
     const nameOf = (id: bigint) => members.find((each) => each.id === id)?.name || toHexId(id)
-    const down = hostsOf(topic, partition)
+    const down = stranded
+      .survivorsOf(topic, partition)
       .filter((id) => !reaches(id))
       .map(nameOf)
     throw dataLost({ topic: name, partition, replica: lost, broker: nameOf(lost.brokerId), down })
@@ -123,7 +129,8 @@ export class HealthMonitor {
 
   /** The partition's impaired replicas, according to the latest reports. */
   impairedIn(topic: TopicMetadata, partition: number): ImpairedReplica[] {
-    return this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition))
+    const reported = this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition))
+    return [...reported, ...this.#removed(topic, partition, reported)]
   }
 
   /** Whether the broker is reachable and has not reported its replica as impaired. */
@@ -143,7 +150,8 @@ export class HealthMonitor {
       hostsOf(topic, partition).map((id) => this.#ask(id, request, signal)),
     )
     const groups = responses.flatMap((response) => response?.groups ?? [])
-    return groups.flatMap(({ replica }) => replica ?? []).filter(isLost)
+    const reported = groups.flatMap(({ replica }) => replica ?? [])
+    return [...reported, ...this.#removed(topic, partition, reported)].filter(isLost)
   }
 
   /** Polls these brokers without waiting for the next round. */
@@ -214,6 +222,24 @@ export class HealthMonitor {
       if (replica !== undefined) impaired.push(replica)
     }
     return impaired
+  }
+
+  /**
+   * The replicas on removed brokers count as lost once accepting that can succeed: not while every
+   * survivor is down, or one has yet to give up its rebuild.
+   */
+  #removed(
+    topic: TopicMetadata,
+    partition: number,
+    reported: readonly ImpairedReplica[],
+  ): ImpairedReplica[] {
+    const { stranded, reaches } = this.#options
+    if (!stranded.needsOperator(topic, partition)) return []
+    const survivors = stranded.survivorsOf(topic, partition)
+    if (survivors.length > 0 && !survivors.some(reaches)) return []
+    if (reported.some(({ condition }) => condition === 'rebuilding')) return []
+    const removed = hostsOf(topic, partition).filter((id) => !survivors.includes(id))
+    return removed.map(removedReplica)
   }
 
   #summarize(up: ReadonlySet<bigint>): HealthSummary {

@@ -21,16 +21,23 @@ export function impairmentOf(
   return ImpairedReplica.create({ brokerId, condition, file: damage?.file ?? '', reason })
 }
 
+/** Describes the replica of a broker that is no longer a member. */
+export function removedReplica(brokerId: bigint): ImpairedReplica {
+  const reason = 'the member was removed from the cluster'
+  return ImpairedReplica.create({ brokerId, condition: 'lost', file: 'partitions', reason })
+}
+
 /**
- * Restarts a partition whose replica on this member is lost.
+ * Restarts a partition that has a replica on this member. `accept` returns false if it is not lost.
  * @throws MetastoreError `partition-not-lost`, `partition-not-found`
  */
 export async function acceptLocalLoss(
   { groups, memberId, logger }: Pick<BrokerContext, 'groups' | 'memberId' | 'logger'>,
   groupId: bigint,
+  accept: () => Promise<boolean>,
 ): Promise<void> {
   const lost = impairmentOf(memberId, groups.status(groupId))
-  if (!(await groups.acceptLoss(groupId))) throw new MetastoreError('partition-not-lost')
+  if (!(await accept())) throw new MetastoreError('partition-not-lost')
   logger.with({ caller: 'topics/controller/health/impairments.ts' }).warn('accepted data loss', {
     topicId: topicIdOf(groupId),
     partition: partitionOf(groupId),

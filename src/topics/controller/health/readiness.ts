@@ -15,6 +15,7 @@ import { ReplicaLimits } from '../placement/replica-limits.js'
 import { within } from '../within.js'
 
 const timeoutMs = 3_000
+const stillStarting = 'partition replicas are still starting'
 
 interface ReadinessOptions extends Pick<BrokerContext, 'store' | 'clock' | 'capacity'> {
   readonly broker: LocalBroker
@@ -44,14 +45,16 @@ export class Readiness {
 
   /** Says what the member waits for, if anything. Names no topic, since probes are anonymous. */
   async obstacle(): Promise<string | undefined> {
-    if (!this.#mayAwaitMoves && this.#unverified.size === 0) return undefined
     const { clock, broker } = this.#options
+    // A restart without `--force-new-cluster` would leave the rest to accept-loss.
+    if (broker.stranded.isForcing) return stillStarting
+    if (!this.#mayAwaitMoves && this.#unverified.size === 0) return undefined
     let count = 0
     const isKnown = await within(clock, timeoutMs, undefined, async (signal) => {
       await broker.metadata.until(() => true, signal)
       count = (await this.#countMoves(signal)) + (await this.#countRebuilds(signal))
     })
-    if (!isKnown) return 'partition replicas are still starting'
+    if (!isKnown) return stillStarting
     if (count === 0) return undefined
     return `partitions left to copy: ${count}; keep the other members running`
   }

@@ -98,10 +98,15 @@ export function planRestart(reports: Reports, replicas: readonly MemberId[]): Re
     )
   const hasAll = [...intact.values()].some((report) => report.endOffset === endOffset)
   const [seed = noMember] = (best && hasAll && votes(...best) ? best : largest) ?? []
+  const term = firstTermOf(seed, replicas, highestTerm(reports))
+  return { seed, term, endOffset, intact: best && { id: best[0], term: best[1].term } }
+}
+
+/** The term in which `seed` begins a history that is later than that of the term `after`. */
+export function firstTermOf(seed: MemberId, replicas: readonly MemberId[], after: number): number {
   // Members that cannot reach each other may choose different seeds, whose histories must differ.
   const rank = replicas.filter((id) => id < seed).length
-  const term = (historyOf(highestTerm(reports)) + 1 + rank) * termsPerHistory
-  return { seed, term, endOffset, intact: best && { id: best[0], term: best[1].term } }
+  return (historyOf(after) + 1 + rank) * termsPerHistory
 }
 
 /**
@@ -145,7 +150,10 @@ function highestTerm(reports: Reports): number {
   return Math.max(0, ...[...reports.values()].map(({ term }) => term))
 }
 
-function hasQuorum(configuration: Configuration, counts: (id: MemberId) => boolean): boolean {
+export function hasQuorum(
+  configuration: Configuration,
+  counts: (id: MemberId) => boolean,
+): boolean {
   if (configuration.voters.length === 0) return false
   return reachedByQuorum(configuration, (id) => Number(counts(id))) === 1
 }

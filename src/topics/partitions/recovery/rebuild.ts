@@ -5,7 +5,12 @@ import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.
 import { toHexId } from '../../../base/ids.js'
 import { type Clock, pause } from '../../../base/time/clock.js'
 import type { Transport } from '../../../consensus/driver/index.js'
-import { type MemberId, membersOf, noMember } from '../../../consensus/raft/index.js'
+import {
+  configurationOf,
+  type MemberId,
+  membersOf,
+  noMember,
+} from '../../../consensus/raft/index.js'
 import type { ReplicaDamage } from '../damage.js'
 import type { Replica } from '../replica/replica.js'
 import type { PartitionStatus, ReplicaCondition } from '../status.js'
@@ -32,6 +37,7 @@ import {
   survey,
 } from './replica-reports.js'
 import type { Remains } from './salvage.js'
+import type { Seed } from './stranded.js'
 
 const surveyMs = 2_000
 /** The pause between surveys doubles from the first value to the second. */
@@ -160,7 +166,7 @@ export class Rebuild {
   }
 
   /** See `PartitionGroups.acceptLoss`. */
-  async acceptLoss(): Promise<boolean> {
+  async acceptLoss(onSeed?: (seed: Seed) => Promise<void>): Promise<boolean> {
     const { memberId, clock } = this.#options
     if (this.#condition !== 'lost') return false
     this.#abandonRepair()
@@ -174,6 +180,7 @@ export class Rebuild {
     const isNeeded = !hasHope(found)
     if (isNeeded) {
       const { seed, term } = planRestart(this.#withOwn(found.reports), this.#replicas)
+      await onSeed?.({ id: seed, configurations: [configurationOf(this.#replicas)] })
       if (seed === memberId) this.#seedTerm ??= term
       else if ((await this.#ask([seed], { kind: 'seed', term })).reports.size === 0) {
         throw new MetastoreError('partition-leaderless', seedIsSilent)

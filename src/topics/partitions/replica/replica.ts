@@ -17,6 +17,7 @@ import { ReplicaPeers } from './replica-peers.js'
 import { ReplicaReader } from './replica-reader.js'
 import { ReplicaState } from './replica-state.js'
 import { ReplicaWriter } from './replica-writer.js'
+import { Takeover } from './takeover.js'
 
 const heartbeatTicks = 5
 const electionTicks = 10
@@ -200,6 +201,12 @@ export class Replica {
   sync(): Promise<void> {
     const write = { checkpoint: undefined, entries: [], hardState: undefined, mustSync: true }
     return this.#options.store(write)
+  }
+
+  get takeover(): Takeover {
+    const { memberId, records, transport, clock } = this.#options
+    const parts = { raft: this.#raft, loop: this.#loop, integrity: this.#integrity }
+    return new Takeover({ ...parts, memberId, records, transport, clock })
   }
 
   /** Gives up leadership and stays out of elections until {@link rebuilt}. */

@@ -1,0 +1,217 @@
+import { BackgroundTask } from '../../../base/background-task.js'
+import { essentialTopicController } from '../../../base/caller.js'
+import type { CancelSignal } from '../../../base/cancel-signal.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Logger } from '../../../base/logging/logger.js'
+import { pause } from '../../../base/time/clock.js'
+import { isInEveryQuorum, isStranded, type Seed } from '../../partitions/index.js'
+import type { BrokerContext } from '../context.js'
+import type { Metadata } from '../metadata/metadata.js'
+import {
+  groupIdOf,
+  hostsOf,
+  partitionOf,
+  type TopicMetadata,
+  topicIdOf,
+  topicKey,
+  withMoves,
+  withReplicas,
+} from '../metadata/metadata-schema.js'
+import { ReplicaLimits } from './replica-limits.js'
+
+const intervalMs = 1_000
+
+interface StrandedPartitionsOptions extends Omit<BrokerContext, 'counts'> {
+  readonly metadata: Metadata
+}
+
+/**
+ * Restarts partitions whose quorum was removed from the cluster, in two steps that each survive a
+ * crash. The metadata first names one survivor as the only replica. That broker then takes over the
+ * Raft group, and moves add the other replicas back.
+ */
+export class StrandedPartitions {
+  readonly #options: StrandedPartitionsOptions
+  readonly #logger: Logger
+  readonly #limits: ReplicaLimits
+  readonly #task: BackgroundTask
+  #isForcing: boolean
+
+  /** Starts immediately. */
+  constructor(options: StrandedPartitionsOptions) {
+    this.#options = options
+    this.#logger = options.logger.with({
+      caller: 'topics/controller/placement/stranded-partitions.ts',
+    })
+    this.#limits = new ReplicaLimits(options)
+    this.#isForcing = options.store.wasForced
+    this.#task = new BackgroundTask((signal) => this.#run(signal))
+  }
+
+  /** Whether `--force-new-cluster` has yet to claim this member's partitions. */
+  get isForcing(): boolean {
+    return this.#isForcing
+  }
+
+  /** The partition's brokers that are still members. */
+  survivorsOf(topic: TopicMetadata, partition: number): bigint[] {
+    return hostsOf(topic, partition).filter((id) => !this.#options.store.wasRemoved(id))
+  }
+
+  /** Whether only an accepted loss can restart the partition, judging by its metadata. */
+  needsOperator(topic: TopicMetadata, partition: number): boolean {
+    const { store, metadata } = this.#options
+    const replicas = topic.partitions[partition] ?? []
+    const kept = replicas.filter((id) => !store.wasRemoved(id))
+    // A move may have handed the partition to brokers that are gone.
+    const leaderId =
+      topic.moves.has(partition) && metadata.leaderOf(topic.name, partition)?.leaderId
+    const isLeaderless =
+      kept.length * 2 <= replicas.length || (leaderId ? store.wasRemoved(leaderId) : false)
+    return isLeaderless && this.#heirOf(topic, partition) === undefined
+  }
+
+  /**
+   * Restarts a partition that has a replica here from the best one that responds. Returns false if
+   * it can recover without that.
+   * @throws MetastoreError `partition-not-found`, `partition-leaderless`
+   */
+  async acceptLoss(groupId: bigint, signal: CancelSignal): Promise<boolean> {
+    const { groups, metadata } = this.#options
+    await metadata.catchUp({ signal })
+    const topic = metadata.topicWithId(topicIdOf(groupId))
+    if (topic === undefined) throw new MetastoreError('partition-not-found')
+    const partition = partitionOf(groupId)
+    const survivors = this.survivorsOf(topic, partition)
+    const choose = async ({ id, configurations }: Seed): Promise<boolean> => {
+      if (!survivors.includes(id) || !isStranded(configurations, survivors)) return false
+      await this.restartFrom(id, topic, partition, signal)
+      return true
+    }
+    const takeover = groups.takeover(groupId)
+    if (takeover === undefined) {
+      return groups.acceptLoss(groupId, async (seed) => void (await choose(seed)))
+    }
+    const seed = await takeover.findSeed(survivors)
+    return seed !== undefined && choose(seed)
+  }
+
+  /**
+   * Makes a broker the partition's only replica.
+   * @throws MetastoreError `partition-leaderless` if its brokers have changed since `seen`
+   */
+  async restartFrom(
+    seed: bigint,
+    seen: TopicMetadata,
+    partition: number,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { metadata } = this.#options
+    for (;;) {
+      const topic = metadata.topicWithId(seen.id)
+      if (!topic || topic.partitions[partition]?.join() !== seen.partitions[partition]?.join()) {
+        throw new MetastoreError('partition-leaderless', 'the partition has changed: try again')
+      }
+      if (await this.#assign(topic, new Map([[partition, seed]]), signal)) return
+      await metadata.catchUp({ signal })
+    }
+  }
+
+  /** Idempotent. */
+  close(): Promise<void> {
+    return this.#task.close()
+  }
+
+  async #run(signal: CancelSignal): Promise<void> {
+    const { metadata, clock, onError } = this.#options
+    while (!signal.aborted) {
+      try {
+        await metadata.until(() => true, signal)
+        if (await this.#claimAll(signal)) this.#isForcing = false
+        await this.#takeOverAll(signal)
+      } catch (error) {
+        if (!signal.aborted) onError('restarting a partition without a quorum', error)
+      }
+      await pause(clock, intervalMs, signal)
+    }
+  }
+
+  /**
+   * The last survivor restarts a partition unasked if it was one of two, and so has every
+   * acknowledged record, or if the operator has chosen it with `--force-new-cluster`.
+   */
+  #heirOf(topic: TopicMetadata, partition: number): bigint | undefined {
+    const replicas = topic.partitions[partition] ?? []
+    const [last, another] = this.survivorsOf(topic, partition)
+    if (last === undefined || another !== undefined || !replicas.includes(last)) return undefined
+    const isChosen = this.#isForcing && last === this.#options.memberId
+    return isChosen || (replicas.length === 2 && !topic.moves.has(partition)) ? last : undefined
+  }
+
+  /** Returns false if a concurrent change got in the way. */
+  async #claimAll(signal: CancelSignal): Promise<boolean> {
+    const { metadata, store, memberId } = this.#options
+    if (![...metadata.brokers].some((id) => store.wasRemoved(id))) return true
+    let isComplete = true
+    for (const topic of [...metadata.topics.values()]) {
+      const claimed = [...topic.partitions.keys()].filter(
+        (each) => hostsOf(topic, each).length > 1 && this.#heirOf(topic, each) === memberId,
+      )
+      const seeds = new Map(claimed.map((each) => [each, memberId]))
+      if (seeds.size > 0 && !(await this.#assign(topic, seeds, signal))) isComplete = false
+    }
+    return isComplete
+  }
+
+  /** The other survivors stay on as targets of a move, so that they set their records aside. */
+  async #assign(
+    topic: TopicMetadata,
+    seeds: ReadonlyMap<number, bigint>,
+    signal: CancelSignal,
+  ): Promise<boolean> {
+    const sole = new Map([...seeds].map(([partition, seed]) => [partition, [seed]]))
+    const targets = [...seeds].map(([partition, seed]) => {
+      const all = new Set([seed, ...this.survivorsOf(topic, partition)])
+      return [partition, [...all].slice(0, topic.replicationFactor)] as const
+    })
+    const next = withMoves(withReplicas(topic, sole), new Map(targets))
+    const revision = await this.#limits.write(next, topic, { signal }, essentialTopicController)
+    if (revision === undefined) return false
+    const { metadata } = this.#options
+    await metadata.until(() => metadata.revision >= revision, signal)
+    return true
+  }
+
+  async #takeOverAll(signal: CancelSignal): Promise<void> {
+    const { metadata, store, groups } = this.#options
+    for (const topic of [...metadata.topics.values()]) {
+      const due = [...topic.partitions.keys()].filter((each) => this.#mustTakeOver(topic, each))
+      if (due.length === 0) continue
+      // Stale metadata could predate a move to other brokers.
+      const request = { key: topicKey(topic.name), keysOnly: true }
+      const { kvs } = await store.range(request, { signal, caller: essentialTopicController })
+      if (kvs[0]?.modRevision !== topic.modRevision) continue
+      const partitions = due.filter((each) => this.#mustTakeOver(topic, each))
+      for (const partition of partitions) {
+        const term = metadata.leaderOf(topic.name, partition)?.term ?? 0
+        groups.takeover(groupIdOf(topic.id, partition))?.begin(term)
+      }
+      const fields = { topic: topic.name, partitions: partitions.length }
+      this.#logger.warn('restarting partitions from the replicas on this member', fields)
+    }
+  }
+
+  #mustTakeOver(topic: TopicMetadata, partition: number): boolean {
+    const { groups, memberId } = this.#options
+    const replicas = topic.partitions[partition]
+    if (replicas?.length !== 1 || replicas[0] !== memberId) return false
+    const groupId = groupIdOf(topic.id, partition)
+    if (groups.status(groupId)?.role === 'leader') return false
+    const configurations = groups.takeover(groupId)?.configurations
+    const survivors = this.survivorsOf(topic, partition)
+    if (configurations === undefined || !isStranded(configurations, survivors)) return false
+    // While the metadata names a removed broker, nobody has accepted the loss of its records.
+    const isAccepted = survivors.length === hostsOf(topic, partition).length
+    return isAccepted || isInEveryQuorum(configurations, memberId)
+  }
+}
