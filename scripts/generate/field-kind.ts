@@ -24,6 +24,7 @@ const idFields = new Set([
   'member_id',
   'directory_id',
   'your_directory_id',
+  'bootstrap_id',
   'replaced_id',
   'joining_id',
   'membership_id',

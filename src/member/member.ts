@@ -163,12 +163,13 @@ async function serveClients(
     logger,
   })
   cleanup.defer(() => host.close(closeGraceMs))
-  const published = store.publish({
+  const self = {
     id: identity.memberId,
     name: configuration.name,
     peerUrls: ownPeerUrls(configuration, identity),
     clientUrls: host.advertisedUrls,
-  })
+  }
+  const published = store.publish(self, () => data.peers.directory.standing)
   if (!isReady || !(await clusterWait.untilDone(published))) {
     logger.warn('timed out waiting for the cluster; serving clients without a leader')
   }

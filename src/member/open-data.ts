@@ -98,8 +98,9 @@ export async function openData(given: Startup, discardsData: boolean): Promise<O
     backups,
     dateMs: clock.dateMs,
     peers: peers.bootstrapCheck,
+    problems: () => peers.problems,
   })
-  peers.serveFrom(store, statuses, location)
+  await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   return { ...storeOptions, store, statuses }
 }

@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { MemberActivities, MemberStatuses } from '../api/grpc/index.js'
+import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logging/logger.js'
 import { randomPositiveId } from '../base/random.js'
 import type { Transport } from '../consensus/driver/index.js'
@@ -12,10 +13,16 @@ import {
 import { connectionOptions, type TlsServerOptions } from '../net/tls/index.js'
 import { type ReplicatedStore, requireFreeName } from '../store/index.js'
 import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire/index.js'
-import { Admission, type AdmissionOptions } from './admission/admission.js'
+import {
+  Admission,
+  type AdmissionOptions,
+  awaitedConfirmation,
+  confirmationHint,
+} from './admission/admission.js'
 import { GatedTransport } from './admission/gated-transport.js'
 import { type Identities, newIdentities } from './admission/identities.js'
 import { type IdentitiesFolder, writeIdentities } from './admission/identities-file.js'
+import type { OwnDirectory } from './admission/own-directory.js'
 import { BootstrapCheck } from './bootstrap/bootstrap-check.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember } from './data-directory/data-directory.js'
@@ -60,6 +67,7 @@ export class PeerHost {
     const admission = new Admission({
       memberId: identity.memberId,
       initialIds: identity.initialMembers.map(({ id }) => id),
+      isFirstStart: configuration.confirmFirstStart,
       identities: identities ?? newIdentities(randomPositiveId(environment.random)),
       isStored: identities !== undefined,
       hasData,
@@ -135,9 +143,16 @@ export class PeerHost {
     }
   }
 
-  /** The ID of this member's data directory, and those of its cluster. */
-  get directories(): Pick<Admission, 'directoryId' | 'isOfCluster' | 'storedDirectories'> {
-    return this.#admission
+  get directory(): OwnDirectory {
+    return this.#admission.directory
+  }
+
+  /** What keeps members from taking part, for `metastore status`. */
+  get problems(): string[] {
+    return this.#admission.waiting.map((id) => {
+      const name = this.members.find((member) => member.id === id)?.name || toHexId(id)
+      return `member ${name}: ${awaitedConfirmation}; ${confirmationHint}`
+    })
   }
 
   transport(groupId: bigint): Transport {
@@ -164,21 +179,16 @@ export class PeerHost {
    * Called once the store is open, since it records past and removed members.
    * @param folder undefined if nothing is persisted
    */
-  serveFrom(
+  async serveFrom(
     history: ReplicatedStore,
     statuses: MemberStatuses & MemberActivities,
     folder: IdentitiesFolder | undefined,
-  ): void {
+  ): Promise<void> {
     this.#members.history = history
     this.bootstrapCheck.serveFrom(history, statuses)
-    this.#admission.start({
-      save: async (identities) => folder && writeIdentities(folder, identities),
-      status: () => history.getRaftStatus(),
-      voters: async () =>
-        (await history.members()).flatMap((each) => (each.isLearner ? [] : [each.id])),
-      hasParticipated: (id) => history.hasParticipated(id),
-      wasRemoved: (id) => history.wasRemoved(id),
-    })
+    const save = async (identities: Identities): Promise<void> =>
+      folder && writeIdentities(folder, identities)
+    await this.#admission.start(history, save, this.#options.environment.signal)
   }
 
   /** Cancels in-flight requests. Idempotent. */
@@ -220,7 +230,7 @@ function networkOptions(
     onRemoved: (isStranger) => {
       if (!isStranger || admission.isEmpty) options.onRemoved(admission.isEmpty)
     },
-    directoryId: () => admission.directoryId,
+    directoryId: () => admission.directory.directoryId,
     // Introductions are process requests, so those are accepted from any peer.
     accepts: (from, directoryId, groupId) =>
       admission.accepts(from, directoryId) || groupId === processGroupId,

@@ -1,4 +1,5 @@
 import { hasCode } from '../base/errors/errors.js'
+import type { DataExtent } from './admission/admission.js'
 import type { Bootstrap } from './bootstrap/bootstrap.js'
 import type { PeerHostOptions } from './peer-host.js'
 import { removedError } from './self-replacement.js'
@@ -31,8 +32,8 @@ export class PeerRejections
     this.#report(this.#bootstrap.replacedError(peerId))
   }
 
-  readonly onOutvoted = (peerIds: readonly bigint[]): void => {
-    this.#report(this.#bootstrap.mismatchError(peerIds))
+  readonly onOutvoted = (own: DataExtent, peers: ReadonlyMap<bigint, DataExtent>): void => {
+    this.#report(this.#bootstrap.mismatchError(own, peers))
   }
 
   /** Until the store is open, the peers are the initial members, which this one may have left. */

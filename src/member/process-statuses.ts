@@ -27,6 +27,7 @@ export interface ProcessStatusesOptions {
   readonly dateMs: () => number
   readonly peers: Pick<BootstrapCheck, 'statusOf' | 'activityOf'>
   readonly activity: ActivityLog
+  readonly problems: () => string[]
   /** Undefined if scheduled backups are disabled. */
   readonly backups: (BackupCounts & Pick<WorkCounts, 'archive'>) | undefined
 }
@@ -58,6 +59,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities {
       certificates,
       backups: backups && backupStatus(backups, dateMs()),
       archive: backups?.archive?.(),
+      problems: this.#options.problems(),
     })
   }
 

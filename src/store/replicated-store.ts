@@ -69,10 +69,11 @@ import { reportedAlarms } from './maintenance/memory-alarms.js'
 import type { MemoryGuard } from './maintenance/memory-guard.js'
 import { PrefixSizes } from './maintenance/prefix-sizes.js'
 import { Snapshots } from './maintenance/snapshots.js'
+import { type BootstrapRecord, recordedBootstrap } from './membership/bootstrap-record.js'
 import type { ClusterService } from './membership/cluster.js'
 import type { MemberAttributes, MemberInfo } from './membership/members.js'
 import { requireRecordedUrls } from './membership/replacement-urls.js'
-import type { SelfPublisher } from './membership/self-publisher.js'
+import type { DescribeDirectory, SelfPublisher } from './membership/self-publisher.js'
 import {
   type CommandResponse,
   downgradeTarget,
@@ -90,6 +91,15 @@ import type {
   WatchStatus,
 } from './store.js'
 import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
+
+export interface RecordedHistory {
+  readonly bootstrap: BootstrapRecord | undefined
+  /** The data directory of each member that has published one. */
+  readonly directories: ReadonlyMap<bigint, bigint>
+  readonly revision: number
+  /** 0 if it is unknown. */
+  readonly lastWriteMs: number
+}
 
 export interface ReplicatedStoreParts
   extends Omit<StoreContext, 'random' | 'onOwnWrite' | 'onBackgroundError'> {
@@ -324,8 +334,19 @@ export class ReplicatedStore implements Store {
    * Publishes this member's name, URLs and version to the cluster, if they have changed. Retries
    * until it succeeds or the store is closed. Call only once.
    */
-  publish(self: MemberAttributes): Promise<void> {
-    return this.#parts.publisher.publish(self)
+  publish(self: MemberAttributes, directory?: DescribeDirectory): Promise<void> {
+    return this.#parts.publisher.publish(self, directory)
+  }
+
+  /** Which history the locally applied state belongs to, and how far it goes. */
+  get recorded(): RecordedHistory {
+    const { engine, members, state } = this.#parts
+    return {
+      bootstrap: recordedBootstrap(engine),
+      directories: members.directories(),
+      revision: state.revision,
+      lastWriteMs: state.keyValues.lastTimeMs,
+    }
   }
 
   /**

@@ -47,6 +47,19 @@ async function startBackups(path: string, directoryId: bigint, snapshot, overrid
   return { backups, work, lines, idle, next, [Symbol.asyncDispose]: () => backups.close() }
 }
 
+test('a replacement applies retention to the backups of a removed member', async () => {
+  await using folder = await temporaryFolder('bucket')
+  await using server = await openStore()
+  for (const directoryId of [1n, 2n]) {
+    const isOfCluster = (id) => id === directoryId || id === 9n
+    const owner = { directoryId, bootstrap: { directoryId: 9n }, isOfCluster }
+    const options = { owner, startMs: Number(directoryId) * 10 * minuteMs }
+    await using member = await startBackups(folder.path, 0n, () => server.store.snapshot(), options)
+    await member.idle()
+  }
+  expect(minutesOf(await readdir(folder.path))).toEqual(['20'])
+})
+
 test('clusters that share a bucket keep their own backups, even with the same timestamp', async () => {
   await using folder = await temporaryFolder('bucket')
   await using server = await openStore()

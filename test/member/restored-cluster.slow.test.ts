@@ -8,10 +8,10 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 
 const names = ['a', 'b', 'c']
 
-/** Three members, and backups named `one` and `two` in which `key` has that value. */
+/** Three members, and backups named `one` and `two`, at one revision, in which `key` has that value. */
 async function setUp(folder: string) {
-  await using source = await createMetastore()
   for (const value of ['one', 'two']) {
+    await using source = await createMetastore()
     await source.client.put('key', value)
     const pieces: Buffer[] = []
     for await (const { blob } of source.store.snapshot()) pieces.push(blob)
@@ -53,6 +53,16 @@ test('a member restored from another backup does not join', async () => {
   await restore('c', 'one', 'again')
   await using c = await start('c', 'again')
   expect((await c.store.range({ key: bytes('key') })).kvs[0]?.value).toEqual(bytes('one'))
+})
+
+test('a restored member completes the quorum at its first start', async () => {
+  await using folder = await temporaryFolder('restored')
+  const { restore, startAll } = await setUp(folder.path)
+  for (const name of names) await restore(name, 'one')
+  await using first = await startAll(['a', 'b'])
+  await first.servers[1].close()
+  await using last = await startAll(['c'])
+  expect(await last.servers[0].client.get('key')).toBe('one')
 })
 
 test('a restored member does not join a cluster that started empty', async () => {

@@ -36,7 +36,10 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   ],
   'consensus/wal/segment.ts': ['2 remove, 1 rename', 'a preallocated segment without entries'],
   'consensus/wal/shared-log.ts': ['1 remove', 'replays a removal in memory'],
-  'member/admission/identities-file.ts': ['1 replaceFile', 'a record that only grows'],
+  'member/admission/identities-file.ts': [
+    '1 replaceFile',
+    'a record that drops only what the log holds',
+  ],
   'member/data-directory/data-copies.ts': [
     '2 moveEntries, 4 remove',
     'fills a new copy; deletes reserves, markers, and copies that are neither oldest nor newest',

@@ -7,8 +7,8 @@ import type { LogReader } from './log-reader.js'
 /** Identifies a cluster's history. */
 export interface Bootstrap {
   readonly clusterId: bigint
-  /** The data directory IDs of present and former members, by member ID. Only ever grows. */
-  readonly directories: ReadonlyMap<bigint, bigint>
+  /** Data directories of present and former members. New timelines are named after the first. */
+  readonly directories: Iterable<readonly [memberId: bigint, directoryId: bigint]>
 }
 
 export interface TimelineTip {
@@ -46,7 +46,7 @@ export async function findOwnTimelines(
 ): Promise<OwnTimelines> {
   const files = await target.list(archiveFolder, { signal })
   const listed = new Set(files.map((name) => (parseRunName(name) ?? parseBaseName(name))?.timeline))
-  const names = [...directories].map(([member, directory]) => `${member}:${directory}`).sort()
+  const names = [...new Set([...directories].map((ids) => ids.join(':')))]
   const existing: TimelineTip[] = []
   let next = 0
   for (let generation = 0; generation < next + generationsAhead; generation++) {

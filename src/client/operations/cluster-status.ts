@@ -42,6 +42,7 @@ export interface MemberReport {
   readonly member: Member
   readonly status?: StatusResponse
   readonly archive?: ArchiveStatus | undefined
+  readonly problems?: readonly string[] | undefined
   readonly error?: string
 }
 
@@ -73,6 +74,7 @@ export function clusterStatusOf(
   for (const [id, names] of alarms) {
     for (const name of names) problems.push(`alarm ${name} is active on member ${nameOf(id)}`)
   }
+  problems.push(...new Set(reports.flatMap((report) => report.problems ?? [])))
   const archive = summarizeArchive(
     reports.flatMap(({ member, status, archive }) =>
       archive ? { ...archive, name: nameOf(toHexId(member.id)), hasLeader: !!status?.leader } : [],

@@ -4,7 +4,7 @@ import { type Clock, withDeadline } from '../../base/time/clock.js'
 import { getClusterStatusMethod } from '../../wire/generated/admin-service.js'
 import { memberListMethod } from '../../wire/generated/cluster-service.js'
 import { statusMethod } from '../../wire/generated/maintenance-service.js'
-import type { ArchiveStatus, Member, MemberListResponse, StatusResponse } from '../../wire/index.js'
+import type { Member, MemberListResponse, StatusResponse } from '../../wire/index.js'
 import type { Method, Rpc } from '../transport/rpc.js'
 import { checkOptions } from '../values.js'
 import { type ClusterStatus, clusterStatusOf, type MemberReport } from './cluster-status.js'
@@ -96,7 +96,7 @@ class Survey {
       const status = await this.#statusAt(endpoint)
       const { header } = status
       if (header?.memberId === member.id && header.clusterId === clusterId)
-        return { member, status, archive: await this.#archiveAt(endpoint, member.id) }
+        return { member, status, ...(await this.#detailsAt(endpoint, member.id)) }
       throw new MetastoreError('unreachable', `another server responds at ${endpoint}`)
     }
     try {
@@ -114,13 +114,17 @@ class Survey {
   }
 
   /** Each member is asked about itself, because an older member would drop its peers' field. */
-  async #archiveAt(endpoint: string, id: bigint): Promise<ArchiveStatus | undefined> {
+  async #detailsAt(
+    endpoint: string,
+    id: bigint,
+  ): Promise<Pick<MemberReport, 'archive' | 'problems'>> {
     try {
       const { members } = await this.#call(endpoint, getClusterStatusMethod)
-      return members.find(({ memberId }) => memberId === id)?.archive
+      const own = members.find(({ memberId }) => memberId === id)
+      return { archive: own?.archive, problems: own?.problems }
     } catch {
       // etcd lacks the method, and a learner rejects it.
-      return undefined
+      return {}
     }
   }
 

@@ -3,30 +3,36 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import { type Clock, type Timer, withDeadline } from '../../base/time/clock.js'
-import { type PeerMessage, restoredPosition } from '../../consensus/driver/index.js'
+import type { PeerMessage } from '../../consensus/driver/index.js'
 import { Introduction, type TakenPartResponse } from '../../wire/index.js'
 import type { Gate } from './gated-transport.js'
 import {
   admit,
-  asUpgraded,
   type Candidate,
   directoryOf,
   type Identities,
   isAdmitted,
   isOutvoted,
+  isRunning,
   learnFrom,
   relationTo,
   supports,
 } from './identities.js'
+import { type AdmissionStore, OwnDirectory, type OwnDirectoryOptions } from './own-directory.js'
 
 /** Far more members than a cluster has in its lifetime. */
 const maxDirectories = 10_000
 
-export interface AdmissionOptions extends Candidate {
-  readonly identities: Identities
-  /** Whether {@link identities} came from the disk. */
-  readonly isStored: boolean
-  readonly hasData: boolean
+/** What a member that is not admitted waits for, and the ways out. */
+export const awaitedConfirmation =
+  'waiting for a majority of the other voters to confirm that this member has not run before'
+export const confirmationHint =
+  'start the members that are down or, if this one has never run in the cluster, restart it with --confirm-first-start'
+
+/** How far a member's data goes. Each field is 0 if it is unknown. */
+export type DataExtent = Pick<Introduction, 'revision' | 'lastWriteMs'>
+
+export interface AdmissionOptions extends Candidate, OwnDirectoryOptions {
   readonly clock: Clock
   readonly logger: Logger
   /** Between introductions to a peer with which no messages may be exchanged yet. */
@@ -42,89 +48,70 @@ export interface AdmissionOptions extends Candidate {
   /** Called when a peer knew this member with another directory, and this one is empty. */
   readonly onReplaced: (peer: bigint) => void
   /** Called when too many peers belong to another bootstrap for this member to go on. */
-  readonly onOutvoted: (peers: readonly bigint[]) => void
-}
-
-/** The member's open data. */
-export interface AdmissionData {
-  readonly save: (identities: Identities) => Promise<void>
-  readonly status: () => { readonly term: number; readonly applied: number }
-  readonly voters: () => Promise<readonly bigint[]>
-  /** Whether the log shows that the member has run in this cluster. */
-  readonly hasParticipated: (memberId: bigint) => boolean
-  readonly wasRemoved: (memberId: bigint) => boolean
+  readonly onOutvoted: (own: DataExtent, peers: ReadonlyMap<bigint, DataExtent>) => void
 }
 
 /** Introduces this member to its peers, and opens the gate to those of the same bootstrap. */
 export class Admission implements Gate {
+  readonly directory: OwnDirectory
   readonly #options: AdmissionOptions
   readonly #warnings: RateLimitedLogger
   readonly #closing = new CancelSource()
   /** The directory of each peer that messages may be exchanged with. */
   readonly #trusted = new Map<bigint, bigint>()
-  readonly #foreign = new Set<bigint>()
-  readonly #supporters = new Map<bigint, Introduction>()
+  readonly #foreign = new Map<bigint, DataExtent>()
+  /** The latest introduction of each peer for as long as either side is not admitted. */
+  readonly #pending = new Map<bigint, Introduction>()
   /** The peers that have been in contact, which a lagging member may not know as members. */
   readonly #met = new Set<bigint>()
   readonly #asking = new Map<bigint, Promise<void>>()
   readonly #listeners = new Set<(peer: bigint) => void>()
-  #own: Identities
-  #isStored: boolean
-  #data: AdmissionData | undefined
-  #saving: Promise<unknown> = Promise.resolve()
+  #store: AdmissionStore | undefined
   #retry: Timer | undefined
   #isReplaced = false
 
   constructor(options: AdmissionOptions) {
     this.#options = options
     this.#warnings = new RateLimitedLogger(options.logger, options.clock)
-    this.#own = options.identities
-    this.#isStored = options.isStored
+    this.directory = new OwnDirectory(options, this.#warnings)
   }
 
-  get directoryId(): bigint {
-    return this.#own.directoryId
-  }
-
-  /**
-   * Returns the directories of this bootstrap, including those of former members. Stores them first,
-   * so that a member without peers also keeps its ID across restarts.
-   * @throws MetastoreError `no-leader` if they cannot be stored
-   */
-  async storedDirectories(): Promise<Identities['admitted']> {
-    await this.#update((own) => own)
-    return this.#own.admitted
-  }
-
-  /** Whether the directory is known to have never held anything. */
   get isEmpty(): boolean {
-    const { hasData, isStored } = this.#options
-    if (hasData && !isStored && this.#data === undefined) return false
-    return !isAdmitted(this.#own) && this.#own.restoredRevision === 0
+    return this.directory.isEmpty
   }
 
-  /** Whether the directory is this one, or was admitted to the same bootstrap. */
-  isOfCluster(directoryId: bigint): boolean {
-    const { admitted, directoryId: own } = this.#own
-    return directoryId === own || [...admitted.values()].includes(directoryId)
+  /** The members that have reached a running one, and are not admitted yet. */
+  get waiting(): bigint[] {
+    const { memberId, isConnected } = this.#options
+    const peers = [...this.#pending].filter(([id]) => isConnected(id) && !this.isOpenTo(id))
+    const own = this.directory.standing
+    if (!isAdmitted(own)) return peers.some(([, peer]) => isRunning(peer)) ? [memberId] : []
+    return peers.flatMap(([id, peer]) => (own.registered.get(id) === peer.directoryId ? id : []))
   }
 
   /** Whether any directory of the member is on record. */
   remembers(memberId: bigint): boolean {
-    return directoryOf(this.#own, memberId) !== undefined
+    return directoryOf(this.directory.standing, memberId) !== undefined
   }
 
   /** Starts the introductions. Nothing is stored until there is a peer. */
-  start(data: AdmissionData): void {
-    const { hasData, memberId } = this.#options
-    const before = this.#own
-    // Only messages raise the term, so an earlier release must have let them through.
-    const firstTerm = before.restoredRevision === 0 ? 0 : restoredPosition.term
-    const hasRun = hasData && data.status().term > firstTerm
-    const own = hasRun && !isAdmitted(before) ? asUpgraded(before, memberId) : before
-    this.#own = admit(own, this.#options, new Map())
-    if (this.#own !== before) this.#isStored = false
-    this.#data = data
+  async start(
+    store: AdmissionStore,
+    save: (identities: Identities) => Promise<void>,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const { directory } = this
+    await directory.open(store, save, signal)
+    if (directory.isAdmitted && this.#options.isFirstStart) {
+      this.#options.logger.warn(
+        'this member has run before; remove --confirm-first-start, which would be unsafe after a lost volume',
+      )
+    }
+    const alone = directory.isAdmitted
+      ? undefined
+      : admit(directory.standing, this.#options, new Map())
+    if (alone !== undefined) directory.assume(alone)
+    this.#store = store
     this.#introduceToAll()
     this.#retryLater()
   }
@@ -137,7 +124,7 @@ export class Admission implements Gate {
   /** Whether to deliver what `from` has sent from the given directory to a Raft group. */
   accepts(from: bigint, directoryId: bigint): boolean {
     if (this.#trusted.get(from) === directoryId) return true
-    const predatesIdentities = directoryId === 0n && isAdmitted(this.#own)
+    const predatesIdentities = directoryId === 0n && this.directory.isAdmitted
     if (predatesIdentities) this.#open(from, 0n)
     else this.#trusted.delete(from)
     this.#met.add(from)
@@ -160,7 +147,8 @@ export class Admission implements Gate {
   mayCarry(message: PeerMessage): boolean {
     // A leader with an empty log would reuse the position of the restored data.
     const isEmptyCandidate = message.type === 'pre-vote-request' && message.lastIndex === 0
-    return this.#trusted.has(message.to) && !(isEmptyCandidate && this.#own.restoredRevision > 0)
+    if (isEmptyCandidate && this.directory.standing.restoredRevision > 0) return false
+    return this.#trusted.has(message.to)
   }
 
   async openTo(peer: bigint, signal: CancelSignal): Promise<void> {
@@ -177,7 +165,7 @@ export class Admission implements Gate {
   async close(): Promise<void> {
     this.#closing.abort(new MetastoreError('server-stopped'))
     this.#retry?.cancel()
-    await this.#saving
+    await this.directory.close()
   }
 
   #introduceToAll(): void {
@@ -193,7 +181,7 @@ export class Admission implements Gate {
 
   /** Never rejects. */
   #introduceTo(peer: bigint): Promise<void> {
-    if (this.#data === undefined) return Promise.resolve()
+    if (this.#store === undefined) return Promise.resolve()
     const asking =
       this.#asking.get(peer) ??
       this.#exchange(peer)
@@ -208,11 +196,11 @@ export class Admission implements Gate {
     return asking
   }
 
-  /** Repeats the introduction for as long as the responses change it. */
+  /** Repeats the introduction if it has become outdated meanwhile. */
   async #exchange(id: bigint): Promise<void> {
-    await this.#update((own) => own)
-    for (let told: Identities | undefined; told !== this.#own; ) {
-      told = this.#own
+    await this.directory.update(() => undefined)
+    for (let told = -1; told !== this.directory.changeCount; ) {
+      told = this.directory.changeCount
       const own = await this.#introductionFor(id)
       const { introduction, takenPart } = await this.#ask(id, own)
       const peer = introduction ?? Introduction.create({ youTookPart: takenPart })
@@ -231,19 +219,20 @@ export class Admission implements Gate {
   }
 
   async #introductionFor(peer: bigint): Promise<Introduction> {
-    const data = this.#openData()
-    const voters = (await data.voters()).map((memberId) => ({ memberId }))
-    const own = this.#own
-    return {
-      directoryId: own.directoryId,
+    const store = this.#openStore()
+    const voters = (await votersOf(store)).map((memberId) => ({ memberId }))
+    const own = this.directory.standing
+    const { revision, lastWriteMs } = store.recorded
+    return Introduction.create({
+      ...own,
       admitted: [...own.admitted].map(([memberId, directoryId]) => ({ memberId, directoryId })),
-      restoredRevision: own.restoredRevision,
-      upgraded: own.upgraded,
       yourDirectoryId: directoryOf(own, peer) ?? 0n,
-      youTookPart: data.hasParticipated(peer),
+      youTookPart: store.hasParticipated(peer),
       voters,
-      appliedIndex: data.status().applied,
-    }
+      appliedIndex: store.getRaftStatus().applied,
+      revision,
+      lastWriteMs,
+    })
   }
 
   /** Opens the gate if each side has seen that the other is admitted. */
@@ -251,8 +240,8 @@ export class Admission implements Gate {
     // An introduction can be older than the one that opened the gate.
     if (this.#trusted.get(id) === peer.directoryId) return
     this.#trusted.delete(id)
-    const isSame = relationTo(this.#own, peer) === 'same'
-    if (isSame && told.admitted.length > 0) this.#open(id, peer.directoryId)
+    const isSame = relationTo(this.directory.standing, peer) === 'same'
+    if (isSame && isRunning(told)) this.#open(id, peer.directoryId)
   }
 
   #open(id: bigint, directoryId: bigint): void {
@@ -262,82 +251,60 @@ export class Admission implements Gate {
   }
 
   async #hear(id: bigint, peer: Introduction): Promise<void> {
-    const data = this.#openData()
+    const store = this.#openStore()
     if (peer.admitted.length > maxDirectories) throw new MetastoreError('request-too-large')
-    const before = this.#own
-    const relation = relationTo(before, peer)
-    if (relation === 'pending' && supports(before, peer)) this.#supporters.set(id, peer)
-    else this.#supporters.delete(id)
+    const relation = relationTo(this.directory.standing, peer)
+    if (relation === 'pending') this.#pending.set(id, peer)
+    else this.#pending.delete(id)
     if (relation === 'replaced') {
       this.#isReplaced = true
       this.#options.onReplaced(id)
     }
-    if (relation === 'foreign') await this.#foundForeign(id)
+    if (relation === 'foreign') await this.#foundForeign(id, peer)
     else this.#foreign.delete(id)
-    await this.#update((own) => {
-      const learned = learnFrom(own, id, peer, data.hasParticipated(id))
-      return this.#isReplaced ? learned : admit(learned, this.#options, this.#supporters)
+    const wasAdmitted = this.directory.isAdmitted
+    await this.directory.update((own) => {
+      const learned = learnFrom(own, id, peer, store.hasParticipated(id))
+      if (isAdmitted(own) || this.#isReplaced) return learned
+      const supporters = new Map([...this.#pending].filter(([, each]) => supports(own, each)))
+      const admittance = admit(own, this.#options, supporters)
+      return admittance ? { ...learned, ...admittance } : learned
     })
-    // Peers wait to hear that this member is admitted, and keep what it knows of the others.
-    if (this.#own.admitted.size > before.admitted.size) this.#introduceToAll()
+    // Peers wait to hear that this member is admitted.
+    if (!wasAdmitted && this.directory.isAdmitted) this.#introduceToAll()
   }
 
-  async #foundForeign(id: bigint): Promise<void> {
-    this.#foreign.add(id)
+  async #foundForeign(id: bigint, peer: DataExtent): Promise<void> {
+    this.#foreign.set(id, peer)
     this.#warnings.warn('ignoring a peer whose data comes from another bootstrap', {
       peerId: toHexId(id),
     })
-    const data = this.#openData()
-    const voters = await data.voters()
+    const store = this.#openStore()
+    const voters = await votersOf(store)
     // A removed member has no say, as after --force-new-cluster.
-    const foreign = [...this.#foreign].filter((peer) => !data.wasRemoved(peer))
-    if (isOutvoted(voters, new Set(foreign))) this.#options.onOutvoted(foreign)
-  }
-
-  /**
-   * A change takes effect once it is durable. If it cannot be stored, as on a full disk, the member
-   * carries on with what is, and the next introduction repeats it.
-   */
-  #update(change: (own: Identities) => Identities): Promise<void> {
-    const updated = this.#saving.then(async () => {
-      const data = this.#openData()
-      const next = change(this.#own)
-      if (next === this.#own && this.#isStored) return
-      try {
-        await data.save(next)
-        this.#own = next
-        this.#isStored = true
-      } catch (error) {
-        this.#warnings.warn('failed to record the data directories of the members', { error })
-        if (!this.#isStored) throw new MetastoreError('no-leader')
-      }
-    })
-    this.#saving = updated.catch(() => {})
-    return updated
+    const foreign = new Map([...this.#foreign].filter(([each]) => !store.wasRemoved(each)))
+    if (isOutvoted(voters, new Set(foreign.keys())))
+      this.#options.onOutvoted(store.recorded, foreign)
   }
 
   #retryLater(): void {
-    const { clock, retryIntervalMs } = this.#options
+    const { clock, memberId, retryIntervalMs } = this.#options
     this.#retry = clock.schedule(retryIntervalMs, () => {
       this.#retryLater()
-      this.#warnIfWaiting()
+      if (this.waiting.includes(memberId))
+        this.#warnings.warn(awaitedConfirmation, { hint: confirmationHint })
       for (const peer of this.#connectedPeers()) {
         if (!this.isOpenTo(peer)) void this.#introduceTo(peer)
       }
     })
   }
 
-  #warnIfWaiting(): void {
-    const running = [...this.#supporters].filter(([, { admitted }]) => admitted.length > 0)
-    if (isAdmitted(this.#own) || running.length === 0) return
-    this.#warnings.warn(
-      'waiting for a majority of the other voters to confirm that this member has not run before',
-      { confirmedBy: running.map(([id]) => toHexId(id)) },
-    )
+  #openStore(): AdmissionStore {
+    if (this.#store === undefined || this.#closing.aborted) throw new MetastoreError('no-leader')
+    return this.#store
   }
+}
 
-  #openData(): AdmissionData {
-    if (this.#data === undefined || this.#closing.aborted) throw new MetastoreError('no-leader')
-    return this.#data
-  }
+async function votersOf(store: AdmissionStore): Promise<bigint[]> {
+  return (await store.members()).flatMap(({ id, isLearner }) => (isLearner ? [] : [id]))
 }

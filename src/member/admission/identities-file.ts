@@ -9,7 +9,7 @@ import type { NodeStorage } from '../../consensus/driver/index.js'
 import { hexId, newerRecordProblem, parseJson } from '../data-directory/json-record.js'
 import type { Directories, Identities } from './identities.js'
 
-export const identitiesFileName = 'identities.json'
+const identitiesFileName = 'identities.json'
 
 /** The file is beside the log, because it describes the votes and entries that the log holds. */
 export type IdentitiesFolder = Pick<NodeStorage, 'fileSystem' | 'directory'>

@@ -3,18 +3,26 @@ import type { Introduction } from '../../wire/index.js'
 /** Directory IDs by member ID. */
 export type Directories = ReadonlyMap<bigint, bigint>
 
-/** What a member stores about its own and its peers' data directories. */
+/** What a member must remember outside the log, because it takes effect before an election. */
 export interface Identities {
   /** Random, and fixed for the lifetime of the data. */
   readonly directoryId: bigint
-  /** The directories of this bootstrap, which identify it. Empty until this one is admitted. */
+  /** The directories that this one joined when it was admitted. Empty until then. */
   readonly admitted: Directories
-  /** The first directory that each peer presented, for those not known to be admitted. */
+  /** The first directory that each peer presented, for those that the log does not record yet. */
   readonly registered: Directories
   /** The revision of the backup that the bootstrap started from, or 0. */
   readonly restoredRevision: number
   /** Whether the bootstrap has or had members of a release without directory IDs. */
   readonly upgraded: boolean
+}
+
+/** {@link Identities} together with what the log records, whose directories count as admitted. */
+export interface Standing extends Identities {
+  /** 0n until this member has applied the bootstrap record. */
+  readonly bootstrapId: bigint
+  /** The hash of the backup that the bootstrap started from, or 0 if there is none or it is unknown. */
+  readonly restoredHash: number
 }
 
 /** The latest introduction of each peer that has no objection to this directory. */
@@ -29,18 +37,17 @@ export type Supporters = ReadonlyMap<bigint, Introduction>
  */
 export type Relation = 'same' | 'pending' | 'foreign' | 'replaced'
 
-export function newIdentities(directoryId: bigint, restoredRevision = 0): Identities {
+export function newIdentities(directoryId: bigint): Identities {
   const none: Directories = new Map()
-  return { directoryId, admitted: none, registered: none, restoredRevision, upgraded: false }
-}
-
-/** Admits a directory that took part in its cluster under an earlier release. */
-export function asUpgraded(own: Identities, memberId: bigint): Identities {
-  return { ...own, admitted: new Map([[memberId, own.directoryId]]), upgraded: true }
+  return { directoryId, admitted: none, registered: none, restoredRevision: 0, upgraded: false }
 }
 
 export function isAdmitted({ admitted }: Identities): boolean {
   return admitted.size > 0
+}
+
+export function isRunning({ admitted }: Introduction): boolean {
+  return admitted.length > 0
 }
 
 /** Whether the introduction stands for a release without directory IDs. */
@@ -53,69 +60,58 @@ export function directoryOf(own: Identities, memberId: bigint): bigint | undefin
   return own.admitted.get(memberId) ?? own.registered.get(memberId)
 }
 
-export function relationTo(own: Identities, peer: Introduction): Relation {
-  const isPeerAdmitted = peer.admitted.length > 0
+export function relationTo(own: Standing, peer: Introduction): Relation {
   if (isAdmitted(own)) {
     if (predatesIdentities(peer)) return 'same'
-    if (!isPeerAdmitted) return 'pending'
+    if (!isRunning(peer)) return 'pending'
     return isSameBootstrap(own, peer) ? 'same' : 'foreign'
   }
   const knewAnother =
     peer.yourDirectoryId === 0n ? peer.youTookPart : peer.yourDirectoryId !== own.directoryId
   if (own.restoredRevision === 0) return knewAnother ? 'replaced' : 'pending'
-  return knewAnother || !canJoin(own, isPeerAdmitted, peer) ? 'foreign' : 'pending'
+  return knewAnother || !canJoin(own, isRunning(peer), peer) ? 'foreign' : 'pending'
 }
 
-/** Two bootstraps of one cluster have a quorum each, so they disagree about some member. */
-function isSameBootstrap(own: Identities, peer: Introduction): boolean {
+/**
+ * Directories also tell histories apart before the bootstrap record is applied, or that have forked
+ * after it. They cannot in an upgraded cluster, where old data gets a new ID with each upgrade.
+ */
+function isSameBootstrap(own: Standing, peer: Introduction): boolean {
+  const areRecorded = own.bootstrapId !== 0n && peer.bootstrapId !== 0n
+  if (areRecorded && own.bootstrapId !== peer.bootstrapId) return false
+  if (own.upgraded && peer.upgraded) return true
   const shared = peer.admitted.filter(({ memberId }) => own.admitted.has(memberId))
-  if (shared.some((each) => own.admitted.get(each.memberId) !== each.directoryId)) return false
-  // Upgraded members start with only their own directory.
-  if (shared.length === 0) return own.upgraded && peer.upgraded
-  return own.upgraded || peer.upgraded || own.restoredRevision === peer.restoredRevision
+  const agree = shared.every((each) => own.admitted.get(each.memberId) === each.directoryId)
+  return agree && (areRecorded || shared.length > 0)
 }
 
-type Origin = Pick<Identities, 'restoredRevision' | 'upgraded'>
+type Origin = Pick<Standing, 'restoredRevision' | 'restoredHash' | 'upgraded'>
 
 /** Restored logs start at the same position, so Raft would not notice that their data differs. */
 function canJoin(newcomer: Origin, isOtherAdmitted: boolean, other: Origin): boolean {
-  if (newcomer.restoredRevision === 0 || other.upgraded) return true
-  if (other.restoredRevision === 0) return !isOtherAdmitted
+  if (newcomer.restoredRevision === 0) return true
+  if (other.restoredRevision === 0) return !isOtherAdmitted || other.upgraded
+  const areHashed = newcomer.restoredHash !== 0 && other.restoredHash !== 0
+  if (areHashed && newcomer.restoredHash !== other.restoredHash) return false
   return newcomer.restoredRevision === other.restoredRevision
 }
 
-/** Returns `own` with what an introduction adds to it, or `own` itself if that is nothing. */
+/** Returns what to store after an introduction, or undefined if it adds nothing. */
 export function learnFrom(
-  own: Identities,
+  own: Standing,
   peerId: bigint,
   peer: Introduction,
   peerTookPart: boolean,
-): Identities {
+): Partial<Identities> | undefined {
   const relation = relationTo(own, peer)
   if (predatesIdentities(peer)) {
-    return relation === 'same' && !own.upgraded ? { ...own, upgraded: true } : own
+    return relation === 'same' && !own.upgraded ? { upgraded: true } : undefined
   }
-  if (relation === 'same') return joined(own, peer)
-  const isNewcomer =
-    relation === 'pending' &&
-    directoryOf(own, peerId) === undefined &&
-    !peerTookPart &&
-    canJoin(peer, isAdmitted(own), own)
-  if (!isNewcomer) return own
-  return { ...own, registered: new Map(own.registered).set(peerId, peer.directoryId) }
-}
-
-function joined(own: Identities, peer: Introduction): Identities {
-  const added = peer.admitted.filter(({ memberId }) => !own.admitted.has(memberId))
-  if (added.length === 0 && (own.upgraded || !peer.upgraded)) return own
-  const entries = added.map(({ memberId, directoryId }) => [memberId, directoryId] as const)
-  return withAdmitted({ ...own, upgraded: own.upgraded || peer.upgraded }, entries)
-}
-
-function withAdmitted(own: Identities, added: readonly (readonly [bigint, bigint])[]): Identities {
-  const admitted = new Map([...own.admitted, ...added])
-  const registered = new Map([...own.registered].filter(([id]) => !admitted.has(id)))
-  return { ...own, admitted, registered }
+  const isWelcome =
+    relation === 'same' || (relation === 'pending' && canJoin(peer, isAdmitted(own), own))
+  if (!isWelcome || peerTookPart || directoryOf(own, peerId) !== undefined) return undefined
+  const unrecorded = [...own.registered].filter(([id]) => !own.admitted.has(id))
+  return { registered: new Map(unrecorded).set(peerId, peer.directoryId) }
 }
 
 /** Whether a peer that is `pending` has stored this directory, or cannot store any. */
@@ -127,51 +123,66 @@ export interface Candidate {
   readonly memberId: bigint
   /** The cluster's initial members. */
   readonly initialIds: readonly bigint[]
+  /** Whether the operator has confirmed that the member has never run. */
+  readonly isFirstStart: boolean
 }
 
-/**
- * Returns `own` admitted, if its supporters suffice. They must include one of the peers that
- * supported any earlier directory of this member, because that peer would have objected.
- */
-export function admit(own: Identities, candidate: Candidate, supporters: Supporters): Identities {
-  if (isAdmitted(own)) return own
-  const running = [...supporters.values()].filter(({ admitted }) => admitted.length > 0)
+/** What a directory takes over from those that admit it. */
+export type Admittance = Origin & Pick<Identities, 'admitted'>
+
+/** Returns undefined unless the supporters suffice to admit `own`. The README has the rules. */
+export function admit(
+  own: Standing,
+  candidate: Candidate,
+  supporters: Supporters,
+): Admittance | undefined {
+  const running = [...supporters.values()].filter(isRunning)
   if (running.length === 0) return bootstrapped(own, candidate, supporters)
-  const { memberId } = candidate
+  const { memberId, initialIds, isFirstStart } = candidate
+  const naming = running.find(({ admitted }) => admitted.some((each) => each.memberId === memberId))
   const latest = running.reduce((best, each) =>
     each.appliedIndex > best.appliedIndex ? each : best,
   )
-  const others = latest.voters.map((voter) => voter.memberId).filter((id) => id !== memberId)
-  const supporting = others.filter((id) => {
-    const peer = supporters.get(id)
-    return peer !== undefined && (predatesIdentities(peer) || running.includes(peer))
-  })
-  const naming = running.find(({ admitted }) => admitted.some((each) => each.memberId === memberId))
-  if (naming === undefined && supporting.length * 2 <= others.length) return own
-  const source = naming ?? latest
-  const self = withAdmitted(own, [[memberId, own.directoryId]])
-  return joined({ ...self, restoredRevision: source.restoredRevision }, source)
+  const voters = latest.voters.map((voter) => voter.memberId)
+  const isExplicit = isFirstStart || own.restoredRevision > 0 || !initialIds.includes(memberId)
+  const others = voters.filter((id) => id !== memberId)
+  const isVouchedFor = (isExplicit && voters.includes(memberId)) || isConfirmed(others, supporters)
+  if (naming === undefined && !isVouchedFor) return undefined
+  const { admitted, restoredRevision, restoredHash, upgraded } = naming ?? latest
+  const entries = admitted.map((each) => [each.memberId, each.directoryId] as const)
+  const directories = new Map(entries).set(memberId, own.directoryId)
+  return { admitted: directories, restoredRevision, restoredHash, upgraded }
+}
+
+/**
+ * A majority of the other voters must store this directory. Half of them must also have kept their
+ * data, which includes one of any majority that stored an earlier directory.
+ */
+function isConfirmed(others: readonly bigint[], supporters: Supporters): boolean {
+  const storing = others.flatMap((id) => supporters.get(id) ?? [])
+  const intact = storing.filter((peer) => isRunning(peer) || predatesIdentities(peer))
+  return storing.length * 2 > others.length && intact.length * 2 >= others.length
 }
 
 /** A quorum of initial members, none of which is admitted yet, starts a bootstrap. */
-function bootstrapped(own: Identities, candidate: Candidate, supporters: Supporters): Identities {
-  const { memberId, initialIds } = candidate
+function bootstrapped(
+  own: Standing,
+  { memberId, initialIds }: Candidate,
+  supporters: Supporters,
+): Admittance | undefined {
   const upgraded = [...supporters.values()].some(predatesIdentities)
-  if (!initialIds.includes(memberId)) return upgraded ? asUpgraded(own, memberId) : own
   const initial = [...supporters].filter(([id]) => initialIds.includes(id))
-  const revisions = [own, ...initial.map(([, peer]) => peer)].map((each) => each.restoredRevision)
-  const restoredRevision = revisions.find((revision) => revision > 0) ?? 0
-  const agreeing = initial.filter(([, peer]) =>
-    [0, restoredRevision].includes(peer.restoredRevision),
-  )
-  if ((agreeing.length + 1) * 2 <= initialIds.length) return own
+  const origins = [own, ...initial.map(([, peer]) => peer)]
+  const origin = origins.find((each) => each.restoredRevision > 0) ?? own
+  const agreeing = initial.filter(([, peer]) => canJoin(peer, false, origin))
+  const hasQuorum = (agreeing.length + 1) * 2 > initialIds.length
+  if (initialIds.includes(memberId) ? !hasQuorum : !upgraded) return undefined
   const entries = agreeing
     .filter(([, peer]) => !predatesIdentities(peer))
     .map(([id, peer]) => [id, peer.directoryId] as const)
-  return withAdmitted({ ...own, restoredRevision, upgraded }, [
-    [memberId, own.directoryId],
-    ...entries,
-  ])
+  const admitted = new Map(entries).set(memberId, own.directoryId)
+  const { restoredRevision, restoredHash } = origin
+  return { admitted, restoredRevision, restoredHash, upgraded }
 }
 
 /**

@@ -10,7 +10,8 @@ import { uploadBackup } from './upload-backup.js'
 /** Cluster IDs follow from the flags, so only the random directory IDs tell clusters apart. */
 export interface BackupOwner {
   readonly directoryId: bigint
-  /** Whether the directory belongs, or once belonged, to a member of this cluster. */
+  /** Its directory owns the finished backups, which outlive the member that wrote them. */
+  readonly bootstrap?: { readonly directoryId: bigint } | undefined
   isOfCluster(directoryId: bigint): boolean
 }
 
@@ -37,7 +38,7 @@ interface Marker {
 /**
  * Scheduled backups in an object store, which has no rename and may be shared by several clusters.
  * Empty objects in `owners/` record who wrote each snapshot: `<snapshot>.<directory ID>.part`
- * reserves the name, and `<snapshot>.<directory ID>` replaces it once the snapshot is verified.
+ * reserves the name, and `<snapshot>.<bootstrap ID>` replaces it once the snapshot is verified.
  * Objects without a marker of this cluster are never counted or touched.
  */
 export class BackupBucket implements BackupLocation {
@@ -76,7 +77,7 @@ export class BackupBucket implements BackupLocation {
     for (let at = dateMs; ; at += stepMs) {
       const name = snapshotName(at)
       if ((await this.#target.size(name, this.#call)) !== undefined) continue
-      const marker = `${this.#ownMarker(name)}.part`
+      const marker = `${markerOf(name, this.#options.owner)}.part`
       await this.#mark(marker)
       const markers = await this.#markers()
       if (markers.every((each) => each.snapshot !== name || each.name === marker)) return name
@@ -85,14 +86,14 @@ export class BackupBucket implements BackupLocation {
   }
 
   async save(name: string, source: BackupSource, signal: AbortSignal): Promise<SavedBackup> {
-    const marker = this.#ownMarker(name)
+    const { owner } = this.#options
     try {
       const saved = await uploadBackup(this.#target, name, source, { signal })
-      await this.#mark(marker)
+      await this.#mark(markerOf(name, owner.bootstrap ?? owner))
       return saved
     } finally {
       // If this fails too, retention tries again after the next backup.
-      await this.remove(`${marker}.part`).catch(() => {})
+      await this.remove(`${markerOf(name, owner)}.part`).catch(() => {})
     }
   }
 
@@ -119,18 +120,18 @@ export class BackupBucket implements BackupLocation {
     if (part === undefined) return this.#target.delete(name, this.#call)
     const { snapshot, directoryId } = part
     const all = (await this.#markers()).filter((each) => each.snapshot === snapshot)
-    const verified = all.find((each) => each.isVerified && each.directoryId === directoryId)
+    const own = all.filter((each) =>
+      each.isVerified
+        ? this.#options.owner.isOfCluster(each.directoryId)
+        : each.directoryId === directoryId,
+    )
     const exists = (await this.#target.size(snapshot, this.#call)) !== undefined
-    if (verified !== undefined && exists) return this.#unmark(name)
-    if (all.length > 0 && all.every((each) => each.directoryId === directoryId)) {
+    if (exists && own.some(({ isVerified }) => isVerified)) return this.#unmark(name)
+    if (all.length > 0 && own.length === all.length) {
       await this.#target.delete(snapshot, this.#call)
       await this.#target.delete(recordsPathOf(snapshot), this.#call)
     }
-    for (const each of all) if (each.directoryId === directoryId) await this.#unmark(each.name)
-  }
-
-  #ownMarker(snapshot: string): string {
-    return `${snapshot}.${this.#options.owner.directoryId.toString(16)}`
+    for (const each of own) await this.#unmark(each.name)
   }
 
   async #markers(): Promise<Marker[]> {
@@ -145,6 +146,10 @@ export class BackupBucket implements BackupLocation {
   #unmark(name: string): Promise<void> {
     return this.#target.delete(`${markerFolder}/${name}`, this.#call)
   }
+}
+
+function markerOf(snapshot: string, { directoryId }: Pick<BackupOwner, 'directoryId'>): string {
+  return `${snapshot}.${directoryId.toString(16)}`
 }
 
 function parseMarker(name: string): Marker | undefined {

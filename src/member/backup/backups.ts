@@ -1,6 +1,6 @@
 import { clusterStatus } from '../../api/grpc/index.js'
 import { compressInThreadPool, maxRunSegments } from '../../archive/format/index.js'
-import { isS3Url, type Target } from '../../archive/target/index.js'
+import type { Target } from '../../archive/target/index.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import type { Topics } from '../../topics/controller/index.js'
@@ -35,9 +35,6 @@ export class Backups {
   start(topics: Topics): void {
     const { store, work, peers } = this.#data
     const { clock, logger } = this.#data.environment
-    // A bucket records which directory owns a backup, so that ID must survive a restart.
-    if (isS3Url(this.#configuration.directory))
-      peers.directories.storedDirectories().catch(() => {})
     this.#scheduled = new ScheduledBackups({
       configuration: this.#configuration,
       store,
@@ -45,7 +42,7 @@ export class Backups {
       work,
       logger,
       ...this.#storage,
-      owner: peers.directories,
+      owner: peers.directory,
       archive: this.#continuous,
       clock,
       dateMs: clock.dateMs,
@@ -79,7 +76,7 @@ export class Backups {
       log: store.appliedLog,
       store,
       clusterId: identity.clusterId,
-      directories: () => peers.directories.storedDirectories(),
+      directories: async () => peers.directory.backupOwners(),
       memberName: configuration.name,
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),

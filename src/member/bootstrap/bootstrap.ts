@@ -4,7 +4,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, initialMemberId, toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { incompatiblePeer } from '../../consensus/peers/index.js'
-import { identitiesFileName } from '../admission/identities-file.js'
+import type { DataExtent } from '../admission/admission.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import {
   type ConfiguredIdentity,
@@ -135,10 +135,12 @@ export class Bootstrap {
   }
 
   /** The error for a member whose data does not belong with that of the peers. */
-  mismatchError(peerIds: readonly bigint[]): MetastoreError {
+  mismatchError(own: DataExtent, peers: ReadonlyMap<bigint, DataExtent>): MetastoreError {
+    const theirs = [...peers].map(([id, peer]) => `member ${toHexId(id)} ${describeExtent(peer)}`)
     const problem =
-      `its data and that of member ${peerIds.map(toHexId).join(' and ')} come from different bootstraps of the cluster, ` +
-      `according to their ${identitiesFileName}: some members started on empty directories or from a backup. No data was changed. ` +
+      `its data and that of member ${[...peers.keys()].map(toHexId).join(' and ')} come from different bootstraps of the cluster: ` +
+      'some members started on empty directories or from different backups. No data was changed. ' +
+      `This member ${describeExtent(own)}; ${theirs.join('; ')}. ` +
       "To keep this member's data, stop the others, move their data directories away, start this member once with --force-new-cluster, and add them as new members. " +
       "To keep theirs, move this member's data directory away, and start it with --replace and its name"
     return this.#error('bootstrap-mismatch', problem)
@@ -190,6 +192,13 @@ export class Bootstrap {
     const place = directory === undefined ? '' : `data directory ${directory}: `
     return new MetastoreError(code, `${place}${problem}`)
   }
+}
+
+function describeExtent({ revision, lastWriteMs }: DataExtent): string {
+  if (revision === 0) return 'runs a release that does not report its revision'
+  // A peer's value may be outside the range of dates.
+  const time = lastWriteMs > 0 ? new Date(lastWriteMs).toJSON() : null
+  return `is at revision ${revision} (last write: ${time ?? (revision === 1 ? 'none' : 'unknown')})`
 }
 
 /**

@@ -81,6 +81,8 @@ export interface Configuration extends ListenerConfiguration {
   readonly autoReplaceAfterMs: number
   /** Whether to remove all other members at startup. */
   readonly forceNewCluster: boolean
+  /** Whether the operator has confirmed that the member has never run. */
+  readonly confirmFirstStart: boolean
   /** Policy for rejecting membership changes and promoting learners. */
   readonly memberLimits: MemberLimits
   /** How long to wait for a leader before serving clients anyway. */
@@ -333,6 +335,7 @@ type ClusterSettings = Pick<
   | 'autoReplace'
   | 'autoReplaceAfterMs'
   | 'forceNewCluster'
+  | 'confirmFirstStart'
   | 'initialClusterToken'
   | 'identityGiven'
   | 'initialElectionTickAdvance'
@@ -363,6 +366,7 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
     autoReplace: values['auto-replace'],
     autoReplaceAfterMs: values['auto-replace-after'],
     forceNewCluster: values['force-new-cluster'],
+    confirmFirstStart: values['confirm-first-start'],
     initialClusterToken: values['initial-cluster-token'],
     identityGiven: discovery === undefined && identitySettings.some((name) => raw.has(name)),
     initialElectionTickAdvance: values['initial-election-tick-advance'],

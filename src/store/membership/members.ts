@@ -74,6 +74,15 @@ export class Members {
     return isRemovedMember(this.#parts.engine, id)
   }
 
+  /** The data directory that each member has published, by member ID. */
+  directories(): Map<bigint, bigint> {
+    const { configuration, engine } = this.#parts
+    const published = membersOf(configuration()).map(
+      (id) => [id, recordedMember(engine, id)?.directoryId ?? 0n] as const,
+    )
+    return new Map(published.filter(([, directoryId]) => directoryId !== 0n))
+  }
+
   /** @throws MetastoreError `bad-leader-transferee` unless the member is a voter */
   requireVoter(id: bigint): void {
     const { voters } = this.#parts.configuration()

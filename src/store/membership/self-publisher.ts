@@ -4,6 +4,7 @@ import { pause } from '../../base/time/clock.js'
 import { PublishMember, type SetQuota } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { type Release, recordedMember } from '../mvcc/index.js'
+import { type BootstrapRecord, bootstrapCommand, recordedBootstrap } from './bootstrap-record.js'
 import type { MemberAttributes } from './members.js'
 
 const retryDelayMs = 1000
@@ -18,7 +19,10 @@ export interface SelfPublisherParts
   readonly quota: Pick<SetQuota, 'bytes' | 'alarmStays'>
 }
 
-/** Publishes this member's name, URLs, versions and configured storage quota to the cluster. */
+/** Describes the member's data directory. It is called once the member has reached a leader. */
+export type DescribeDirectory = () => Omit<BootstrapRecord, 'memberId'>
+
+/** Publishes this member's name, URLs, versions, data directory and configured storage quota to the cluster. */
 export class SelfPublisher {
   readonly #parts: SelfPublisherParts
   readonly #stop = new CancelSource()
@@ -28,25 +32,18 @@ export class SelfPublisher {
   }
 
   /** Retries until it succeeds or {@link close} is called. Call only once. */
-  async publish({ id, name, peerUrls, clientUrls }: MemberAttributes): Promise<void> {
-    const { node, engine, proposer, clock, release } = this.#parts
+  async publish(self: MemberAttributes, describe: DescribeDirectory | undefined): Promise<void> {
+    const { node, proposer, clock } = this.#parts
     const signal = this.#stop
-    const { version, apiVersion } = release
-    const attributes = { memberId: id, name, clientUrls: [...clientUrls], version, apiVersion }
     while (!signal.aborted) {
       try {
         await node.readIndex({ signal })
-        const known = recordedMember(engine, id)
-        // Recorded peer URLs take precedence over the configured ones.
-        const self = PublishMember.create({ peerUrls: [...peerUrls], ...known, ...attributes })
-        if (
-          known === undefined ||
-          !PublishMember.encode(self).equals(PublishMember.encode(known))
-        ) {
-          await proposer.propose({ publishMember: self }, { signal })
-        }
+        const records = this.#missingRecords(self, describe?.())
+        await Promise.all(
+          records.map((publishMember) => proposer.propose({ publishMember }, { signal })),
+        )
         await this.#raiseClusterVersion()
-        await this.#setQuota(id)
+        await this.#setQuota(self.id)
         proposer.readClocks()
         return
       } catch (error) {
@@ -59,6 +56,30 @@ export class SelfPublisher {
   /** Idempotent. */
   close(): void {
     this.#stop.abort(new MetastoreError('server-stopped'))
+  }
+
+  #missingRecords(
+    { id: memberId, name, peerUrls, clientUrls }: MemberAttributes,
+    directory: ReturnType<DescribeDirectory> | undefined,
+  ): PublishMember[] {
+    const { engine, release } = this.#parts
+    const { version, apiVersion } = release
+    const known = recordedMember(engine, memberId)
+    const attributes = { memberId, name, clientUrls: [...clientUrls], version, apiVersion }
+    const directoryId = directory?.directoryId ?? 0n
+    // Recorded peer URLs take precedence over the configured ones.
+    const self = PublishMember.create({
+      peerUrls: [...peerUrls],
+      ...known,
+      ...attributes,
+      directoryId,
+    })
+    const isKnown = known && PublishMember.encode(self).equals(PublishMember.encode(known))
+    const needsBootstrap = directory !== undefined && recordedBootstrap(engine) === undefined
+    return [
+      ...(needsBootstrap ? [bootstrapCommand({ ...directory, memberId })] : []),
+      ...(isKnown ? [] : [self]),
+    ]
   }
 
   /**

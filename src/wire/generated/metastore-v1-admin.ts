@@ -169,6 +169,7 @@ export interface MemberStatus {
   certificates: readonly CertificateStatus[]
   backups: BackupStatus | undefined
   archive?: ArchiveStatus | undefined
+  problems: readonly string[]
 }
 
 export const MemberStatus: MessageCodec<MemberStatus> = {
@@ -179,6 +180,7 @@ export const MemberStatus: MessageCodec<MemberStatus> = {
     certificates: init.certificates ?? [],
     backups: init.backups,
     archive: init.archive,
+    problems: init.problems ?? [],
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -196,6 +198,7 @@ function readMemberStatus(reader: Reader): MemberStatus {
   const certificates: CertificateStatus[] = []
   let backups: BackupStatus | undefined
   let archive: ArchiveStatus | undefined
+  const problems: string[] = []
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -229,6 +232,9 @@ function readMemberStatus(reader: Reader): MemberStatus {
         reader.leave(outer)
         break
       }
+      case 50:
+        problems.push(reader.string())
+        break
       default:
         reader.skip(tag)
     }
@@ -239,10 +245,14 @@ function readMemberStatus(reader: Reader): MemberStatus {
     certificates,
     backups,
     archive,
+    problems,
   }
 }
 
 function writeMemberStatus(message: MemberStatus, writer: Writer): void {
+  for (let index = message.problems.length - 1; index >= 0; index--) {
+    writer.string(50, message.problems[index] as string)
+  }
   if (message.archive !== undefined) {
     const mark = writer.mark()
     writeArchiveStatus(message.archive, writer)

@@ -475,6 +475,7 @@ export interface PublishMember {
   version: string
   apiVersion: string
   replacedId: bigint
+  directoryId: bigint
 }
 
 // biome-ignore format: generated on one line
@@ -490,6 +491,7 @@ export const PublishMember: PublishMemberCodec = {
     version: init.version ?? '',
     apiVersion: init.apiVersion ?? '',
     replacedId: init.replacedId ?? 0n,
+    directoryId: init.directoryId ?? 0n,
   }),
   encode: (message: PublishMember) => {
     const writer = messageWriter.begin()
@@ -509,6 +511,7 @@ function readPublishMember(reader: Reader): PublishMember {
   let version = ''
   let apiVersion = ''
   let replacedId = 0n
+  let directoryId = 0n
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -533,6 +536,9 @@ function readPublishMember(reader: Reader): PublishMember {
       case 56:
         replacedId = reader.unsignedId()
         break
+      case 64:
+        directoryId = reader.unsignedId()
+        break
       default:
         reader.skip(tag)
     }
@@ -545,10 +551,12 @@ function readPublishMember(reader: Reader): PublishMember {
     version,
     apiVersion,
     replacedId,
+    directoryId,
   }
 }
 
 function writePublishMember(message: PublishMember, writer: Writer): void {
+  if (message.directoryId !== 0n) writer.id(64, message.directoryId)
   if (message.replacedId) writer.id(56, message.replacedId)
   if (message.apiVersion) writer.string(50, message.apiVersion)
   if (message.version) writer.string(42, message.version)

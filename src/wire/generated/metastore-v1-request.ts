@@ -643,6 +643,10 @@ export interface Introduction {
   youTookPart: boolean
   voters: readonly Voter[]
   appliedIndex: number
+  bootstrapId: bigint
+  restoredHash: number
+  revision: number
+  lastWriteMs: number
 }
 
 export const Introduction: MessageCodec<Introduction> = {
@@ -656,6 +660,10 @@ export const Introduction: MessageCodec<Introduction> = {
     youTookPart: init.youTookPart ?? false,
     voters: init.voters ?? [],
     appliedIndex: init.appliedIndex ?? 0,
+    bootstrapId: init.bootstrapId ?? 0n,
+    restoredHash: init.restoredHash ?? 0,
+    revision: init.revision ?? 0,
+    lastWriteMs: init.lastWriteMs ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -676,6 +684,10 @@ function readIntroduction(reader: Reader): Introduction {
   let youTookPart = false
   const voters: Voter[] = []
   let appliedIndex = 0
+  let bootstrapId = 0n
+  let restoredHash = 0
+  let revision = 0
+  let lastWriteMs = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -709,6 +721,18 @@ function readIntroduction(reader: Reader): Introduction {
       case 64:
         appliedIndex = reader.uint64()
         break
+      case 72:
+        bootstrapId = reader.unsignedId()
+        break
+      case 80:
+        restoredHash = reader.uint32()
+        break
+      case 88:
+        revision = reader.int64()
+        break
+      case 96:
+        lastWriteMs = reader.int64()
+        break
       default:
         reader.skip(tag)
     }
@@ -722,10 +746,18 @@ function readIntroduction(reader: Reader): Introduction {
     youTookPart,
     voters,
     appliedIndex,
+    bootstrapId,
+    restoredHash,
+    revision,
+    lastWriteMs,
   }
 }
 
 function writeIntroduction(message: Introduction, writer: Writer): void {
+  if (message.lastWriteMs !== 0) writer.int64(96, message.lastWriteMs)
+  if (message.revision !== 0) writer.int64(88, message.revision)
+  if (message.restoredHash !== 0) writer.uint32(80, message.restoredHash)
+  if (message.bootstrapId !== 0n) writer.id(72, message.bootstrapId)
   if (message.appliedIndex !== 0) writer.uint64(64, message.appliedIndex)
   for (let index = message.voters.length - 1; index >= 0; index--) {
     const mark = writer.mark()

@@ -19,7 +19,6 @@ async function splitCluster(beforeLoss = (_: SimulatedCluster) => {}) {
   return cluster
 }
 
-/** Leaves the directory as a release before 0.4.0 would have. */
 function forgetIdentities(cluster: SimulatedCluster, name: string): void {
   cluster.kill(name)
   cluster.machine(name).disk.erase(file)
@@ -47,7 +46,9 @@ test('the only intact member exits, and its error says how to keep its data', as
   cluster.launch('c')
   expect(await cluster.exited('c')).toMatchObject({
     code: 'bootstrap-mismatch',
-    message: expect.stringMatching(/--force-new-cluster.*--replace/),
+    message: expect.stringMatching(
+      /This member is at revision 2 \(last write: \d{4}-.*Z\); member \w+ is at revision 2 .*--force-new-cluster.*--replace/,
+    ),
   })
   expect(await read(cluster, 'a', 'key')).toBe('new')
   for (const name of ['a', 'b']) cluster.wipeDisk(name)
@@ -70,7 +71,7 @@ test('the new cluster can be kept instead, as the error says', async () => {
   expect(await read(cluster, 'c', 'key', { serializable: true })).toBe('new')
 })
 
-test('a member that is upgraded while the others lose their volumes keeps its data', async () => {
+test('the log identifies the bootstrap of a member that has lost the file', async () => {
   const cluster = await splitCluster((before) => forgetIdentities(before, 'c'))
   cluster.launch('c')
   expect(await cluster.exited('c')).toMatchObject({ code: 'bootstrap-mismatch' })
@@ -120,17 +121,18 @@ test('an initial member that starts late waits for the others, and says so', asy
   expect(await read(cluster, 'c', 'key')).toBe('value')
 })
 
-test('an upgraded cluster learns its directories one member at a time', async () => {
+test('the log records one bootstrap and every directory, and outlasts the files', async () => {
   const cluster = await SimulatedCluster.start({ flags: [impatient] })
+  const { bootstrap, directories } = cluster.store('a').recorded
+  expect(new Set(directories.values()).size).toBe(3)
+  expect(directories.get(bootstrap.memberId)).toBe(bootstrap.directoryId)
   for (const name of cluster.running) forgetIdentities(cluster, name)
   for (const name of ['a', 'b']) cluster.launch(name)
   await cluster.converged()
   await cluster.start('c')
   await put(cluster, 'c', 'key', 'value')
   for (const name of cluster.running) {
-    const stored = cluster.machine(name).disk.file(file)
-    const { admitted } = JSON.parse(stored.read(stored.size, 0).toString())
-    expect(Object.keys(admitted)).toHaveLength(3)
+    expect(cluster.store(name).recorded).toMatchObject({ bootstrap, directories })
   }
 })
 

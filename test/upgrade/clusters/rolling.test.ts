@@ -1,4 +1,4 @@
-import { readdir, readFile } from 'node:fs/promises'
+import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { isOlder } from '../../../src/base/version.js'
 import { historyVersion } from '../../../src/store/mvcc/release.js'
@@ -96,12 +96,36 @@ test.each(testedReleases.filter(({ rollingUpgrade }) => rollingUpgrade))(
     }
     await load.verify()
     await cluster.requireEqualHashes()
-    for (const { dataDirectory } of cluster.specs) {
-      const { admitted } = JSON.parse(await readFile(`${dataDirectory}/identities.json`, 'utf8'))
-      expect(Object.keys(admitted), 'directories on record').toHaveLength(3)
-    }
   },
 )
+
+test('an upgrade that was abandoned by reverting a disk can be repeated', async () => {
+  // The last release without directory IDs.
+  const [old, current] = [await releasedBuild('cf88cca'), currentBuild()]
+  await using folder = await temporaryFolder('rolling')
+  await using cluster = await MixedCluster.create(folder.path, ['level', 'level', 'level'])
+  const [a, b, c] = cluster.specs
+  const restart = async (spec: MemberSpec, build: Build, whileStopped = async () => {}) => {
+    await cluster.stop(spec)
+    await whileStopped()
+    await cluster.start(build, spec)
+    await cluster.leader()
+  }
+  const copy = `${folder.path}/copy`
+  await cluster.start(old, a, b, c)
+  await restart(a, current)
+  await restart(b, current, () => cp(b.dataDirectory, copy, { recursive: true }))
+  await cluster.kill(a, b, c)
+  await rm(b.dataDirectory, { recursive: true })
+  await rename(copy, b.dataDirectory)
+  await cluster.start(old, a, b, c)
+  await cluster.requireEqualHashes()
+  for (const spec of [a, b]) await restart(spec, current)
+  await cluster.stop(c)
+  await cluster.leader()
+  await putThrough(cluster, b, 'key')
+  expect((await agreedInfo(cluster, 'key')).revision).toBe(2)
+})
 
 async function putThrough(cluster: MixedCluster, spec: MemberSpec, key: string): Promise<void> {
   const request = PutRequest.create({ key: bytes(key) })
@@ -111,7 +135,7 @@ async function putThrough(cluster: MixedCluster, spec: MemberSpec, key: string):
 /** The revision info of the key's last change, which must be the same on all members. */
 async function agreedInfo(cluster: MixedCluster, key: string): Promise<RevisionInfo> {
   const infos: RevisionInfo[] = []
-  for (const spec of cluster.specs) {
+  for (const spec of cluster.running) {
     const response = await cluster.withClient(spec, (client) =>
       client.call(HistoryService.info, { keys: [bytes(key)] }),
     )

@@ -177,6 +177,10 @@ export const settings = {
     false,
     'Remove all other members and keep the local data; use for a single start after a permanent loss of quorum',
   ),
+  'confirm-first-start': cluster.boolean(
+    false,
+    'Confirm that this member has never run, so that it can join while other members are down; use for a single start',
+  ),
   'corrupt-check-time': cluster.setting<number>({
     placeholder: '<duration>',
     description:

@@ -1,0 +1,34 @@
+import { toHexId } from '../../base/ids.js'
+import { PublishMember } from '../../wire/index.js'
+import type { Engine } from '../engine/index.js'
+import { recordedMember } from '../mvcc/index.js'
+
+/** Identifies one creation of a cluster by the first member that got this record into the log. */
+export interface BootstrapRecord {
+  readonly memberId: bigint
+  /** That member's data directory. It is random, and serves as the ID of the bootstrap. */
+  readonly directoryId: bigint
+  /** The hash of the restored data that the cluster started from, or 0. */
+  readonly restoredHash: number
+}
+
+/** No member has this ID. */
+const recordId = 0n
+
+/**
+ * The record is stored as the peer URLs of member 0, because every release keeps the first URLs that
+ * are published for a member. Members of earlier releases therefore replicate it and agree on it, and
+ * it needs neither a version gate nor a row format that would rule out a downgrade.
+ */
+export function bootstrapCommand(record: BootstrapRecord): PublishMember {
+  const { memberId, directoryId, restoredHash } = record
+  const peerUrls = [memberId, directoryId, BigInt(restoredHash)].map(toHexId)
+  return PublishMember.create({ memberId: recordId, peerUrls })
+}
+
+export function recordedBootstrap(engine: Pick<Engine, 'get'>): BootstrapRecord | undefined {
+  const fields = recordedMember(engine, recordId)?.peerUrls.map((hex) => BigInt(`0x${hex}`))
+  if (fields === undefined) return undefined
+  const [memberId = 0n, directoryId = 0n, restoredHash = 0n] = fields
+  return { memberId, directoryId, restoredHash: Number(restoredHash) }
+}
