@@ -6,6 +6,7 @@ import { connect } from '../../src/index.js'
 import { serveStore } from '../api/grpc/served-store.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { hostKinds } from '../support/hosts.js'
+import { waitFor } from '../support/wait-for.js'
 import { ServedClient, take, ways } from './client-fixture.js'
 
 describe.each(ways)('topics (%s)', (way) => {
@@ -58,6 +59,29 @@ describe.each(ways)('topics (%s)', (way) => {
     await served[Symbol.asyncDispose]()
     expect((await last).done).toBe(true)
   })
+})
+
+test("a deleted topic's offsets stay cleared, and its successor is read from the start", async () => {
+  await using served = await ServedClient.create('network')
+  const { topics } = served.client
+  await topics.create('t')
+  await topics.producer('t').send('old')
+  const consumer = topics.consumer('t', { name: 'c' })
+  await consumer.next()
+  await topics.delete('t')
+  const stored = () => served.client.json().get('__consumers/t/c')
+  await waitFor('the offsets are cleared', async () => (await stored()).isDeleted, 20_000)
+  await consumer.commit()
+  await consumer.close()
+  expect((await stored()).offsets).toEqual({})
+
+  await topics.create('t')
+  await topics.producer('t').send('new')
+  const successor = topics.consumer('t', { name: 'c', start: 'latest' })
+  expect((await successor.next()).value).toEqual({ partition: 0, offset: 0, value: 'new' })
+  await successor.commit()
+  await successor.close()
+  expect((await stored()).offsets).toEqual({ 0: 1 })
 })
 
 describe.each(hostKinds)('over the %s host', (grpcServer) => {

@@ -1,4 +1,5 @@
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
+import type { StoredTopic } from '../../base/consumer-offsets.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { isPromise } from '../../base/realm.js'
@@ -11,7 +12,7 @@ import type { RecordPosition } from './partition-writer.js'
 import { pollPartitions } from './poll-partitions.js'
 import { SharedReads } from './shared-reads.js'
 import { Slots } from './slots.js'
-import { StoredOffsets, type StoredTopic } from './stored-offsets.js'
+import { StoredOffsets } from './stored-offsets.js'
 import { isWorthRetrying, isWorthRetryingAtStart, withRetries } from './topic-calls.js'
 
 export interface TopicRecord<Value> extends RecordPosition {

@@ -1,5 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import type { CancelSignal } from '../../base/cancel-signal.js'
+import {
+  offsetsFolder,
+  parseOffsets,
+  type StoredTopic,
+  type StoredValue,
+} from '../../base/consumer-offsets.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import {
@@ -17,21 +23,8 @@ import type { ClientContext } from '../context.js'
 /** The offset of the next record to process, by partition. */
 export type Offsets = ReadonlyMap<number, number>
 
-/** The topic that offsets belong to. */
-export interface StoredTopic {
-  readonly topicId: number
-  /** Partitions beyond these were added later, and start at offset 0. Absent before 0.4.0. */
-  readonly partitionCount?: number | undefined
-}
-
 interface LoadedOffsets extends Pick<StoredTopic, 'partitionCount'> {
   readonly offsets: Offsets
-}
-
-interface StoredValue extends StoredTopic {
-  /** Identifies the consumer that wrote it. */
-  readonly owner: string
-  readonly offsets: Readonly<Record<string, number>>
 }
 
 /** A named consumer's key. The consumer that started last owns it. Calls must not overlap. */
@@ -49,7 +42,7 @@ export class StoredOffsets {
     name: string,
   ) {
     this.#calls = calls
-    this.#name = `__consumers/${topic}/${name}`
+    this.#name = `${offsetsFolder}${topic}/${name}`
     this.#key = keys.encode(this.#name)
   }
 
@@ -69,7 +62,7 @@ export class StoredOffsets {
   }
 
   /**
-   * The first call takes the name over.
+   * The first call takes the name over. Offsets that the cluster has cleared are not stored again.
    * @throws MetastoreError `revision-mismatch` if another consumer has taken it since
    */
   async save(topic: StoredTopic, offsets: Offsets): Promise<void> {
@@ -101,6 +94,8 @@ export class StoredOffsets {
         const message = `the offsets in ${quote(this.#name)} were deleted or taken over by another consumer`
         throw new MetastoreError('revision-mismatch', message)
       }
+      const current = found && parseOffsets(found.value.toString())
+      if (this.#isOwner && current?.isDeleted === true && current.topicId === topic.topicId) return
       this.#revision = found?.modRevision ?? 0
     }
   }
@@ -111,24 +106,9 @@ export class StoredOffsets {
   }
 
   #decode({ value }: KeyValue): StoredValue {
-    const stored = parse(value.toString())
+    const stored = parseOffsets(value.toString())
     if (stored !== undefined) return stored
     const message = `${quote(this.#name)} does not contain consumer offsets: delete it or use another name`
     throw new MetastoreError('value-unreadable', message)
-  }
-}
-
-function parse(text: string): StoredValue | undefined {
-  const isWhole = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0
-  try {
-    const stored = JSON.parse(text) as StoredValue
-    const isValid =
-      isWhole(stored.topicId) &&
-      isWhole(stored.partitionCount ?? 0) &&
-      typeof stored.offsets === 'object' &&
-      Object.entries(stored.offsets).every(([key, offset]) => /^\d+$/.test(key) && isWhole(offset))
-    return isValid ? stored : undefined
-  } catch {
-    return undefined
   }
 }

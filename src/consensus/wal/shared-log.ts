@@ -195,6 +195,12 @@ export class SharedLog {
     return { firstSegment: this.#firstNeeded, lastSegment, salt, end, isClosed: false }
   }
 
+  /** Whether {@link rewrite} is likely to fit on the disk. */
+  get hasRoomToRewrite(): boolean {
+    if (this.#user === undefined || this.#limits.space.freeBytes <= 0) return false
+    return this.#canRewrite(this.#user, this.#segments.sequence)
+  }
+
   /** Replaces all segments with a new one that has the live data, which is all in memory. */
   async rewrite(): Promise<void> {
     while (this.#reclaiming !== undefined) await this.#reclaiming

@@ -21,6 +21,7 @@ import {
   type Reassignment,
   type ReassignPartitionsRequest,
   ReassignPartitionsResponse,
+  type TxnResponse,
 } from '../../wire/index.js'
 import type { Catalog, FoundTopic } from './catalog.js'
 import type { BrokerContext } from './context.js'
@@ -28,6 +29,8 @@ import type { LocalBroker } from './local-broker.js'
 import type { Brokers } from './metadata/brokers.js'
 import {
   allHostsOf,
+  deletionKey,
+  encodeDeletion,
   groupIdOf,
   hostsOf,
   leadersOf,
@@ -35,7 +38,7 @@ import {
   topicKey,
   withMoves,
 } from './metadata/metadata-schema.js'
-import { modifiedAt, remove, removeAll, txn } from './metadata/requests.js'
+import { modifiedAt, put, remove, removeAll, txn } from './metadata/requests.js'
 import { checkTopic, placePartitions, type TopicSpec } from './placement/placement.js'
 import { ReplicaLimits } from './placement/replica-limits.js'
 import { readConfig } from './retention.js'
@@ -381,12 +384,8 @@ export class TopicChanges {
     names: ReadonlyMap<bigint, string>,
     options: CallOptions,
   ): Promise<DeleteTopicResponse | undefined> {
-    const { name, id: topicId, partitions, modRevision } = stored
-    const key = topicKey(name)
-    const { succeeded, header } = await this.#parts.store.txn(
-      txn([modifiedAt(key, modRevision)], [remove(key), removeAll(leadersOf(name))]),
-      { ...options, caller: topicController },
-    )
+    const { name, id: topicId, partitions } = stored
+    const { succeeded, header } = await this.#removeMetadata(stored, options)
     if (!succeeded) return undefined
     const { counts } = this.#parts
     counts.deleted++
@@ -405,6 +404,24 @@ export class TopicChanges {
         return `${broker} has not stopped its partitions yet: ${messageOf(error)}`
       }),
     })
+  }
+
+  /** A deletion frees space, so it goes ahead even if there is none for its record. */
+  async #removeMetadata(
+    { name, id, modRevision }: TopicMetadata,
+    options: CallOptions,
+  ): Promise<TxnResponse> {
+    const { store } = this.#parts
+    const conditions = [modifiedAt(topicKey(name), modRevision)]
+    const removals = [remove(topicKey(name)), removeAll(leadersOf(name))]
+    const record = put(deletionKey(id), encodeDeletion({ name, isSwept: false }))
+    try {
+      const essential = { ...options, caller: essentialTopicController }
+      return await store.txn(txn(conditions, [...removals, record]), essential)
+    } catch (error) {
+      if (!hasCode(error, 'no-space')) throw error
+      return store.txn(txn(conditions, removals), { ...options, caller: topicController })
+    }
   }
 
   /**

@@ -21,6 +21,7 @@ import type {
 import type { PartitionGroups } from '../partitions/index.js'
 import { acceptLoss } from './accept-loss.js'
 import { Catalog } from './catalog.js'
+import { startSweeper } from './deletions.js'
 import type { HealthMonitor } from './health/health-monitor.js'
 import { Readiness } from './health/readiness.js'
 import type { TopicCounts } from './health/topic-counts.js'
@@ -60,6 +61,7 @@ interface Work {
   readonly broker: LocalBroker
   readonly backup: BackgroundTask | undefined
   readonly healer: BackgroundTask
+  readonly sweeper: BackgroundTask
   readonly resizer: Resizer
   readonly readiness: Readiness
   readonly changes: TopicChanges
@@ -186,6 +188,7 @@ export class Topics {
     this.#isClosed = true
     const work = await this.#work?.catch(() => undefined)
     await work?.healer.close()
+    await work?.sweeper.close()
     await work?.resizer.close()
     await work?.backup?.close()
     await work?.broker.close()
@@ -260,6 +263,7 @@ export class Topics {
       broker,
       backup: open && startMetadataBackup({ store, clock, counts, onError, open }),
       healer: startHealer({ store, clock, capacity, onError, brokers, metadata: broker.metadata }),
+      sweeper: startSweeper({ store, clock, onError, metadata }),
       resizer: new Resizer({ store, clock, capacity, onError, brokers, metadata, health }),
       readiness: new Readiness({ store, clock, capacity, broker, brokers }),
       changes: new TopicChanges({ store, clock, counts, capacity, broker, brokers, catalog }),

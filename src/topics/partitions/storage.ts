@@ -22,6 +22,7 @@ import type {
 } from '../../consensus/wal/shared-log.js'
 import type { ReplicaDamage } from './damage.js'
 import { GroupLog } from './group-log.js'
+import { LogEraser } from './log-eraser.js'
 import { RecordFiles } from './records/record-files.js'
 import { MemoryRecordStore, type RecordBatch } from './records/record-store.js'
 import { Records } from './records/records.js'
@@ -200,6 +201,7 @@ export class DiskStorage implements PartitionStorage {
   readonly #clock: Clock
   readonly #recordFileBytes: number | undefined
   readonly #log: SharedLog
+  readonly #eraser: LogEraser
   readonly #inventory: Inventory
   readonly #asideLogs: AsideLogs
   readonly #copies: KeptCopies
@@ -224,6 +226,7 @@ export class DiskStorage implements PartitionStorage {
     this.#clock = options.clock
     this.#recordFileBytes = options.recordFileBytes
     this.#log = opened.log
+    this.#eraser = new LogEraser(opened.log, options.clock)
     this.#inventory = inventory
     this.#copies = new KeptCopies(options.fileSystem, options.directory, options.onSetAside)
     const logFolder = join(options.directory, 'log')
@@ -248,6 +251,7 @@ export class DiskStorage implements PartitionStorage {
       await opened.log.close()
       throw error
     }
+    if (opened.removed.size > 0) storage.#eraser.eraseSoon()
     return storage
   }
 
@@ -375,6 +379,7 @@ export class DiskStorage implements PartitionStorage {
     this.#files.delete(id)
     this.#removing.add(id)
     await this.#log.remove(id)
+    this.#eraser.eraseSoon()
     await this.#removeRecords(id)
     this.#inventory.set(id, undefined)
     this.#removing.delete(id)
@@ -397,6 +402,7 @@ export class DiskStorage implements PartitionStorage {
   }
 
   async #close(): Promise<void> {
+    this.#eraser.close()
     this.#extentTimer?.cancel()
     this.#completionTimer?.cancel()
     await this.#scrub?.close()

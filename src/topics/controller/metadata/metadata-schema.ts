@@ -1,4 +1,5 @@
 import { invariant } from '../../../base/errors/errors.js'
+import { currentFormat } from '../../../base/formats.js'
 import { toHexId } from '../../../base/ids.js'
 import { reservedPrefix } from '../../../base/reserved-prefix.js'
 import type { KeyValue } from '../../../wire/index.js'
@@ -14,6 +15,8 @@ export const folders = {
   topics: `${reservedPrefix}topics/`,
   /** Partition leaders. */
   leaders: `${reservedPrefix}leaders/`,
+  /** Recently deleted topics, by ID. Releases up to 0.4.0 ignore these keys. */
+  deletions: `${reservedPrefix}deletions/`,
 } as const
 
 export function brokerKey(id: bigint): Buffer {
@@ -30,6 +33,10 @@ export function limitKey(id: bigint): Buffer {
 
 export function topicKey(name: string): Buffer {
   return Buffer.from(`${folders.topics}${name}`)
+}
+
+export function deletionKey(topicId: number): Buffer {
+  return Buffer.from(`${folders.deletions}${topicId}`)
 }
 
 /** The prefix of a topic's leader keys. */
@@ -61,6 +68,17 @@ export interface BrokerLimit {
   readonly maxReplicas?: number | undefined
   /** A revision that makes the value differ from all earlier ones. See `ReplicaLimits`. */
   readonly epoch: number
+}
+
+/** Proves that a topic was deleted, which missing metadata does not. */
+export interface Deletion {
+  readonly topicId: number
+  readonly name: string
+  /** Whether its consumers' offsets have been cleared. */
+  readonly isSwept: boolean
+  /** The revision at which the topic was deleted. */
+  readonly revision: number
+  readonly modRevision: number
 }
 
 export interface TopicMetadata {
@@ -152,6 +170,10 @@ interface StoredLeader {
   readonly term: number
 }
 
+interface StoredDeletion extends Pick<Deletion, 'name' | 'isSwept'> {
+  readonly format: number
+}
+
 export function encodeBroker(name: string): Buffer {
   return encode({ name })
 }
@@ -215,6 +237,19 @@ export function encodeLeader({ leaderId, term }: Leader): Buffer {
 export function decodeLeader({ value }: KeyValue): Leader {
   const { leader, term } = JSON.parse(value.toString()) as StoredLeader
   return { leaderId: BigInt(`0x${leader}`), term }
+}
+
+export function encodeDeletion({ name, isSwept }: Pick<Deletion, 'name' | 'isSwept'>): Buffer {
+  const stored: StoredDeletion = { format: currentFormat('topicDeletion'), name, isSwept }
+  return encode(stored)
+}
+
+/** Returns undefined for a later format, so that nothing is deleted on a misreading. */
+export function decodeDeletion(kv: KeyValue): Deletion | undefined {
+  const { format, name, isSwept } = JSON.parse(kv.value.toString()) as StoredDeletion
+  if (format !== currentFormat('topicDeletion')) return undefined
+  const { createRevision: revision, modRevision } = kv
+  return { topicId: Number(nameIn(kv.key)), name, isSwept, revision, modRevision }
 }
 
 function encode(value: object): Buffer {

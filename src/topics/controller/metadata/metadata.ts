@@ -12,6 +12,8 @@ import { until } from '../until.js'
 import { rangeMetadata } from './metadata-reads.js'
 import {
   type BrokerLimit,
+  type Deletion,
+  decodeDeletion,
   decodeLeader,
   decodeLimit,
   decodeTopic,
@@ -59,6 +61,8 @@ export class Metadata {
   /** Keyed by name. */
   readonly topics = new Map<string, TopicMetadata>()
   readonly limits = new Map<bigint, KnownLimit>()
+  /** Keyed by topic ID. */
+  readonly deletions = new Map<number, Deletion>()
   readonly #topicsById = new Map<number, TopicMetadata>()
   readonly #loads = new Map<bigint, BrokerLoad>()
   readonly #observers = new Set<MetadataObserver>()
@@ -175,6 +179,7 @@ export class Metadata {
     this.brokers.clear()
     this.online.clear()
     this.limits.clear()
+    this.deletions.clear()
     for (const name of this.topics.keys()) this.#removeTopic(name)
     this.#leaders.clear()
     for (const kv of kvs) this.#put(kv)
@@ -215,6 +220,9 @@ export class Metadata {
     else if (folder === folders.leaders) {
       this.#leaders.set(name, { ...decodeLeader(kv), modRevision: kv.modRevision })
       this.#leaderChanged(name)
+    } else if (folder === folders.deletions) {
+      const deletion = decodeDeletion(kv)
+      if (deletion !== undefined) this.deletions.set(deletion.topicId, deletion)
     }
   }
 
@@ -224,6 +232,7 @@ export class Metadata {
     else if (folder === folders.online) this.online.delete(idIn(key))
     else if (folder === folders.limits) this.limits.delete(idIn(key))
     else if (folder === folders.topics) this.#removeTopic(name)
+    else if (folder === folders.deletions) this.deletions.delete(Number(name))
     else if (folder === folders.leaders) {
       this.#leaders.delete(name)
       this.#leaderChanged(name)

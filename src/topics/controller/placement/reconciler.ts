@@ -332,7 +332,7 @@ export class Reconciler {
 
   /**
    * A replica found on disk may belong to other metadata, such as that before a restore. It is
-   * deleted only if the history shows its topic. `lookups` caches that by topic ID.
+   * deleted only if a deletion record or the history shows its topic. `lookups` caches the latter.
    */
   async #reasonToRemove(
     id: bigint,
@@ -340,7 +340,7 @@ export class Reconciler {
   ): Promise<RemovalReason> {
     const { metadata, store } = this.#options
     const topicId = topicIdOf(id)
-    if (this.#unconfirmed.has(id)) {
+    if (this.#unconfirmed.has(id) && !metadata.deletions.has(topicId)) {
       const lookup = lookups.get(topicId) ?? wasTopicCreated(store, topicId, this.#closing)
       lookups.set(topicId, lookup)
       if (!(await lookup)) return 'unexplained'

@@ -1,0 +1,47 @@
+/** Within a client's namespace, the prefix of its consumers' keys. */
+export const offsetsFolder: string = '__consumers/'
+
+/** The topic that offsets belong to. */
+export interface StoredTopic {
+  readonly topicId: number
+  /** Partitions beyond these were added later, and start at offset 0. Absent before 0.4.0. */
+  readonly partitionCount?: number | undefined
+}
+
+export interface StoredValue extends StoredTopic {
+  /** Identifies the consumer that wrote it. */
+  readonly owner: string
+  readonly offsets: Readonly<Record<string, number>>
+  /** Set by the cluster when it clears the offsets of a deleted topic. */
+  readonly isDeleted?: boolean
+}
+
+/**
+ * Returns the replacement for a value with offsets in one of these deleted topics, or undefined for
+ * any other value. The key must stay, or a `latest` consumer would skip the start of a re-created
+ * topic. So must the owner, or its consumer would report a takeover.
+ */
+export function withoutOffsets(value: Buffer, topicIds: readonly number[]): Buffer | undefined {
+  const stored = parseOffsets(value.toString())
+  if (stored === undefined || stored.isDeleted === true) return undefined
+  const { topicId, owner } = stored
+  if (!topicIds.includes(topicId)) return undefined
+  const cleared: StoredValue = { topicId, owner, offsets: {}, isDeleted: true }
+  return Buffer.from(JSON.stringify(cleared))
+}
+
+/** Returns undefined if the text is not a consumer's value. */
+export function parseOffsets(text: string): StoredValue | undefined {
+  const isWhole = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0
+  try {
+    const stored = JSON.parse(text) as StoredValue
+    const isValid =
+      isWhole(stored.topicId) &&
+      isWhole(stored.partitionCount ?? 0) &&
+      typeof stored.offsets === 'object' &&
+      Object.entries(stored.offsets).every(([key, offset]) => /^\d+$/.test(key) && isWhole(offset))
+    return isValid ? stored : undefined
+  } catch {
+    return undefined
+  }
+}

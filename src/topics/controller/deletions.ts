@@ -1,0 +1,91 @@
+import { BackgroundTask } from '../../base/background-task.js'
+import { essentialTopicController } from '../../base/caller.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import { offsetsFolder, withoutOffsets } from '../../base/consumer-offsets.js'
+import { pause } from '../../base/time/clock.js'
+import type { RequestOp } from '../../wire/index.js'
+import type { BrokerContext } from './context.js'
+import type { Metadata } from './metadata/metadata.js'
+import { type Deletion, deletionKey, encodeDeletion } from './metadata/metadata-schema.js'
+import { modifiedAt, put, remove, txn } from './metadata/requests.js'
+
+/** Deletions within one interval share a scan. */
+const intervalMs = 5_000
+const keysPerPage = 1_000
+const pagePauseMs = 10
+/** A broker that misses more deletions sets the replicas of the oldest aside. */
+const defaultMaxDeletions = 10_000
+const zeroByte = Buffer.from([0])
+
+export interface SweeperOptions extends Pick<BrokerContext, 'store' | 'clock' | 'onError'> {
+  readonly metadata: Pick<Metadata, 'deletions'>
+  /** How many deletion records are kept. */
+  readonly maxDeletions?: number
+}
+
+/** Runs on the cluster leader. Clears the consumer offsets of deleted topics, and drops old records. */
+export function startSweeper(options: SweeperOptions): BackgroundTask {
+  const { store, clock, onError } = options
+  return new BackgroundTask(async (signal) => {
+    while (!signal.aborted) {
+      await pause(clock, intervalMs, signal)
+      if (signal.aborted || store.getRaftStatus().state !== 'leader') continue
+      await sweep(options, signal).catch((error: unknown) => {
+        if (!signal.aborted) onError('clearing the offsets of a deleted topic', error)
+      })
+    }
+  })
+}
+
+async function sweep(options: SweeperOptions, signal: CancelSignal): Promise<void> {
+  const { store, metadata, maxDeletions = defaultMaxDeletions } = options
+  const all = [...metadata.deletions.values()]
+  const pending = all.filter(({ isSwept }) => !isSwept)
+  if (pending.length === 0 && all.length <= maxDeletions) return
+  for await (const key of offsetKeys(options, signal)) {
+    const owners = pending.filter(({ name }) => key.includes(`${offsetsFolder}${name}/`))
+    if (owners.length > 0) await clearOffsets(options, key, owners, signal)
+  }
+  const change = ({ topicId, modRevision }: Deletion, operation: RequestOp) => {
+    const request = txn([modifiedAt(deletionKey(topicId), modRevision)], [operation])
+    return store.txn(request, { signal, caller: essentialTopicController })
+  }
+  all.sort((left, right) => right.revision - left.revision)
+  for (const old of all.splice(maxDeletions)) await change(old, remove(deletionKey(old.topicId)))
+  for (const each of all.filter(({ isSwept }) => !isSwept)) {
+    await change(each, put(deletionKey(each.topicId), encodeDeletion({ ...each, isSwept: true })))
+  }
+}
+
+/** Any prefix can be a client's namespace, so this reads the names of all keys. */
+async function* offsetKeys(
+  { store, clock }: SweeperOptions,
+  signal: CancelSignal,
+): AsyncGenerator<Buffer> {
+  const page = { rangeEnd: zeroByte, limit: keysPerPage, keysOnly: true, serializable: true }
+  for (let from = zeroByte; ; ) {
+    const { kvs, more } = await store.range({ ...page, key: from }, { signal })
+    yield* kvs.map(({ key }) => key).filter((key) => key.includes(offsetsFolder))
+    const last = kvs.at(-1)
+    if (!more || last === undefined) return
+    from = Buffer.concat([last.key, zeroByte])
+    await pause(clock, pagePauseMs, signal)
+    if (signal.aborted) throw signal.reason
+  }
+}
+
+async function clearOffsets(
+  { store }: SweeperOptions,
+  key: Buffer,
+  deletions: readonly Deletion[],
+  signal: CancelSignal,
+): Promise<void> {
+  const topicIds = deletions.map(({ topicId }) => topicId)
+  for (;;) {
+    const [found] = (await store.range({ key }, { signal })).kvs
+    const cleared = found && withoutOffsets(found.value, topicIds)
+    if (found === undefined || cleared === undefined) return
+    const request = txn([modifiedAt(key, found.modRevision)], [put(key, cleared, found.lease)])
+    if ((await store.txn(request, { signal })).succeeded) return
+  }
+}
