@@ -66,7 +66,8 @@ export async function openData(given: Startup, discardsData: boolean): Promise<O
     const conflict = await peers.bootstrapCheck.findConflict(others, signal)
     bootstrap.requireAnswer(conflict)
     if (conflict !== undefined) rejections.onReplaced(conflict.peerId)
-    // A peer may also have reported that this member was removed.
+    await peers.restoredClusterCheck.settled()
+    // A peer may also have reported that this member was removed or restored.
     if (fatalErrors.first !== undefined) throw fatalErrors.first
     directory = await bootstrap.openDirectory(logger)
   }

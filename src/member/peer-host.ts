@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { MemberActivities, MemberStatuses } from '../api/grpc/index.js'
+import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logging/logger.js'
 import { randomPositiveId } from '../base/random.js'
@@ -12,7 +13,7 @@ import {
 } from '../consensus/peers/index.js'
 import { connectionOptions, type TlsServerOptions } from '../net/tls/index.js'
 import { type ReplicatedStore, requireFreeName } from '../store/index.js'
-import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire/index.js'
+import { PeerCluster, PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
 import {
   Admission,
   type AdmissionOptions,
@@ -24,6 +25,7 @@ import { type Identities, newIdentities } from './admission/identities.js'
 import { type IdentitiesFolder, writeIdentities } from './admission/identities-file.js'
 import type { OwnDirectory } from './admission/own-directory.js'
 import { BootstrapCheck } from './bootstrap/bootstrap-check.js'
+import { RestoredClusterCheck } from './bootstrap/restored-cluster.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember } from './data-directory/data-directory.js'
 import type { PeerConnections } from './environment.js'
@@ -50,7 +52,9 @@ export interface PeerHostOptions
 /** Manages peer listeners and outgoing peer connections. */
 export class PeerHost {
   readonly bootstrapCheck: BootstrapCheck
+  readonly restoredClusterCheck: RestoredClusterCheck
   readonly #admission: Admission
+  readonly #closing = new CancelSource()
   readonly #network: PeerConnections
   readonly #members: KnownMembers
   readonly #options: PeerHostOptions
@@ -82,7 +86,12 @@ export class PeerHost {
       onOutvoted: options.onOutvoted,
     })
     this.#admission = admission
-    const peerOptions = networkOptions(options, this.#members, admission, logger)
+    const restored = restoredClusterCheck(options, this.#closing)
+    this.restoredClusterCheck = restored
+    const peerOptions = {
+      ...networkOptions(options, this.#members, admission, logger),
+      onOtherCluster: (peer: bigint) => admission.isEmpty && restored.mismatched(peer),
+    }
     const network = environment.network.openPeers(peerOptions, {
       configuration,
       tls: tls.peers && { ...tls.peers, handshakeTimeoutMs: timeouts.handshakeTimeoutMs },
@@ -193,9 +202,24 @@ export class PeerHost {
 
   /** Cancels in-flight requests. Idempotent. */
   async close(): Promise<void> {
+    this.#closing.abort(undefined)
     // The store is closed by now, so peers must not be served while a file is written.
     await Promise.all([this.#admission.close(), this.bootstrapCheck.close(), this.#network.close()])
   }
+}
+
+function restoredClusterCheck(
+  { configuration, environment, identity, tls: { peers }, onReplaced }: PeerHostOptions,
+  signal: CancelSignal,
+): RestoredClusterCheck {
+  const tls = () => (peers === undefined ? {} : peerConnectionOptions(configuration, peers))
+  const { requestTimeoutMs: timeoutMs } = peerTimeouts(configuration.electionTimeoutMs)
+  const describe = (url: string) =>
+    environment.network.describeCluster(url, PeerClusterRequest.create(), tls, {
+      timeoutMs,
+      signal,
+    })
+  return new RestoredClusterCheck({ identity, describe, onFound: onReplaced, signal })
 }
 
 function networkOptions(

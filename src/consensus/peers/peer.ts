@@ -259,7 +259,7 @@ export class Peer {
       onFailed: (reason) => {
         this.#closeReverse()
         this.#linksChanged()
-        this.#checkRemoval(reason)
+        this.#reportRejection(reason)
       },
       onInternalError: this.#onInternalError,
     })
@@ -296,12 +296,14 @@ export class Peer {
     this.#openReverse()
     if (wasInUse) this.#linksChanged()
     if (hasExited) this.#listener.refused(this.id)
-    this.#checkRemoval(reason)
+    this.#reportRejection(reason)
   }
 
-  #checkRemoval(reason: string): void {
+  #reportRejection(reason: string): void {
     if (reason === errorCatalogue['member-removed'].message) this.#settings.onRemoved(false)
     else if (reason === removedAndMisdirected) this.#settings.onRemoved(true)
+    else if (reason === errorCatalogue['cluster-mismatch'].message)
+      this.#settings.onOtherCluster(this.id)
   }
 
   /** Also resets the backoff, unless the connection was short-lived. */

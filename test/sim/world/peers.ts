@@ -46,7 +46,7 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     const { port } = url
     this.addresses.add(`${this.machine}:${port}`)
     for (const other of this.#network.hosts) other.connect(this)
-    this.#dialStrangers()
+    for (const host of this.#network.hosts) if (#dialStrangers in host) host.#dialStrangers()
     return port
   }
 
@@ -168,20 +168,23 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     return cluster
   }
 
-  /** Models the handshake with a member that has taken over a listed peer's address. */
+  /** Models the handshake with another member or cluster at a listed peer's address. */
   #dialStrangers(): void {
     const network = this.#network
     for (const [id, urls] of this.peers) {
       for (const other of network.hosts) {
-        if (other.id === id || other.clusterId !== this.clusterId || !other.hasRemoved(this.id))
-          continue
+        const isOther = other.clusterId !== this.clusterId
+        if (!isOther && (other.id === id || !other.hasRemoved(this.id))) continue
         if (!urls.some((url) => other.addresses.has(new URL(url).host))) continue
         if (
           network.isCut(this.machine, other.machine) ||
           network.isCut(other.machine, this.machine)
         )
           continue
-        network.afterDelay(other.machine, this.machine, () => this.reportRemoval(true))
+        network.afterDelay(other.machine, this.machine, () => {
+          if (!isOther) this.reportRemoval(true)
+          else if (!this.#isClosed) this.process.run(() => this.#options.onOtherCluster?.(id))
+        })
       }
     }
   }
