@@ -187,7 +187,8 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       random,
       onBackgroundError: options.onBackgroundError,
     })
-    return connect(options, state, node, { appliedLog, wasForced })
+    const isForcedStart = options.forceNewCluster === true
+    return connect(options, state, node, { appliedLog, wasForced, isForcedStart })
   } catch (error) {
     await engine.close()
     throw error
@@ -206,7 +207,7 @@ function connect(
   options: OpenStoreOptions,
   state: ReplicatedState,
   node: RaftNode,
-  startup: Pick<ReplicatedStoreParts, 'appliedLog' | 'wasForced'>,
+  startup: Pick<ReplicatedStoreParts, 'appliedLog' | 'wasForced' | 'isForcedStart'>,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
   const { engine, headers, proposer, members, versions, budget, clock, random } = context

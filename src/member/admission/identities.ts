@@ -37,9 +37,15 @@ export type Supporters = ReadonlyMap<bigint, Introduction>
  */
 export type Relation = 'same' | 'pending' | 'foreign' | 'replaced'
 
-export function newIdentities(directoryId: bigint): Identities {
+/**
+ * Set in an ID that was given to existing data. Such an ID contradicts no other, because the data
+ * gets another one if it reverts to a disk snapshot and is upgraded again.
+ */
+export const upgradedBit = 1n << 63n
+
+export function newIdentities(directoryId: bigint, restoredRevision = 0): Identities {
   const none: Directories = new Map()
-  return { directoryId, admitted: none, registered: none, restoredRevision: 0, upgraded: false }
+  return { directoryId, admitted: none, registered: none, restoredRevision, upgraded: false }
 }
 
 export function isAdmitted({ admitted }: Identities): boolean {
@@ -72,17 +78,20 @@ export function relationTo(own: Standing, peer: Introduction): Relation {
   return knewAnother || !canJoin(own, isRunning(peer), peer) ? 'foreign' : 'pending'
 }
 
-/**
- * Directories also tell histories apart before the bootstrap record is applied, or that have forked
- * after it. They cannot in an upgraded cluster, where old data gets a new ID with each upgrade.
- */
+/** Directories also tell apart histories that have no bootstrap record yet, or have forked after it. */
 function isSameBootstrap(own: Standing, peer: Introduction): boolean {
-  const areRecorded = own.bootstrapId !== 0n && peer.bootstrapId !== 0n
-  if (areRecorded && own.bootstrapId !== peer.bootstrapId) return false
-  if (own.upgraded && peer.upgraded) return true
   const shared = peer.admitted.filter(({ memberId }) => own.admitted.has(memberId))
-  const agree = shared.every((each) => own.admitted.get(each.memberId) === each.directoryId)
-  return agree && (areRecorded || shared.length > 0)
+  const agree = shared.every(({ memberId, directoryId }) => {
+    const known = own.admitted.get(memberId) ?? 0n
+    return known === directoryId || (known | directoryId) >= upgradedBit
+  })
+  if (own.bootstrapId !== 0n && peer.bootstrapId !== 0n) {
+    return own.bootstrapId === peer.bootstrapId && agree
+  }
+  // Upgraded members start with only their own directory.
+  if (own.upgraded && peer.upgraded) return true
+  // An empty member can be in the quorums of two different restores.
+  return agree && shared.length > 0 && (own.upgraded || peer.upgraded || isSameOrigin(own, peer))
 }
 
 type Origin = Pick<Standing, 'restoredRevision' | 'restoredHash' | 'upgraded'>
@@ -91,9 +100,13 @@ type Origin = Pick<Standing, 'restoredRevision' | 'restoredHash' | 'upgraded'>
 function canJoin(newcomer: Origin, isOtherAdmitted: boolean, other: Origin): boolean {
   if (newcomer.restoredRevision === 0) return true
   if (other.restoredRevision === 0) return !isOtherAdmitted || other.upgraded
-  const areHashed = newcomer.restoredHash !== 0 && other.restoredHash !== 0
-  if (areHashed && newcomer.restoredHash !== other.restoredHash) return false
-  return newcomer.restoredRevision === other.restoredRevision
+  return isSameOrigin(newcomer, other)
+}
+
+function isSameOrigin(one: Origin, other: Origin): boolean {
+  const areHashed = one.restoredHash !== 0 && other.restoredHash !== 0
+  if (areHashed && one.restoredHash !== other.restoredHash) return false
+  return one.restoredRevision === other.restoredRevision
 }
 
 /** Returns what to store after an introduction, or undefined if it adds nothing. */

@@ -2,7 +2,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { restoredPosition } from '../../consensus/driver/index.js'
 import type { BootstrapRecord, ReplicatedStore } from '../../store/index.js'
-import { type Identities, isAdmitted, type Standing } from './identities.js'
+import { type Identities, isAdmitted, type Standing, upgradedBit } from './identities.js'
 
 export type AdmissionStore = Pick<
   ReplicatedStore,
@@ -158,7 +158,7 @@ export class OwnDirectory {
     // Only messages raise the term, so the member has run alone or under an earlier release.
     if (isAdmitted(own) || term === 0) return undefined
     const recorded = directories.get(memberId)
-    const directoryId = recorded ?? own.directoryId
+    const directoryId = recorded ?? own.directoryId | upgradedBit
     const admitted = new Map([[memberId, directoryId]])
     return { directoryId, admitted, upgraded: recorded === undefined }
   }

@@ -105,7 +105,8 @@ export class BackupBucket implements BackupLocation {
   async setAside(names: readonly string[]): Promise<void> {
     const { owner, logger } = this.#options
     // A reservation without its verified marker would look like an abandoned upload.
-    for (const { name, snapshot, directoryId } of (await this.#markers()).reverse()) {
+    const markers = (await this.#markers()).sort((a, b) => +a.isVerified - +b.isVerified)
+    for (const { name, snapshot, directoryId } of markers) {
       if (names.includes(snapshot) && owner.isOfCluster(directoryId)) await this.#unmark(name)
     }
     logger.warn(

@@ -1,7 +1,7 @@
 import { type FileSystem, systemFileSystem } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { SystemRandom } from '../../base/random.js'
+import { randomPositiveId, SystemRandom } from '../../base/random.js'
 import { createLogOfRestored, restoredPosition } from '../../consensus/driver/index.js'
 import { EtcdSnapshot, raiseRevision } from '../../store/backup/index.js'
 import {
@@ -18,6 +18,8 @@ import {
 } from '../../store/mvcc/index.js'
 import { type RecordsSummary, RestorePlan, SavedTopics } from '../../topics/backup/index.js'
 import type { RevisionInfo } from '../../wire/index.js'
+import { newIdentities } from '../admission/identities.js'
+import { writeIdentities } from '../admission/identities-file.js'
 import { configuredIdentity } from '../bootstrap/bootstrap.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import {
@@ -163,6 +165,9 @@ export async function restore(
   let summary = found?.summary
   await create(identity, async (directory) => {
     await fill(directory, raisedBy === 0 ? contents : raiseRevision(contents, revision))
+    // Without the file, 0.4.0 would take the directory for one that has already run.
+    const directoryId = randomPositiveId(new SystemRandom())
+    await writeIdentities(directory.storage, newIdentities(directoryId, Math.max(revision, 1)))
     await source.verify?.()
     const count = topics.count > 0 ? await restorePartitions(directory, records) : 0
     summary &&= { ...summary, records: count }

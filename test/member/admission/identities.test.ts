@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { admit, newIdentities, relationTo } from '../../../src/member/admission/identities.js'
+import {
+  admit,
+  newIdentities,
+  relationTo,
+  upgradedBit,
+} from '../../../src/member/admission/identities.js'
 import { Introduction } from '../../../src/wire/index.js'
 
 const pairs = (directories: object) =>
@@ -29,6 +34,23 @@ test.each([
   ['no record yet, and a common directory', { 1: 10 }, recorded, { 1: 10, 2: 20 }, {}, 'same'],
   ['no record yet, and nothing in common', { 1: 10 }, recorded, { 2: 20 }, upgraded, 'foreign'],
   ['a fork after the record', { 1: 10, 3: 30 }, recorded, { 2: 20, 3: 31 }, recorded, 'foreign'],
+  [
+    'a fork in an upgraded cluster',
+    { 1: 10, 3: 30 },
+    { ...upgraded, ...recorded },
+    { 2: 20, 3: 31 },
+    { ...upgraded, ...recorded },
+    'foreign',
+  ],
+  [
+    'another restore and the same empty member',
+    { 1: 10, 3: 30 },
+    { restoredRevision: 5, restoredHash: 1 },
+    { 2: 20, 3: 30 },
+    { restoredRevision: 5, restoredHash: 2 },
+    'foreign',
+  ],
+  ['a new ID from an upgrade', { 2: 21 }, recorded, { 2: upgradedBit | 20n }, recorded, 'same'],
   ['a second upgrade', { 1: 10, 2: 21 }, upgraded, { 2: 20 }, upgraded, 'same'],
   [
     'another upgraded cluster',
