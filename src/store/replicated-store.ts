@@ -4,6 +4,7 @@ import type { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { anonymous, program } from '../base/caller.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
+import { isOlder } from '../base/version.js'
 import type { RaftStatus } from '../consensus/driver/index.js'
 import {
   type AlarmRequest,
@@ -109,6 +110,7 @@ export interface ReplicatedStoreParts
   readonly indexSaver: BackgroundTask | undefined
   readonly appliedLog: AppliedLog | undefined
   readonly wasForced: boolean
+  readonly isForcedStart: boolean
   readonly publisher: SelfPublisher
   readonly memoryGuard: MemoryGuard
   readonly auth: AuthService
@@ -429,6 +431,19 @@ export class ReplicatedStore implements Store {
   /** Whether `forceNewCluster` removed other members at this start. */
   get wasForced(): boolean {
     return this.#parts.wasForced
+  }
+
+  /** Whether `forceNewCluster` is set, even if an interrupted start has removed the others already. */
+  get isForcedStart(): boolean {
+    return this.#parts.isForcedStart
+  }
+
+  /** Whether no member has published a release older than `version`. */
+  allMembersRun(version: string): boolean {
+    const { engine, members } = this.#parts
+    return members
+      .list()
+      .every(({ id }) => !isOlder(recordedMember(engine, id)?.version || version, version))
   }
 
   /** Hashes for a backup to record. */

@@ -167,3 +167,11 @@ test('a crash after the loss was accepted does not strand the partition again', 
   await topic.clock.complete(accepting)
   await expectHealed(topic, 5n, ['one'], 3)
 })
+
+test('a forced start that was interrupted can be repeated', async () => {
+  const topic = await withMembers(3, 3)
+  await force(topic, 2n)
+  await force(topic, 2n)
+  await topic.clock.advance(5_000)
+  expect(await topic.read(2n)).toEqual(['one'])
+})

@@ -15,6 +15,7 @@ import { ReplicaLimits } from '../placement/replica-limits.js'
 import { within } from '../within.js'
 
 const timeoutMs = 3_000
+const regrowthVersion = '0.5.0'
 const stillStarting = 'partition replicas are still starting'
 
 interface ReadinessOptions extends Pick<BrokerContext, 'store' | 'clock' | 'capacity'> {
@@ -33,6 +34,7 @@ export class Readiness {
   readonly #unverified = new Set<bigint>()
   #startedWithoutReplicas = false
   #mayAwaitMoves = true
+  #mayAwaitGrowth = true
 
   /** Must be created before the broker's metadata has loaded. */
   constructor(options: ReadinessOptions) {
@@ -48,11 +50,13 @@ export class Readiness {
     const { clock, broker } = this.#options
     // A restart without `--force-new-cluster` would leave the rest to accept-loss.
     if (broker.stranded.isForcing) return stillStarting
-    if (!this.#mayAwaitMoves && this.#unverified.size === 0) return undefined
+    const mayWait = this.#mayAwaitMoves || this.#mayAwaitGrowth || this.#unverified.size > 0
+    if (!mayWait) return undefined
     let count = 0
     const isKnown = await within(clock, timeoutMs, undefined, async (signal) => {
       await broker.metadata.until(() => true, signal)
-      count = (await this.#countMoves(signal)) + (await this.#countRebuilds(signal))
+      const lost = (await this.#countMoves(signal)) + (await this.#countRebuilds(signal))
+      count = lost + this.#countGrowth()
     })
     if (!isKnown) return stillStarting
     if (count === 0) return undefined
@@ -102,6 +106,33 @@ export class Readiness {
       }
     }
     this.#mayAwaitMoves &&= mayMove
+    return count
+  }
+
+  /** Counts the partitions that a smaller cluster left short of replicas, and that this member fills. */
+  #countGrowth(): number {
+    const { store, broker, capacity } = this.#options
+    const { metadata, memberId } = broker
+    if (!this.#mayAwaitGrowth || store.health.isJoining()) return 0
+    // A leader of an earlier release adds no replicas.
+    const canTake =
+      store.allMembersRun(regrowthVersion) &&
+      new ReplicaLimits({ store, metadata, capacity }).roomOn(memberId) > 0
+    let count = 0
+    for (const topic of metadata.topics.values()) {
+      const { replicationFactor, partitions, moves } = topic
+      const isEnlisted = metadata.brokers.has(memberId) || replicationFactor > metadata.brokers.size
+      for (const [partition, replicas] of partitions.entries()) {
+        if (replicas.length >= replicationFactor || replicas.includes(memberId)) continue
+        const target = moves.get(partition) ?? replicas
+        const isVacant = canTake && isEnlisted && target.length < replicationFactor
+        const canGrow = hostsOf(topic, partition).every((id) =>
+          this.#isIntact(id, topic, partition),
+        )
+        if (canGrow && (isVacant || target.includes(memberId))) count++
+      }
+    }
+    this.#mayAwaitGrowth = count > 0
     return count
   }
 

@@ -44,7 +44,7 @@ export class StrandedPartitions {
       caller: 'topics/controller/placement/stranded-partitions.ts',
     })
     this.#limits = new ReplicaLimits(options)
-    this.#isForcing = options.store.wasForced
+    this.#isForcing = options.store.isForcedStart
     this.#task = new BackgroundTask((signal) => this.#run(signal))
   }
 
