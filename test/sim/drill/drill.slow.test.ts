@@ -1,21 +1,33 @@
 import { expect, test, vi } from 'vitest'
+import { OwnDirectory } from '../../../src/member/admission/own-directory.js'
 import { Readiness } from '../../../src/topics/controller/health/readiness.js'
 import { runDrillSeed } from './drill.js'
+import { procedures } from './procedures.js'
+
+async function drill(seeds: number): Promise<void> {
+  for (let seed = 1; seed <= seeds; seed++) await runDrillSeed(seed)
+}
 
 test('chained maintenance procedures lose nothing', async () => {
-  const procedures = new Set<string>()
-  for (let seed = 1; seed <= 4; seed++) {
+  const left = new Set(Object.keys(procedures))
+  for (let seed = 1; seed <= 4 || left.size > 0; seed++) {
     const { done, keys, records } = await runDrillSeed(seed)
     expect(Math.min(keys, records)).toBeGreaterThan(0)
-    for (const name of done) procedures.add(name)
+    for (const name of done) left.delete(name)
   }
-  expect(procedures.size).toBe(4)
 })
 
 test('the drill finds a replacement that is ready without its replicas', async () => {
   using _bug = vi.spyOn(Readiness.prototype, 'obstacle').mockResolvedValue(undefined)
-  const drill = async () => {
-    for (let seed = 1; seed <= 10; seed++) await runDrillSeed(seed)
-  }
-  await expect(drill()).rejects.toThrow(/record .* is lost|until the records can be read/)
+  await expect(drill(20)).rejects.toThrow(/record .* is lost|stuck waiting until .*record/)
+})
+
+test('the drill finds a member that ignores the bootstrap in its log', async () => {
+  const { get } = Object.getOwnPropertyDescriptor(OwnDirectory.prototype, 'standing')
+  using _bug = vi.spyOn(OwnDirectory.prototype, 'standing', 'get').mockImplementation(function () {
+    return { ...get.call(this), bootstrapId: 0n, upgraded: true }
+  })
+  await expect(drill(40)).rejects.toThrow(
+    /joined the empty cluster|failed beside the empty cluster/,
+  )
 })

@@ -7,29 +7,71 @@ import { inProcessPeer } from '../../../src/net/rpc/in-process-peer.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { Violation } from '../check/violation.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
+import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags } from '../world/machine.js'
 
+/** These members always start with the `--initial-cluster` of the bootstrap, as in `deploy/`. */
+export const initialNames = ['a', 'b', 'c']
+
 const stepMs = 250
+/** How long a quorum may acknowledge no write. */
+const outageMs = 20_000
 /** An operator who has waited this long is stuck. */
 const patienceMs = 150_000
 /** As in the files in `deploy/`. */
-const flags = ['--auto-replace', '--auto-replace-after=5s']
+const deployFlags = ['--auto-replace', '--auto-replace-after=5s']
+const backupFlags = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--backup-include-records',
+  '--backup-every=20s',
+]
 
 /** A cluster with a supervisor, as its operator sees it: through probes and RPCs. */
 export class Site {
   readonly cluster: SimulatedCluster
   /** The members that the supervisor keeps running, unless they are {@link down}. */
-  readonly names = new Set(['a', 'b', 'c'])
+  readonly names = new Set(initialNames)
   readonly down = new Set<string>()
+  /** Members that count towards the quorum until their removal returns. */
+  readonly leaving = new Set<string>()
+  /** The voters that have their data. A member that is joining or leaving does not count. */
+  readonly intact = new Set<string>()
+  /** Passed to every member that starts from now on. */
+  readonly flags: string[]
   readonly below: (bound: number) => number
   readonly note: (line: string) => void
   onStep = () => {}
+  /** When the newest acknowledged put was sent. */
+  servedMs = 0
+  #noQuorumMs = 0
 
   constructor(seed: number, note: (line: string) => void) {
     this.below = seededRandom(seed ^ 0x2545f491).below
-    const engine = `--engine=${this.pick(['level', 'memory'])}`
-    this.cluster = new SimulatedCluster({ flags: [engine, ...flags], seed })
-    this.note = (line) => note(`${this.cluster.clock.nowMs()} ${line}`)
+    this.flags = [`--engine=${this.pick(['level', 'memory'])}`, ...deployFlags, ...backupFlags]
+    this.cluster = new SimulatedCluster({ seed, tuning: { storage: { segmentBytes: 1 << 15 } } })
+    this.note = (line) => note(`${Math.floor(this.cluster.clock.nowMs())} ${line}`)
+  }
+
+  /** Whether a majority of the members is intact and has not failed. */
+  get hasQuorum(): boolean {
+    const { names, leaving, intact, down } = this
+    const running = [...names].filter((name) => intact.has(name) && !down.has(name))
+    return 2 * running.length > new Set([...names, ...leaving]).size
+  }
+
+  /** Sometimes kills a member other than `spared` in the next seconds. Its supervisor is slow. */
+  risk(spared?: string): void {
+    const others = [...this.names].filter((name) => name !== spared)
+    if (others.length === 0 || this.below(3) > 0) return
+    const name = this.pick(others)
+    this.cluster.clock.schedule(this.below(2) * this.below(8000), () => this.#fail(name))
+  }
+
+  /** Kills a member and discards its volume. Its supervisor gives up on it. */
+  discard(name: string): void {
+    for (const set of [this.names, this.intact, this.down]) set.delete(name)
+    this.cluster.wipeDisk(name)
   }
 
   pick<T>(choices: Iterable<T>): T {
@@ -54,9 +96,9 @@ export class Site {
     return routes.find(({ method }) => method.path === path).unary(request.create(fields), context)
   }
 
-  /** Waits for `/readyz`. */
-  ready(name: string): Promise<void> {
-    return this.retry(`${name} becomes ready`, async () => {
+  /** Waits until a voter passes `/readyz`. */
+  async ready(name: string): Promise<void> {
+    await this.retry(`${name} becomes ready`, async () => {
       const { store, work } = this.servicesOf(name)
       const respondText = (status: number, text: string) => {
         if (status !== 200) throw new Error(text)
@@ -64,6 +106,7 @@ export class Site {
       const health = new HealthEndpoints(store, work)
       await health.checks({ respondText }, 'readyz', undefined, new URLSearchParams())
     })
+    this.intact.add(name)
   }
 
   /** Repeats `attempt` until it succeeds. One that a crash leaves unanswered is given up. */
@@ -84,6 +127,7 @@ export class Site {
 
   async step(): Promise<void> {
     for (const name of this.names) if (!this.down.has(name)) this.#supervise(name)
+    this.#checkAvailability()
     this.onStep()
     await this.cluster.advance(stepMs)
   }
@@ -98,7 +142,29 @@ export class Site {
       if (!isExpected) throw new Violation(`${name} failed: ${failure.stack}`)
       this.note(`${name} had exited: ${failure.message}`)
     }
-    // Initial members keep their flags, from which their IDs follow.
-    this.cluster.launch(name, name.length === 1 ? [] : clusterFlags(name, [...this.names]))
+    const own = initialNames.includes(name) ? [] : clusterFlags(name, [...this.names])
+    this.cluster.launch(name, [...own, ...this.flags])
+  }
+
+  #fail(name: string): void {
+    if (this.down.size > 0 || !this.names.has(name)) return
+    this.note(`${name} fails`)
+    this.down.add(name)
+    this.cluster.kill(name, this.pick(['process', 'power']))
+    const failedMs = this.cluster.clock.nowMs()
+    const restart = () => {
+      // If the others can serve, they must do so without it.
+      if (this.hasQuorum && this.servedMs <= failedMs) this.cluster.clock.schedule(stepMs, restart)
+      else if (this.down.delete(name)) this.note(`${name} returns`)
+    }
+    this.cluster.clock.schedule(this.below(2) * this.below(15_000), restart)
+  }
+
+  #checkAvailability(): void {
+    const nowMs = this.cluster.clock.nowMs()
+    if (!this.hasQuorum) this.#noQuorumMs = nowMs
+    if (nowMs - Math.max(this.#noQuorumMs, this.servedMs) < outageMs) return
+    const running = [...this.intact].filter((name) => !this.down.has(name))
+    throw new Violation(`${running} are a quorum of ${[...this.names]}, but acknowledge no write`)
   }
 }

@@ -127,6 +127,16 @@ export function readerOf(objects: ReadonlyMap<string, Buffer>): Target {
   return targetOf(objects, { send: async (effect) => effect(), put: reject, delete: reject })
 }
 
+/** A target that responds at once, and changes only its own copy of `objects`. */
+export function copyOf(objects: ReadonlyMap<string, Buffer>): Target {
+  const copy = new Map(objects)
+  return targetOf(copy, {
+    send: async (effect) => effect(),
+    put: (name, contents) => void copy.set(name, contents),
+    delete: (name) => void copy.delete(name),
+  })
+}
+
 interface Connection {
   send<T>(effect: () => T, options: TargetOptions | undefined): Promise<T>
   put(name: string, contents: Buffer): void
