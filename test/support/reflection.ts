@@ -91,7 +91,7 @@ export function toOurs(type: protobuf.Type, message: Neutral): unknown {
 
 /** Whether a 64-bit field is an ID, which keeps full precision. */
 function isId(field: protobuf.Field): boolean {
-  return /^(ID|lease|leader|watch_id|(broker|producer|target|cluster|member|membership|replaced|joining|node|leader|group)_id|(member|target)ID)$/.test(
+  return /^(ID|lease|leader|watch_id|(broker|producer|target|cluster|member|membership|replaced|joining|node|leader|group|(your_)?directory|bootstrap)_id|(member|target)ID)$/.test(
     field.name,
   )
 }

@@ -147,7 +147,7 @@ export class Admission implements Gate {
   mayCarry(message: PeerMessage): boolean {
     // A leader with an empty log would reuse the position of the restored data.
     const isEmptyCandidate = message.type === 'pre-vote-request' && message.lastIndex === 0
-    if (isEmptyCandidate && this.directory.standing.restoredRevision > 0) return false
+    if (isEmptyCandidate && this.directory.isRestored) return false
     return this.#trusted.has(message.to)
   }
 
@@ -288,10 +288,11 @@ export class Admission implements Gate {
   }
 
   #retryLater(): void {
-    const { clock, memberId, retryIntervalMs } = this.#options
+    const { clock, retryIntervalMs } = this.#options
     this.#retry = clock.schedule(retryIntervalMs, () => {
       this.#retryLater()
-      if (this.waiting.includes(memberId))
+      // The store may have closed or failed, and only an admitted member would read it.
+      if (!this.directory.isAdmitted && this.waiting.length > 0)
         this.#warnings.warn(awaitedConfirmation, { hint: confirmationHint })
       for (const peer of this.#connectedPeers()) {
         if (!this.isOpenTo(peer)) void this.#introduceTo(peer)

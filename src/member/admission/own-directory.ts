@@ -46,6 +46,10 @@ export class OwnDirectory {
     return isAdmitted(this.#own)
   }
 
+  get isRestored(): boolean {
+    return this.#own.restoredRevision > 0
+  }
+
   /** Undefined until this member has applied the record. */
   get bootstrap(): BootstrapRecord | undefined {
     return this.#store?.recorded.bootstrap
@@ -69,7 +73,7 @@ export class OwnDirectory {
   get isEmpty(): boolean {
     const { hasData, isStored } = this.#options
     if (hasData && !isStored && this.#store === undefined) return false
-    return !isAdmitted(this.#own) && this.#own.restoredRevision === 0
+    return !isAdmitted(this.#own) && !this.isRestored
   }
 
   /**
