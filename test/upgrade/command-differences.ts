@@ -35,6 +35,20 @@ const differences: readonly Difference[] = [
       'bytes: 106496\nstorage version: none (saved by metastore)',
     ],
   },
+  // The measured state has changed: the bootstrap record takes one log entry and one row.
+  {
+    releases: ['cf88cca', 'e39657e'],
+    line: /^status$/,
+    rewrite: [' 5       5 ', ' 6       6 '],
+  },
+  {
+    releases: ['cf88cca', 'e39657e'],
+    line: /^status --json$/,
+    rewrite: [
+      '"commitIndex":5,"appliedIndex":5,"revision":2,"sizeBytes":238',
+      '"commitIndex":6,"appliedIndex":6,"revision":2,"sizeBytes":311',
+    ],
+  },
   // A wrong result.
   {
     releases: ['cf88cca'],

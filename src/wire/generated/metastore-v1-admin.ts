@@ -1,6 +1,6 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
 import { emptyBuffer } from '../../base/encoding/bytes.js'
-import type { MessageCodec } from '../message-codec.js'
+import type { MessageCodec, OlderLiterals } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
 import { ResponseHeader } from './etcdserverpb-header.js'
@@ -120,12 +120,15 @@ export interface GetClusterStatusResponse {
   members: readonly MemberStatus[]
 }
 
-export const GetClusterStatusResponse: MessageCodec<GetClusterStatusResponse> = {
+// biome-ignore format: generated on one line
+type GetClusterStatusResponseCodec = OlderLiterals<GetClusterStatusResponse, 'problems'> & MessageCodec<GetClusterStatusResponse>
+
+export const GetClusterStatusResponse: GetClusterStatusResponseCodec = {
   name: 'metastore.v1.GetClusterStatusResponse',
   create: (init = {}) => ({
     members: init.members ?? [],
   }),
-  encode: (message) => {
+  encode: (message: GetClusterStatusResponse) => {
     const writer = messageWriter.begin()
     writeGetClusterStatusResponse(message, writer)
     return writer.finish()
@@ -172,7 +175,10 @@ export interface MemberStatus {
   problems: readonly string[]
 }
 
-export const MemberStatus: MessageCodec<MemberStatus> = {
+// biome-ignore format: generated on one line
+type MemberStatusCodec = OlderLiterals<MemberStatus, 'problems'> & MessageCodec<MemberStatus>
+
+export const MemberStatus: MemberStatusCodec = {
   name: 'metastore.v1.MemberStatus',
   create: (init = {}) => ({
     memberId: init.memberId ?? 0n,
@@ -182,7 +188,7 @@ export const MemberStatus: MessageCodec<MemberStatus> = {
     archive: init.archive,
     problems: init.problems ?? [],
   }),
-  encode: (message) => {
+  encode: (message: MemberStatus) => {
     const writer = messageWriter.begin()
     writeMemberStatus(message, writer)
     return writer.finish()
@@ -250,8 +256,10 @@ function readMemberStatus(reader: Reader): MemberStatus {
 }
 
 function writeMemberStatus(message: MemberStatus, writer: Writer): void {
-  for (let index = message.problems.length - 1; index >= 0; index--) {
-    writer.string(50, message.problems[index] as string)
+  if (message.problems) {
+    for (let index = message.problems.length - 1; index >= 0; index--) {
+      writer.string(50, message.problems[index] as string)
+    }
   }
   if (message.archive !== undefined) {
     const mark = writer.mark()

@@ -479,7 +479,7 @@ export interface PublishMember {
 }
 
 // biome-ignore format: generated on one line
-type PublishMemberCodec = OlderLiterals<PublishMember, 'apiVersion' | 'replacedId' | 'version'> & MessageCodec<PublishMember>
+type PublishMemberCodec = OlderLiterals<PublishMember, 'apiVersion' | 'directoryId' | 'replacedId' | 'version'> & MessageCodec<PublishMember>
 
 export const PublishMember: PublishMemberCodec = {
   name: 'metastore.v1.PublishMember',
@@ -556,7 +556,7 @@ function readPublishMember(reader: Reader): PublishMember {
 }
 
 function writePublishMember(message: PublishMember, writer: Writer): void {
-  if (message.directoryId !== 0n) writer.id(64, message.directoryId)
+  if (message.directoryId) writer.id(64, message.directoryId)
   if (message.replacedId) writer.id(56, message.replacedId)
   if (message.apiVersion) writer.string(50, message.apiVersion)
   if (message.version) writer.string(42, message.version)
@@ -1632,7 +1632,7 @@ export interface Command {
 }
 
 // biome-ignore format: generated on one line
-type CommandCodec = OlderLiterals<Command, 'allRights' | 'apiVersion' | 'bypassesQuota' | 'keepsTopics' | 'mayUseReservedPrefix' | 'replacedId' | 'requiredVersion' | 'version'> & MessageCodec<Command>
+type CommandCodec = OlderLiterals<Command, 'allRights' | 'apiVersion' | 'bypassesQuota' | 'directoryId' | 'keepsTopics' | 'mayUseReservedPrefix' | 'replacedId' | 'requiredVersion' | 'version'> & MessageCodec<Command>
 
 export const Command: CommandCodec = {
   name: 'metastore.v1.Command',

@@ -335,7 +335,10 @@ export interface ProcessRequest {
   hashAnew: boolean
 }
 
-export const ProcessRequest: MessageCodec<ProcessRequest> = {
+// biome-ignore format: generated on one line
+type ProcessRequestCodec = OlderLiterals<ProcessRequest, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<ProcessRequest>
+
+export const ProcessRequest: ProcessRequestCodec = {
   name: 'metastore.v1.ProcessRequest',
   create: (init = {}) => ({
     takenPart: init.takenPart,
@@ -345,7 +348,7 @@ export const ProcessRequest: MessageCodec<ProcessRequest> = {
     clientActivity: init.clientActivity,
     hashAnew: init.hashAnew ?? false,
   }),
-  encode: (message) => {
+  encode: (message: ProcessRequest) => {
     const writer = messageWriter.begin()
     writeProcessRequest(message, writer)
     return writer.finish()
@@ -534,12 +537,15 @@ export interface TakenPartRequest {
   introduction?: Introduction | undefined
 }
 
-export const TakenPartRequest: MessageCodec<TakenPartRequest> = {
+// biome-ignore format: generated on one line
+type TakenPartRequestCodec = OlderLiterals<TakenPartRequest, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<TakenPartRequest>
+
+export const TakenPartRequest: TakenPartRequestCodec = {
   name: 'metastore.v1.TakenPartRequest',
   create: (init = {}) => ({
     introduction: init.introduction,
   }),
-  encode: (message) => {
+  encode: (message: TakenPartRequest) => {
     const writer = messageWriter.begin()
     writeTakenPartRequest(message, writer)
     return writer.finish()
@@ -583,13 +589,16 @@ export interface TakenPartResponse {
   introduction?: Introduction | undefined
 }
 
-export const TakenPartResponse: MessageCodec<TakenPartResponse> = {
+// biome-ignore format: generated on one line
+type TakenPartResponseCodec = OlderLiterals<TakenPartResponse, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<TakenPartResponse>
+
+export const TakenPartResponse: TakenPartResponseCodec = {
   name: 'metastore.v1.TakenPartResponse',
   create: (init = {}) => ({
     takenPart: init.takenPart ?? false,
     introduction: init.introduction,
   }),
-  encode: (message) => {
+  encode: (message: TakenPartResponse) => {
     const writer = messageWriter.begin()
     writeTakenPartResponse(message, writer)
     return writer.finish()
@@ -649,7 +658,10 @@ export interface Introduction {
   lastWriteMs: number
 }
 
-export const Introduction: MessageCodec<Introduction> = {
+// biome-ignore format: generated on one line
+type IntroductionCodec = OlderLiterals<Introduction, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<Introduction>
+
+export const Introduction: IntroductionCodec = {
   name: 'metastore.v1.Introduction',
   create: (init = {}) => ({
     directoryId: init.directoryId ?? 0n,
@@ -665,7 +677,7 @@ export const Introduction: MessageCodec<Introduction> = {
     revision: init.revision ?? 0,
     lastWriteMs: init.lastWriteMs ?? 0,
   }),
-  encode: (message) => {
+  encode: (message: Introduction) => {
     const writer = messageWriter.begin()
     writeIntroduction(message, writer)
     return writer.finish()
@@ -754,10 +766,10 @@ function readIntroduction(reader: Reader): Introduction {
 }
 
 function writeIntroduction(message: Introduction, writer: Writer): void {
-  if (message.lastWriteMs !== 0) writer.int64(96, message.lastWriteMs)
-  if (message.revision !== 0) writer.int64(88, message.revision)
-  if (message.restoredHash !== 0) writer.uint32(80, message.restoredHash)
-  if (message.bootstrapId !== 0n) writer.id(72, message.bootstrapId)
+  if (message.lastWriteMs) writer.int64(96, message.lastWriteMs)
+  if (message.revision) writer.int64(88, message.revision)
+  if (message.restoredHash) writer.uint32(80, message.restoredHash)
+  if (message.bootstrapId) writer.id(72, message.bootstrapId)
   if (message.appliedIndex !== 0) writer.uint64(64, message.appliedIndex)
   for (let index = message.voters.length - 1; index >= 0; index--) {
     const mark = writer.mark()

@@ -1,13 +1,13 @@
 import { constants, createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2'
 import { createServer, type Server } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
-import { systemClock } from '../../../src/base/time/clock.js'
 import type { CallStatus } from '../../../src/net/rpc/call-context.js'
 import {
   type ClientCallListener,
   ClientConnection,
 } from '../../../src/net/rpc/client-connection.js'
 import { stream, unary } from '../../../src/net/rpc/method.js'
+import { FakeClock } from '../../support/fake-clock.js'
 import { hostKinds } from '../../support/hosts.js'
 import { type Running, serve, textMethod } from '../../support/test-service.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -43,7 +43,8 @@ function connectTo(port: number, host = '127.0.0.1', onClosing?: () => void): Cl
   const connection = new ClientConnection({
     host,
     port,
-    clock: systemClock,
+    // It never advances, so a busy machine cannot miss a ping.
+    clock: new FakeClock(),
     pingIntervalMs: 50,
     maxReceiveBytes: 1000,
     onLost: (reason) => losses.push(reason),
