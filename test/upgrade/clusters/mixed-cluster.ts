@@ -31,24 +31,37 @@ export async function releasedBuild(commit: string, ...flags: readonly string[])
   return { entryPoint: join(await builtRelease(commit), 'dist/main.js'), flags }
 }
 
-type Three<T> = readonly [T, T, T]
+export type Three<T> = readonly [T, T, T]
+
+/** Starts a member's process, and waits until it serves. */
+type Launch = (build: Build, spec: MemberSpec) => Promise<ServerProcess>
 
 /** Three member processes, each of which can be restarted with another build. */
 export class MixedCluster implements AsyncDisposable {
   readonly specs: Three<MemberSpec>
   /** Set once authentication is enabled. From then on, clients log in as root. */
   hasAuthentication = false
-  readonly #engines: Three<EngineName>
+  readonly #launch: Launch
   readonly #running = new Map<MemberSpec, ServerProcess>()
 
-  private constructor(specs: Three<MemberSpec>, engines: Three<EngineName>) {
+  constructor(specs: Three<MemberSpec>, launch: Launch) {
     this.specs = specs
-    this.#engines = engines
+    this.#launch = launch
   }
 
   /** Does not start any members. */
   static async create(folder: string, engines: Three<EngineName>): Promise<MixedCluster> {
-    return new MixedCluster((await allocateMemberSpecs(folder)) as Three<MemberSpec>, engines)
+    const specs = (await allocateMemberSpecs(folder)) as Three<MemberSpec>
+    return new MixedCluster(specs, (build, spec) =>
+      startMember({
+        entryPoint: build.entryPoint,
+        engine: engines[specs.indexOf(spec)] as EngineName,
+        port: Number(spec.endpoint.split(':')[1]),
+        name: spec.name,
+        dataDirectory: spec.dataDirectory,
+        flags: [...clusterFlags(spec, specs), ...build.flags],
+      }),
+    )
   }
 
   get running(): readonly MemberSpec[] {
@@ -63,15 +76,7 @@ export class MixedCluster implements AsyncDisposable {
 
   async start(build: Build, ...specs: readonly MemberSpec[]): Promise<void> {
     const starts = specs.map(async (spec) => {
-      const member = await startMember({
-        entryPoint: build.entryPoint,
-        engine: this.#engines[this.specs.indexOf(spec)] as EngineName,
-        port: Number(spec.endpoint.split(':')[1]),
-        name: spec.name,
-        dataDirectory: spec.dataDirectory,
-        flags: [...clusterFlags(spec, this.specs), ...build.flags],
-      })
-      this.#running.set(spec, member)
+      this.#running.set(spec, await this.#launch(build, spec))
     })
     // Wait for every start, so that a failure leaves no untracked process.
     await Promise.allSettled(starts)

@@ -21,8 +21,6 @@ import { type Failure, RawClient } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'
 import { waitFor } from '../../support/wait-for.js'
 
-/** Keeps the load from using all CPU time. */
-const stepIntervalMs = 40
 const requestTimeoutMs = 3000
 /**
  * What a client may see while a member restarts or a leader is elected. As in etcd, simple tokens are kept in memory, so
@@ -56,6 +54,7 @@ export abstract class Workload implements AsyncDisposable {
   readonly #user: string | undefined
   readonly #specs: readonly MemberSpec[]
   readonly #errors: string[] = []
+  #stepIntervalMs = 0
   #stopped = false
   #finished: Promise<void> | undefined
 
@@ -64,7 +63,9 @@ export abstract class Workload implements AsyncDisposable {
     this.#user = user
   }
 
-  start(): this {
+  /** The interval keeps the load from using all CPU time. */
+  start(stepIntervalMs = 40): this {
+    this.#stepIntervalMs = stepIntervalMs
     this.#finished = this.#run().catch(
       (error: unknown) => void this.#errors.push(`${this.constructor.name}: ${error}`),
     )
@@ -99,11 +100,11 @@ export abstract class Workload implements AsyncDisposable {
   }
 
   async #stepUntilFailure(client: RawClient): Promise<void> {
-    await pause(stepIntervalMs)
+    await pause(this.#stepIntervalMs)
     if (this.#user !== undefined && !succeeded(await logIn(client, this.#user))) return
     while (!this.#stopped && succeeded(await this.step(client))) {
       this.progress++
-      await pause(stepIntervalMs)
+      await pause(this.#stepIntervalMs)
     }
   }
 }
