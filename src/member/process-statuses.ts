@@ -59,7 +59,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities {
       certificates,
       backups: backups && backupStatus(backups, dateMs()),
       archive: backups?.archive?.(),
-      problems: this.#options.problems(),
+      problems: { descriptions: this.#options.problems() },
     })
   }
 

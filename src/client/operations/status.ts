@@ -121,7 +121,7 @@ class Survey {
     try {
       const { members } = await this.#call(endpoint, getClusterStatusMethod)
       const own = members.find(({ memberId }) => memberId === id)
-      return { archive: own?.archive, problems: own?.problems }
+      return { archive: own?.archive, problems: own?.problems?.descriptions }
     } catch {
       // etcd lacks the method, and a learner rejects it.
       return {}

@@ -29,7 +29,7 @@ export const awaitedConfirmation =
 export const confirmationHint =
   'start the members that are down or, if this one has never run in the cluster, restart it with --confirm-first-start'
 
-/** How far a member's data goes. Each field is 0 if it is unknown. */
+/** How far a member's data goes. Each field is absent or 0 if it is unknown. */
 export type DataExtent = Pick<Introduction, 'revision' | 'lastWriteMs'>
 
 export interface AdmissionOptions extends Candidate, OwnDirectoryOptions {

@@ -85,7 +85,7 @@ function isSameBootstrap(own: Standing, peer: Introduction): boolean {
     const known = own.admitted.get(memberId) ?? 0n
     return known === directoryId || (known | directoryId) >= upgradedBit
   })
-  if (own.bootstrapId !== 0n && peer.bootstrapId !== 0n) {
+  if (own.bootstrapId && peer.bootstrapId) {
     return own.bootstrapId === peer.bootstrapId && agree
   }
   // Upgraded members start with only their own directory.
@@ -94,7 +94,7 @@ function isSameBootstrap(own: Standing, peer: Introduction): boolean {
   return agree && shared.length > 0 && (own.upgraded || peer.upgraded || isSameOrigin(own, peer))
 }
 
-type Origin = Pick<Standing, 'restoredRevision' | 'restoredHash' | 'upgraded'>
+type Origin = Pick<Introduction, 'restoredRevision' | 'restoredHash' | 'upgraded'>
 
 /** Restored logs start at the same position, so Raft would not notice that their data differs. */
 function canJoin(newcomer: Origin, isOtherAdmitted: boolean, other: Origin): boolean {
@@ -104,7 +104,7 @@ function canJoin(newcomer: Origin, isOtherAdmitted: boolean, other: Origin): boo
 }
 
 function isSameOrigin(one: Origin, other: Origin): boolean {
-  const areHashed = one.restoredHash !== 0 && other.restoredHash !== 0
+  const areHashed = one.restoredHash && other.restoredHash
   if (areHashed && one.restoredHash !== other.restoredHash) return false
   return one.restoredRevision === other.restoredRevision
 }
@@ -141,7 +141,7 @@ export interface Candidate {
 }
 
 /** What a directory takes over from those that admit it. */
-export type Admittance = Origin & Pick<Identities, 'admitted'>
+export type Admittance = Pick<Standing, keyof Origin | 'admitted'>
 
 /** Returns undefined unless the supporters suffice to admit `own`. The README has the rules. */
 export function admit(
@@ -161,7 +161,7 @@ export function admit(
   const others = voters.filter((id) => id !== memberId)
   const isVouchedFor = (isExplicit && voters.includes(memberId)) || isConfirmed(others, supporters)
   if (naming === undefined && !isVouchedFor) return undefined
-  const { admitted, restoredRevision, restoredHash, upgraded } = naming ?? latest
+  const { admitted, restoredRevision, restoredHash = 0, upgraded } = naming ?? latest
   const entries = admitted.map((each) => [each.memberId, each.directoryId] as const)
   const directories = new Map(entries).set(memberId, own.directoryId)
   return { admitted: directories, restoredRevision, restoredHash, upgraded }
@@ -194,7 +194,7 @@ function bootstrapped(
     .filter(([, peer]) => !predatesIdentities(peer))
     .map(([id, peer]) => [id, peer.directoryId] as const)
   const admitted = new Map(entries).set(memberId, own.directoryId)
-  const { restoredRevision, restoredHash } = origin
+  const { restoredRevision, restoredHash = 0 } = origin
   return { admitted, restoredRevision, restoredHash, upgraded }
 }
 

@@ -194,7 +194,7 @@ export class Bootstrap {
   }
 }
 
-function describeExtent({ revision, lastWriteMs }: DataExtent): string {
+function describeExtent({ revision = 0, lastWriteMs = 0 }: DataExtent): string {
   if (revision === 0) return 'runs a release that does not report its revision'
   // A peer's value may be outside the range of dates.
   const time = lastWriteMs > 0 ? new Date(lastWriteMs).toJSON() : null

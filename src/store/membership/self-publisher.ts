@@ -66,13 +66,12 @@ export class SelfPublisher {
     const { version, apiVersion } = release
     const known = recordedMember(engine, memberId)
     const attributes = { memberId, name, clientUrls: [...clientUrls], version, apiVersion }
-    const directoryId = directory?.directoryId ?? 0n
     // Recorded peer URLs take precedence over the configured ones.
     const self = PublishMember.create({
       peerUrls: [...peerUrls],
       ...known,
       ...attributes,
-      directoryId,
+      directoryId: directory?.directoryId,
     })
     const isKnown = known && PublishMember.encode(self).equals(PublishMember.encode(known))
     const needsBootstrap = directory !== undefined && recordedBootstrap(engine) === undefined

@@ -1,6 +1,6 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
 import { emptyBuffer } from '../../base/encoding/bytes.js'
-import type { MessageCodec, OlderLiterals } from '../message-codec.js'
+import type { MessageCodec } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
 import {
@@ -101,15 +101,12 @@ export interface ProcessQuestion {
 }
 
 /** @deprecated An internal message of 0.1.0 that the server no longer uses. */
-// biome-ignore format: generated on one line
-type ProcessQuestionCodec = OlderLiterals<ProcessQuestion, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<ProcessQuestion>
-
-export const ProcessQuestion: ProcessQuestionCodec = {
+export const ProcessQuestion: MessageCodec<ProcessQuestion> = {
   name: 'metastore.v1.ProcessQuestion',
   create: (init = {}) => ({
     takenPart: init.takenPart,
   }),
-  encode: (message: ProcessQuestion) => {
+  encode: (message) => {
     const writer = messageWriter.begin()
     writeProcessQuestion(message, writer)
     return writer.finish()

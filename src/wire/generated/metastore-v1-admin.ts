@@ -1,6 +1,6 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
 import { emptyBuffer } from '../../base/encoding/bytes.js'
-import type { MessageCodec, OlderLiterals } from '../message-codec.js'
+import type { MessageCodec } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
 import { ResponseHeader } from './etcdserverpb-header.js'
@@ -120,15 +120,12 @@ export interface GetClusterStatusResponse {
   members: readonly MemberStatus[]
 }
 
-// biome-ignore format: generated on one line
-type GetClusterStatusResponseCodec = OlderLiterals<GetClusterStatusResponse, 'problems'> & MessageCodec<GetClusterStatusResponse>
-
-export const GetClusterStatusResponse: GetClusterStatusResponseCodec = {
+export const GetClusterStatusResponse: MessageCodec<GetClusterStatusResponse> = {
   name: 'metastore.v1.GetClusterStatusResponse',
   create: (init = {}) => ({
     members: init.members ?? [],
   }),
-  encode: (message: GetClusterStatusResponse) => {
+  encode: (message) => {
     const writer = messageWriter.begin()
     writeGetClusterStatusResponse(message, writer)
     return writer.finish()
@@ -172,13 +169,10 @@ export interface MemberStatus {
   certificates: readonly CertificateStatus[]
   backups: BackupStatus | undefined
   archive?: ArchiveStatus | undefined
-  problems: readonly string[]
+  problems?: Problems | undefined
 }
 
-// biome-ignore format: generated on one line
-type MemberStatusCodec = OlderLiterals<MemberStatus, 'problems'> & MessageCodec<MemberStatus>
-
-export const MemberStatus: MemberStatusCodec = {
+export const MemberStatus: MessageCodec<MemberStatus> = {
   name: 'metastore.v1.MemberStatus',
   create: (init = {}) => ({
     memberId: init.memberId ?? 0n,
@@ -186,9 +180,9 @@ export const MemberStatus: MemberStatusCodec = {
     certificates: init.certificates ?? [],
     backups: init.backups,
     archive: init.archive,
-    problems: init.problems ?? [],
+    problems: init.problems,
   }),
-  encode: (message: MemberStatus) => {
+  encode: (message) => {
     const writer = messageWriter.begin()
     writeMemberStatus(message, writer)
     return writer.finish()
@@ -204,7 +198,7 @@ function readMemberStatus(reader: Reader): MemberStatus {
   const certificates: CertificateStatus[] = []
   let backups: BackupStatus | undefined
   let archive: ArchiveStatus | undefined
-  const problems: string[] = []
+  let problems: Problems | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -238,9 +232,13 @@ function readMemberStatus(reader: Reader): MemberStatus {
         reader.leave(outer)
         break
       }
-      case 50:
-        problems.push(reader.string())
+      case 50: {
+        const outer = reader.enter()
+        reader.once(problems)
+        problems = readProblems(reader)
+        reader.leave(outer)
         break
+      }
       default:
         reader.skip(tag)
     }
@@ -256,10 +254,10 @@ function readMemberStatus(reader: Reader): MemberStatus {
 }
 
 function writeMemberStatus(message: MemberStatus, writer: Writer): void {
-  if (message.problems) {
-    for (let index = message.problems.length - 1; index >= 0; index--) {
-      writer.string(50, message.problems[index] as string)
-    }
+  if (message.problems !== undefined) {
+    const mark = writer.mark()
+    writeProblems(message.problems, writer)
+    writer.message(50, mark)
   }
   if (message.archive !== undefined) {
     const mark = writer.mark()
@@ -282,6 +280,48 @@ function writeMemberStatus(message: MemberStatus, writer: Writer): void {
     writer.message(18, mark)
   }
   if (message.memberId !== 0n) writer.id(8, message.memberId)
+}
+
+export interface Problems {
+  descriptions: readonly string[]
+}
+
+export const Problems: MessageCodec<Problems> = {
+  name: 'metastore.v1.Problems',
+  create: (init = {}) => ({
+    descriptions: init.descriptions ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeProblems(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readProblems(new Reader(bytes)),
+  read: readProblems,
+  write: writeProblems,
+}
+
+function readProblems(reader: Reader): Problems {
+  const descriptions: string[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        descriptions.push(reader.string())
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    descriptions,
+  }
+}
+
+function writeProblems(message: Problems, writer: Writer): void {
+  for (let index = message.descriptions.length - 1; index >= 0; index--) {
+    writer.string(10, message.descriptions[index] as string)
+  }
 }
 
 export interface ArchiveStatus {

@@ -475,11 +475,11 @@ export interface PublishMember {
   version: string
   apiVersion: string
   replacedId: bigint
-  directoryId: bigint
+  directoryId?: bigint | undefined
 }
 
 // biome-ignore format: generated on one line
-type PublishMemberCodec = OlderLiterals<PublishMember, 'apiVersion' | 'directoryId' | 'replacedId' | 'version'> & MessageCodec<PublishMember>
+type PublishMemberCodec = OlderLiterals<PublishMember, 'apiVersion' | 'replacedId' | 'version'> & MessageCodec<PublishMember>
 
 export const PublishMember: PublishMemberCodec = {
   name: 'metastore.v1.PublishMember',
@@ -491,7 +491,7 @@ export const PublishMember: PublishMemberCodec = {
     version: init.version ?? '',
     apiVersion: init.apiVersion ?? '',
     replacedId: init.replacedId ?? 0n,
-    directoryId: init.directoryId ?? 0n,
+    directoryId: init.directoryId,
   }),
   encode: (message: PublishMember) => {
     const writer = messageWriter.begin()
@@ -511,7 +511,7 @@ function readPublishMember(reader: Reader): PublishMember {
   let version = ''
   let apiVersion = ''
   let replacedId = 0n
-  let directoryId = 0n
+  let directoryId: bigint | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -556,7 +556,7 @@ function readPublishMember(reader: Reader): PublishMember {
 }
 
 function writePublishMember(message: PublishMember, writer: Writer): void {
-  if (message.directoryId) writer.id(64, message.directoryId)
+  if (message.directoryId !== undefined) writer.id(64, message.directoryId)
   if (message.replacedId) writer.id(56, message.replacedId)
   if (message.apiVersion) writer.string(50, message.apiVersion)
   if (message.version) writer.string(42, message.version)
@@ -1632,7 +1632,7 @@ export interface Command {
 }
 
 // biome-ignore format: generated on one line
-type CommandCodec = OlderLiterals<Command, 'allRights' | 'apiVersion' | 'bypassesQuota' | 'directoryId' | 'keepsTopics' | 'mayUseReservedPrefix' | 'replacedId' | 'requiredVersion' | 'version'> & MessageCodec<Command>
+type CommandCodec = OlderLiterals<Command, 'allRights' | 'apiVersion' | 'bypassesQuota' | 'keepsTopics' | 'mayUseReservedPrefix' | 'replacedId' | 'requiredVersion' | 'version'> & MessageCodec<Command>
 
 export const Command: CommandCodec = {
   name: 'metastore.v1.Command',

@@ -335,10 +335,7 @@ export interface ProcessRequest {
   hashAnew: boolean
 }
 
-// biome-ignore format: generated on one line
-type ProcessRequestCodec = OlderLiterals<ProcessRequest, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<ProcessRequest>
-
-export const ProcessRequest: ProcessRequestCodec = {
+export const ProcessRequest: MessageCodec<ProcessRequest> = {
   name: 'metastore.v1.ProcessRequest',
   create: (init = {}) => ({
     takenPart: init.takenPart,
@@ -348,7 +345,7 @@ export const ProcessRequest: ProcessRequestCodec = {
     clientActivity: init.clientActivity,
     hashAnew: init.hashAnew ?? false,
   }),
-  encode: (message: ProcessRequest) => {
+  encode: (message) => {
     const writer = messageWriter.begin()
     writeProcessRequest(message, writer)
     return writer.finish()
@@ -537,15 +534,12 @@ export interface TakenPartRequest {
   introduction?: Introduction | undefined
 }
 
-// biome-ignore format: generated on one line
-type TakenPartRequestCodec = OlderLiterals<TakenPartRequest, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<TakenPartRequest>
-
-export const TakenPartRequest: TakenPartRequestCodec = {
+export const TakenPartRequest: MessageCodec<TakenPartRequest> = {
   name: 'metastore.v1.TakenPartRequest',
   create: (init = {}) => ({
     introduction: init.introduction,
   }),
-  encode: (message: TakenPartRequest) => {
+  encode: (message) => {
     const writer = messageWriter.begin()
     writeTakenPartRequest(message, writer)
     return writer.finish()
@@ -589,16 +583,13 @@ export interface TakenPartResponse {
   introduction?: Introduction | undefined
 }
 
-// biome-ignore format: generated on one line
-type TakenPartResponseCodec = OlderLiterals<TakenPartResponse, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<TakenPartResponse>
-
-export const TakenPartResponse: TakenPartResponseCodec = {
+export const TakenPartResponse: MessageCodec<TakenPartResponse> = {
   name: 'metastore.v1.TakenPartResponse',
   create: (init = {}) => ({
     takenPart: init.takenPart ?? false,
     introduction: init.introduction,
   }),
-  encode: (message: TakenPartResponse) => {
+  encode: (message) => {
     const writer = messageWriter.begin()
     writeTakenPartResponse(message, writer)
     return writer.finish()
@@ -652,16 +643,13 @@ export interface Introduction {
   youTookPart: boolean
   voters: readonly Voter[]
   appliedIndex: number
-  bootstrapId: bigint
-  restoredHash: number
-  revision: number
-  lastWriteMs: number
+  bootstrapId?: bigint | undefined
+  restoredHash?: number | undefined
+  revision?: number | undefined
+  lastWriteMs?: number | undefined
 }
 
-// biome-ignore format: generated on one line
-type IntroductionCodec = OlderLiterals<Introduction, 'bootstrapId' | 'lastWriteMs' | 'restoredHash' | 'revision'> & MessageCodec<Introduction>
-
-export const Introduction: IntroductionCodec = {
+export const Introduction: MessageCodec<Introduction> = {
   name: 'metastore.v1.Introduction',
   create: (init = {}) => ({
     directoryId: init.directoryId ?? 0n,
@@ -672,12 +660,12 @@ export const Introduction: IntroductionCodec = {
     youTookPart: init.youTookPart ?? false,
     voters: init.voters ?? [],
     appliedIndex: init.appliedIndex ?? 0,
-    bootstrapId: init.bootstrapId ?? 0n,
-    restoredHash: init.restoredHash ?? 0,
-    revision: init.revision ?? 0,
-    lastWriteMs: init.lastWriteMs ?? 0,
+    bootstrapId: init.bootstrapId,
+    restoredHash: init.restoredHash,
+    revision: init.revision,
+    lastWriteMs: init.lastWriteMs,
   }),
-  encode: (message: Introduction) => {
+  encode: (message) => {
     const writer = messageWriter.begin()
     writeIntroduction(message, writer)
     return writer.finish()
@@ -696,10 +684,10 @@ function readIntroduction(reader: Reader): Introduction {
   let youTookPart = false
   const voters: Voter[] = []
   let appliedIndex = 0
-  let bootstrapId = 0n
-  let restoredHash = 0
-  let revision = 0
-  let lastWriteMs = 0
+  let bootstrapId: bigint | undefined
+  let restoredHash: number | undefined
+  let revision: number | undefined
+  let lastWriteMs: number | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -766,10 +754,10 @@ function readIntroduction(reader: Reader): Introduction {
 }
 
 function writeIntroduction(message: Introduction, writer: Writer): void {
-  if (message.lastWriteMs) writer.int64(96, message.lastWriteMs)
-  if (message.revision) writer.int64(88, message.revision)
-  if (message.restoredHash) writer.uint32(80, message.restoredHash)
-  if (message.bootstrapId) writer.id(72, message.bootstrapId)
+  if (message.lastWriteMs !== undefined) writer.int64(96, message.lastWriteMs)
+  if (message.revision !== undefined) writer.int64(88, message.revision)
+  if (message.restoredHash !== undefined) writer.uint32(80, message.restoredHash)
+  if (message.bootstrapId !== undefined) writer.id(72, message.bootstrapId)
   if (message.appliedIndex !== 0) writer.uint64(64, message.appliedIndex)
   for (let index = message.voters.length - 1; index >= 0; index--) {
     const mark = writer.mark()

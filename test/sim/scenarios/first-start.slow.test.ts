@@ -15,7 +15,7 @@ async function staggered(names: readonly string[], first: readonly string[]) {
 }
 
 const problemsOf = (cluster: SimulatedCluster, name: string) =>
-  cluster.machine(name).port.services.statuses.own().problems
+  cluster.machine(name).port.services.statuses.own().problems.descriptions
 
 test('an added voter completes the quorum at its first start', async () => {
   const cluster = await SimulatedCluster.start({ names: ['a', 'b'], flags })
