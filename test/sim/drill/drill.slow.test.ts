@@ -1,8 +1,11 @@
 import { expect, test, vi } from 'vitest'
 import { OwnDirectory } from '../../../src/member/admission/own-directory.js'
+import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import { Readiness } from '../../../src/topics/controller/health/readiness.js'
 import { runDrillSeed } from './drill.js'
 import { procedures } from './procedures.js'
+import { Site } from './site.js'
+import { Workload } from './workload.js'
 
 async function drill(seeds: number): Promise<void> {
   for (let seed = 1; seed <= seeds; seed++) await runDrillSeed(seed)
@@ -15,6 +18,19 @@ test('chained maintenance procedures lose nothing', async () => {
     expect(Math.min(keys, records)).toBeGreaterThan(0)
     for (const name of done) left.delete(name)
   }
+})
+
+test('a replacement that has not published its name is not ready', async () => {
+  const site = new Site(1, () => {})
+  for (const name of site.names) await site.ready(name)
+  await new Workload(site).start()
+  site.risk = () => {}
+  using _held = vi
+    .spyOn(ReplicatedStore.prototype, 'publish')
+    .mockReturnValue(new Promise(() => {}))
+  await expect(procedures['replace a member'].run(site, undefined)).rejects.toThrow(
+    /becomes ready.*partitions left to copy/s,
+  )
 })
 
 test('the drill finds a replacement that is ready without its replicas', async () => {

@@ -7,6 +7,7 @@ export default defineConfig({
     globalSetup: ['test/runner/global-setup.ts', 'test/upgrade/clusters/global-setup.ts'],
     setupFiles: ['test/runner/process-setup.ts'],
     testTimeout: 180_000,
-    maxWorkers: Math.min(2, availableParallelism()),
+    // A cluster under load needs two cores.
+    maxWorkers: availableParallelism() >= 4 ? 2 : 1,
   },
 })

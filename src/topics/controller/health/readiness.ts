@@ -83,7 +83,10 @@ export class Readiness {
     // A learner's predecessor has not been removed yet.
     if (!this.#mayAwaitMoves || store.health.isJoining()) return 0
     const options = { signal, caller: topicController }
+    // Read first: no replica is planned for a member until it has published its name.
+    const isNamed = (await store.members()).some(({ id, name }) => id === memberId && name !== '')
     const losses = await findLosses({ store, metadata, brokers }, options)
+    if (!isNamed && losses !== undefined) return losses.topics.length
     const isSuccessor = [...(losses?.lost.values() ?? [])].some((it) => it.successor === memberId)
     if (losses === undefined || !(isSuccessor || this.#startedWithoutReplicas)) {
       this.#mayAwaitMoves = false
