@@ -1,4 +1,5 @@
 import { invariant } from '../../../src/base/errors/errors.js'
+import type { Timer } from '../../../src/base/time/clock.js'
 import { ExitDetector } from '../../../src/consensus/peers/exit-detector.js'
 import type { PeerNetworkOptions, PeerUrls } from '../../../src/consensus/peers/index.js'
 import type { PeerConnections } from '../../../src/member/environment.js'
@@ -24,6 +25,7 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
   /** Unlisted members that have connected to this one. */
   readonly #introduced = new Set<bigint>()
   #isClosed = false
+  #redial: Timer | undefined
 
   constructor(
     network: SimulatedNetwork,
@@ -168,6 +170,16 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     return cluster
   }
 
+  /** A real member dials again after a mismatch. */
+  #reportOtherCluster(id: bigint): void {
+    if (this.#isClosed) return
+    this.process.run(() => this.#options.onOtherCluster?.(id))
+    this.#redial ??= this.#options.clock.schedule(2000, () => {
+      this.#redial = undefined
+      if (!this.#isClosed) this.#dialStrangers()
+    })
+  }
+
   /** Models the handshake with another member or cluster at a listed peer's address. */
   #dialStrangers(): void {
     const network = this.#network
@@ -183,7 +195,7 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
           continue
         network.afterDelay(other.machine, this.machine, () => {
           if (!isOther) this.reportRemoval(true)
-          else if (!this.#isClosed) this.process.run(() => this.#options.onOtherCluster?.(id))
+          else this.#reportOtherCluster(id)
         })
       }
     }
