@@ -2,7 +2,7 @@ import type { ConnectionOptions } from 'node:tls'
 import type { AuditLog, MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { Compress } from '../archive/format/index.js'
-import type { openTarget } from '../archive/target/index.js'
+import type { openTarget, Target } from '../archive/target/index.js'
 import type { FileSystem } from '../base/disk/file-system.js'
 import type { Logger } from '../base/logging/logger.js'
 import type { Random } from '../base/random.js'
@@ -47,6 +47,8 @@ export interface MemberEnvironment {
    * `data-corrupt`
    */
   readonly importEtcdData?: ((options: EtcdImportOptions) => Promise<void>) | undefined
+  /** Creates the data directory from the latest state in a continuous backup. */
+  readonly restoreArchive?: ((options: ArchiveSeedOptions) => Promise<ArchiveSeed>) | undefined
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
   readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined
   /** Opens `--backup-directory`. Default: a directory on {@link disk}, or S3. */
@@ -79,6 +81,23 @@ export interface EtcdImportOptions {
   readonly isJoining: boolean
   readonly logger: Logger
   readonly signal: AbortSignal | undefined
+}
+
+export interface ArchiveSeedOptions {
+  readonly configuration: MemberConfiguration
+  readonly target: Target
+  readonly timeline: string | undefined
+  readonly signal: AbortSignal | undefined
+}
+
+export interface ArchiveSeed {
+  readonly timeline: string
+  /** The last revision in the backup, and its time. */
+  readonly restoredRevision: number
+  readonly restoredTime: string | undefined
+  /** When the topic records were saved, if there are any. */
+  readonly recordsTime: string | undefined
+  readonly warnings: readonly string[]
 }
 
 /** Time and the event loop. The function properties are called without `this`. */

@@ -14,6 +14,7 @@ import { withAuditLog } from './open-audit-log.js'
 import { type OpenedData, openData } from './open-data.js'
 import { openTopics } from './open-topics.js'
 import type { PeerHost } from './peer-host.js'
+import { reportUnusedBackup } from './seed/unused-backup.js'
 import { replacingItself } from './self-replacement.js'
 import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
 
@@ -85,7 +86,9 @@ export class Member {
     const startup = { configuration, environment, cleanup, fatalErrors }
     try {
       const backupTarget = await openBackupTarget(startup)
-      const data = await withAuditLog(startup, (audited) => openData(audited, discardsData))
+      const data = await withAuditLog(startup, (audited) =>
+        openData(audited, discardsData, backupTarget?.target),
+      )
       const check = startCorruptionCheck(data)
       const { beforeServing } = configuration.corruptionChecks
       if (beforeServing) await check.checkThisMember(environment.signal)
@@ -96,6 +99,7 @@ export class Member {
       const { host, topics } = await serveClients(data, backups)
       if (data.hasData) check.checkAfterStart()
       backups?.start(topics)
+      if (backupTarget && configuration.backups?.continuous) checkBackup(data, backupTarget)
       fatalErrors.markStarted()
       return new Member(data, host)
     } catch (error) {
@@ -140,9 +144,11 @@ async function serveClients(
 ): Promise<{ host: ClientListener; topics: Topics }> {
   const { clock, network, logger, signal, prepare } = data.environment
   const { configuration, cleanup, store, identity, tls, work, statuses } = data
+  // Until the seed arrives, the store is empty and has no authentication.
+  const awaitsSeed = data.peers.isSeeded && store.getRaftStatus().applied === 0
   const clusterWait = new ClusterWait({
     clock,
-    timeoutMs: configuration.waitClusterReadyTimeoutMs,
+    timeoutMs: awaitsSeed ? undefined : configuration.waitClusterReadyTimeoutMs,
     retryIntervalMs: configuration.heartbeatIntervalMs,
     signals: [data.fatalErrors.signal, ...(signal === undefined ? [] : [signal])],
   })
@@ -200,6 +206,13 @@ function startCorruptionCheck(data: OpenedData): CorruptionCheck {
   })
   cleanup.defer(() => check.close())
   return check
+}
+
+function checkBackup(data: OpenedData, { target }: BackupStorage): void {
+  const closing = new AbortController()
+  // Not awaited, because a call to a hung file system cannot be cancelled.
+  void reportUnusedBackup(data, target, closing.signal)
+  data.cleanup.defer(() => closing.abort())
 }
 
 /** Sends no request, so an unreachable bucket does not prevent the start. */

@@ -1,5 +1,6 @@
 import { ActivityLog } from '../api/grpc/index.js'
 import { WorkCounts } from '../api/http/index.js'
+import type { Target } from '../archive/target/index.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logging/logger.js'
 import type { ReplicatedStore } from '../store/index.js'
@@ -16,6 +17,8 @@ import { type MemberStoreOptions, openMemberStore } from './open-store.js'
 import { PeerHost, peerConnectionOptions } from './peer-host.js'
 import { PeerRejections } from './peer-rejections.js'
 import { ProcessStatuses } from './process-statuses.js'
+import { afterArchiveSeeding, archiveSource, mayRestore } from './seed/archive-source.js'
+import { seed } from './seed/seed.js'
 import { removedError } from './self-replacement.js'
 import type { IdentifiedStartup, Startup } from './startup.js'
 
@@ -25,7 +28,13 @@ export interface OpenedData extends MemberStoreOptions {
 }
 
 /** Establishes the member's identity, and opens its data directory, peer connections and store. */
-export async function openData(given: Startup, discardsData: boolean): Promise<OpenedData> {
+export async function openData(
+  given: Startup,
+  discardsData: boolean,
+  backupTarget: Target | undefined,
+): Promise<OpenedData> {
+  await given.environment.network.checkAddresses(given.configuration)
+  if (!discardsData) await seedIfEmpty(given, backupTarget)
   const { configuration, found } = await inspect(given, discardsData)
   const startup = { ...given, configuration }
   const { environment, cleanup, fatalErrors } = startup
@@ -56,6 +65,7 @@ export async function openData(given: Startup, discardsData: boolean): Promise<O
     tls,
     work,
     identities: oldFolder && (await readIdentities(oldFolder)),
+    seeding: configuration.restoreIfEmpty ? afterArchiveSeeding(identity) : undefined,
     onRemoved: rejections.onRemoved,
     onReplaced: rejections.onReplaced,
     onOutvoted: rejections.onOutvoted,
@@ -106,25 +116,40 @@ export async function openData(given: Startup, discardsData: boolean): Promise<O
   return { ...storeOptions, store, statuses }
 }
 
+async function seedIfEmpty(given: Startup, backupTarget: Target | undefined): Promise<void> {
+  if (backupTarget === undefined || !(await mayRestore(given))) return
+  const startup = { ...given, configuration: await withInitialMembers(given) }
+  const source = archiveSource(startup, backupTarget)
+  await seed({ ...startup, tls: await openTls(startup), work: new WorkCounts() }, source)
+}
+
 /** Finds the member's data or, if there is none, completes and checks the initial members. */
 async function inspect(
-  { configuration, environment }: Startup,
+  startup: Startup,
   discardsData: boolean,
 ): Promise<{ configuration: MemberConfiguration; found: Bootstrap }> {
-  const { clock, disk, network, logger, signal, tuning } = environment
-  await network.checkAddresses(configuration)
+  const { configuration, environment } = startup
+  const { disk, logger, signal, tuning } = environment
   signal?.throwIfAborted()
   const isJoining = discardsData || configuration.initialClusterState === 'existing'
   await environment.importEtcdData?.({ configuration, isJoining, logger, signal })
   const version = tuning?.release?.version
   const found = await Bootstrap.inspect(configuration, disk, version)
   if (found.hasData && !discardsData) return { configuration, found }
-  if (configuration.discovery === undefined) {
-    await checkInitialCluster(configuration, { clock, lookUp: network.lookUp, signal })
-    return { configuration, found }
-  }
-  const discovered = await withDiscoveredMembers(configuration, environment)
-  return { configuration: discovered, found: await Bootstrap.inspect(discovered, disk, version) }
+  const completed = await withInitialMembers(startup)
+  if (completed === configuration) return { configuration, found }
+  return { configuration: completed, found: await Bootstrap.inspect(completed, disk, version) }
+}
+
+async function withInitialMembers({
+  configuration,
+  environment,
+}: Startup): Promise<MemberConfiguration> {
+  const { clock, network, signal } = environment
+  if (configuration.discovery !== undefined)
+    return withDiscoveredMembers(configuration, environment)
+  await checkInitialCluster(configuration, { clock, lookUp: network.lookUp, signal })
+  return configuration
 }
 
 async function openTls({ configuration, environment }: Startup): Promise<MemberTls> {

@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { MemberActivities, MemberStatuses } from '../api/grpc/index.js'
-import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
+import { CancelSource } from '../base/cancel-signal.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logging/logger.js'
 import { randomPositiveId } from '../base/random.js'
@@ -13,7 +13,12 @@ import {
 } from '../consensus/peers/index.js'
 import { connectionOptions, type TlsServerOptions } from '../net/tls/index.js'
 import { type ReplicatedStore, requireFreeName } from '../store/index.js'
-import { PeerCluster, PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
+import {
+  PeerCluster,
+  PeerClusterMember,
+  PeerClusterRequest,
+  type SeedOffer,
+} from '../wire/index.js'
 import {
   Admission,
   type AdmissionOptions,
@@ -45,6 +50,10 @@ export interface PeerHostOptions
     Pick<AdmissionOptions, 'onReplaced' | 'onOutvoted'> {
   /** Undefined if none are stored. */
   readonly identities: Identities | undefined
+  /** Set if the cluster may be seeded. The offer stands for as long as the member is empty. */
+  readonly seeding?:
+    | (Pick<AdmissionOptions, 'seederId'> & { readonly offer?: SeedOffer | undefined })
+    | undefined
   /** Called when a peer reports that this member was removed, with whether its directory is empty. */
   readonly onRemoved: (isEmpty: boolean) => void
 }
@@ -72,6 +81,7 @@ export class PeerHost {
       memberId: identity.memberId,
       initialIds: identity.initialMembers.map(({ id }) => id),
       isFirstStart: configuration.confirmFirstStart,
+      seederId: options.seeding?.seederId,
       identities: identities ?? newIdentities(randomPositiveId(environment.random)),
       isStored: identities !== undefined,
       hasData,
@@ -86,7 +96,12 @@ export class PeerHost {
       onOutvoted: options.onOutvoted,
     })
     this.#admission = admission
-    const restored = restoredClusterCheck(options, this.#closing)
+    const restored = new RestoredClusterCheck({
+      identity,
+      describe: (url) => this.describeCluster(url, PeerClusterRequest.create()),
+      onFound: options.onReplaced,
+      signal: this.#closing,
+    })
     this.restoredClusterCheck = restored
     const peerOptions = {
       ...networkOptions(options, this.#members, admission, logger),
@@ -152,6 +167,11 @@ export class PeerHost {
     }
   }
 
+  /** Whether the cluster's first data may come from one of its members. */
+  get isSeeded(): boolean {
+    return this.#options.seeding !== undefined
+  }
+
   get directory(): OwnDirectory {
     return this.#admission.directory
   }
@@ -162,6 +182,19 @@ export class PeerHost {
       const name = this.members.find((member) => member.id === id)?.name || toHexId(id)
       return `member ${name}: ${awaitedConfirmation}; ${confirmationHint}`
     })
+  }
+
+  /** Asks whichever member listens at `url`. @throws MetastoreError `no-leader` */
+  describeCluster(url: string, request: PeerClusterRequest): Promise<PeerCluster> {
+    const {
+      configuration,
+      environment,
+      tls: { peers },
+    } = this.#options
+    const tls = () => (peers === undefined ? {} : peerConnectionOptions(configuration, peers))
+    const { requestTimeoutMs: timeoutMs } = peerTimeouts(configuration.electionTimeoutMs)
+    const limits = { timeoutMs, signal: this.#closing }
+    return environment.network.describeCluster(url, request, tls, limits)
   }
 
   transport(groupId: bigint): Transport {
@@ -208,20 +241,6 @@ export class PeerHost {
   }
 }
 
-function restoredClusterCheck(
-  { configuration, environment, identity, tls: { peers }, onReplaced }: PeerHostOptions,
-  signal: CancelSignal,
-): RestoredClusterCheck {
-  const tls = () => (peers === undefined ? {} : peerConnectionOptions(configuration, peers))
-  const { requestTimeoutMs: timeoutMs } = peerTimeouts(configuration.electionTimeoutMs)
-  const describe = (url: string) =>
-    environment.network.describeCluster(url, PeerClusterRequest.create(), tls, {
-      timeoutMs,
-      signal,
-    })
-  return new RestoredClusterCheck({ identity, describe, onFound: onReplaced, signal })
-}
-
 function networkOptions(
   options: PeerHostOptions,
   members: KnownMembers,
@@ -258,7 +277,11 @@ function networkOptions(
     // Introductions are process requests, so those are accepted from any peer.
     accepts: (from, directoryId, groupId) =>
       admission.accepts(from, directoryId) || groupId === processGroupId,
-    describeCluster: (request) => members.describe(request),
+    describeCluster: async (request) => {
+      const seedOffer = request.wantsSeedOffer && admission.isEmpty && options.seeding?.offer
+      if (!seedOffer) return members.describe(request)
+      return PeerCluster.create({ clusterId: identity.clusterId, seedOffer })
+    },
     limits: {
       connectTimeoutMs,
       pingIntervalMs,

@@ -39,10 +39,16 @@ export interface ProcessStatusesOptions {
 export class ProcessStatuses implements MemberStatuses, MemberActivities {
   readonly activity: ActivityLog
   readonly #options: ProcessStatusesOptions
+  readonly #reported = new Set<string>()
 
   constructor(options: ProcessStatusesOptions) {
     this.#options = options
     this.activity = options.activity
+  }
+
+  /** Adds a problem, with its remedy, to the status for the life of the process. */
+  report(problem: string): void {
+    this.#reported.add(problem)
   }
 
   own(): MemberStatus {
@@ -59,7 +65,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities {
       certificates,
       backups: backups && backupStatus(backups, dateMs()),
       archive: backups?.archive?.(),
-      problems: { descriptions: this.#options.problems() },
+      problems: { descriptions: [...this.#options.problems(), ...this.#reported] },
     })
   }
 

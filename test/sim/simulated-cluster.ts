@@ -13,7 +13,7 @@ export { dataDirectory, peerUrlOf } from './world/machine.js'
 
 const convergeLimitMs = 60_000
 
-export interface SimulatedClusterOptions {
+export interface SimulatedClusterOptions extends Pick<World, 'restoreArchive'> {
   /** The initial members. Default: a, b and c. */
   readonly names?: readonly string[]
   /** Passed to every member. */
@@ -43,7 +43,13 @@ export class SimulatedCluster {
     const random = seededRandom(options.seed ?? 1)
     this.network = new SimulatedNetwork(this.clock, random)
     this.bucket = new SimulatedBucket(this.clock, random)
-    this.#world = { clock: this.clock, random, network: this.network, bucket: this.bucket }
+    this.#world = {
+      clock: this.clock,
+      random,
+      network: this.network,
+      bucket: this.bucket,
+      restoreArchive: options.restoreArchive,
+    }
     this.#options = options
     this.#initialNames = options.names ?? ['a', 'b', 'c']
     for (const name of this.#initialNames) this.machine(name)

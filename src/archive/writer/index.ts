@@ -4,3 +4,4 @@ export {
   NotWriterError,
   type Role,
 } from './archive-writer.js'
+export { findOwnTimelines } from './starting-point.js'

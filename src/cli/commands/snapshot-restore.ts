@@ -1,7 +1,7 @@
 import { isS3Url } from '../../archive/target/index.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
-import { checkedTarget, restoreDataDirectory } from '../../member/backup/restore.js'
+import { checkedTarget, defaultRaise, restoreDataDirectory } from '../../member/backup/restore.js'
 import {
   checkInitialCluster,
   readConfigText,
@@ -17,8 +17,6 @@ import type { CommandProcess } from '../serve/serve.js'
 import { printReport, type RestoreReport, type RestoreRequest } from './restore-report.js'
 import { readStatus } from './snapshot-command.js'
 import { withSnapshotFiles } from './snapshot-objects.js'
-
-const defaultRaise = 1_000_000_000
 
 /** Runs `metastore snapshot restore`. */
 export async function restoreSnapshot(

@@ -86,11 +86,13 @@ export const restoredPosition: LogPosition = { index: 1, term: 1 }
 export async function createLogOfRestored(
   options: Pick<RaftNodeOptions, 'groupId' | 'memberId' | 'initialVoters' | 'random'> & {
     readonly storage: NodeStorage
+    /** The term to continue from. Default: that of the position. */
+    readonly term?: number | undefined
     /** The in-memory state machine to snapshot. Undefined if the data is on disk. */
     readonly inMemory: StateMachine | undefined
   },
 ): Promise<void> {
-  const { storage, inMemory, groupId, memberId, random } = options
+  const { storage, inMemory, groupId, memberId, random, term = restoredPosition.term } = options
   const { fileSystem } = storage
   const configuration = configurationOf(options.initialVoters)
   const snapshot = { ...restoredPosition, configuration }
@@ -115,7 +117,7 @@ export async function createLogOfRestored(
     retain: { entries: 0, bytes: 0 },
   })
   try {
-    const hardState = { term: restoredPosition.term, vote: 0n, commit: restoredPosition.index }
+    const hardState = { term, vote: 0n, commit: restoredPosition.index }
     const write = { snapshot, hardState, entries: [], configuration: undefined, mustSync: true }
     await log.append(write)
   } finally {

@@ -138,6 +138,8 @@ export interface Candidate {
   readonly initialIds: readonly bigint[]
   /** Whether the operator has confirmed that the member has never run. */
   readonly isFirstStart: boolean
+  /** If set, empty members start a bootstrap only together with this one, which may hold the data. */
+  readonly seederId?: bigint | undefined
 }
 
 /** What a directory takes over from those that admit it. */
@@ -180,7 +182,7 @@ function isConfirmed(others: readonly bigint[], supporters: Supporters): boolean
 /** A quorum of initial members, none of which is admitted yet, starts a bootstrap. */
 function bootstrapped(
   own: Standing,
-  { memberId, initialIds }: Candidate,
+  { memberId, initialIds, seederId = memberId }: Candidate,
   supporters: Supporters,
 ): Admittance | undefined {
   const upgraded = [...supporters.values()].some(predatesIdentities)
@@ -190,6 +192,8 @@ function bootstrapped(
   const agreeing = initial.filter(([, peer]) => canJoin(peer, false, origin))
   const hasQuorum = (agreeing.length + 1) * 2 > initialIds.length
   if (initialIds.includes(memberId) ? !hasQuorum : !upgraded) return undefined
+  const hasSeeder = seederId === memberId || agreeing.some(([id]) => id === seederId)
+  if (!hasSeeder && origin.restoredRevision === 0) return undefined
   const entries = agreeing
     .filter(([, peer]) => !predatesIdentities(peer))
     .map(([id, peer]) => [id, peer.directoryId] as const)

@@ -152,7 +152,7 @@ export class OwnDirectory {
     const { term, applied } = store.getRaftStatus()
     const { revision, directories } = store.recorded
     // Hashing here, and not during the restore, covers the restore commands of every release.
-    const isUntouched = isAdmitted(own) ? own.restoredRevision > 0 : term === restoredPosition.term
+    const isUntouched = this.isRestored || (!isAdmitted(own) && term === restoredPosition.term)
     if (isUntouched && applied === restoredPosition.index) {
       return {
         restoredRevision: revision,

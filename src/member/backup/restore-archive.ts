@@ -44,7 +44,10 @@ export interface RestoredArchive extends Restored {
  */
 export async function restoreFromArchive(options: ArchiveRestoreOptions): Promise<RestoredArchive> {
   const { target: directories, identity } = await checkedTarget(options)
-  const planned = await planPoint(options, identity)
+  const planned = await planPoint(
+    options,
+    options.isSeed ? { ...identity, initialMembers: [] } : identity,
+  )
   const { target, signal, onProgress } = options
   const progress: Pick<ReplayOptions, 'onDownload' | 'onProgress'> = {
     onDownload: (done, total) => onProgress('downloading', done, total),
@@ -74,7 +77,7 @@ async function restoreReplayed(
   // Members that were restored to different states must not accept each other.
   const { hash } = await state.hashAll(pause)
   const digest = createHash('sha256').update(`${identity.clusterId}:${revision}:${hash}`).digest()
-  const derived = { ...identity, clusterId: digest.readBigUInt64BE() }
+  const derived = options.isSeed ? identity : { ...identity, clusterId: digest.readBigUInt64BE() }
   const captured = state.capture(pause)
   try {
     const saved = asInSnapshot(captured)

@@ -19,7 +19,8 @@ import { type RestoredReplica, restoreReplicas } from '../../topics/partitions/i
 import type { DataDirectory } from '../data-directory/data-directory.js'
 
 export interface PlannedRecords {
-  readonly source: RecordsSource
+  /** Undefined if all partitions start empty. */
+  readonly source: RecordsSource | undefined
   readonly plan: RestorePlan
 }
 
@@ -68,9 +69,9 @@ export async function restorePartitions(
   const tally = { records: 0 }
   if (records === undefined) await restoreReplicas(options, [])
   else {
-    await readRecords(records.source, (partitions) =>
-      restoreReplicas(options, replicasOf(memberId, records.plan, partitions, tally)),
-    )
+    const create = (partitions: AsyncIterable<SavedPartition>) =>
+      restoreReplicas(options, replicasOf(memberId, records.plan, partitions, tally))
+    await (records.source === undefined ? create(nothing()) : readRecords(records.source, create))
   }
   return tally.records
 }
@@ -90,9 +91,8 @@ async function* replicasOf(
     yield { id, replicas, batches, transfer: transfer.summary.length > 0 ? transfer : undefined }
   }
   for (const [id, replicas] of unsaved) {
-    if (replicas.includes(memberId))
-      yield { id, replicas, batches: noBatches(), transfer: undefined }
+    if (replicas.includes(memberId)) yield { id, replicas, batches: nothing(), transfer: undefined }
   }
 }
 
-async function* noBatches(): AsyncGenerator<never, void> {}
+async function* nothing(): AsyncGenerator<never, void> {}

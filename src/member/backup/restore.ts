@@ -36,6 +36,9 @@ import {
   restorePartitions,
 } from './restore-topics.js'
 
+/** More revisions than a cluster gives out between its backup and its loss. */
+export const defaultRaise = 1_000_000_000
+
 /**
  * Opens a snapshot and passes it to `work`.
  * @throws MetastoreError naming the file: `configuration-invalid` if it is unreadable,
@@ -68,6 +71,10 @@ export interface RestoreOptions {
   readonly configuration: MemberConfiguration
   /** Default: derived from the configuration. */
   readonly identity?: MemberIdentity
+  /** Whether only this member is restored, and the others receive the data through Raft. */
+  readonly isSeed?: boolean | undefined
+  /** The Raft term to continue from. Default: 1. */
+  readonly term?: number | undefined
   /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
   readonly raisedBy: number
   /** Called with the number of changes read so far. */
@@ -148,23 +155,28 @@ export async function restore(
   options: RestoreOptions,
 ): Promise<Restored> {
   const { topics, records: found } = source
-  const { raisedBy } = options
+  const { raisedBy, isSeed } = options
   const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
   const read = new ReadContents(source, options.onRestored)
   let identity = configured
   let contents: StateContents = read
   let records: PlannedRecords | undefined
-  if (found !== undefined && topics.count > 0) {
-    const plan = new RestorePlan(topics, identity.initialMembers, savedRevision + 1)
-    const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)
-    identity = { ...identity, clusterId }
+  if ((found !== undefined || isSeed) && topics.count > 0) {
+    // The partitions of a seed grow back as the other members join.
+    const members = identity.initialMembers.filter(({ id }) => !isSeed || id === identity.memberId)
+    const plan = new RestorePlan(topics, members, savedRevision + 1)
+    if (found !== undefined && !isSeed) {
+      const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)
+      identity = { ...identity, clusterId }
+    }
     contents = plan.applyTo(read)
-    records = { source: found.source, plan }
+    records = { source: found?.source, plan }
   }
   const revision = savedRevision + (records === undefined ? 0 : 1) + raisedBy
   let summary = found?.summary
   await create(identity, async (directory) => {
-    await fill(directory, raisedBy === 0 ? contents : raiseRevision(contents, revision))
+    const raised = raisedBy === 0 ? contents : raiseRevision(contents, revision)
+    await fill(directory, raised, options.term)
     // Without the file, 0.4.0 would take the directory for one that has already run.
     const directoryId = randomPositiveId(new SystemRandom())
     await writeIdentities(directory.storage, newIdentities(directoryId, Math.max(revision, 1)))
@@ -239,7 +251,11 @@ class ReadContents implements StateContents {
   }
 }
 
-async function fill(directory: DataDirectory, contents: StateContents): Promise<void> {
+async function fill(
+  directory: DataDirectory,
+  contents: StateContents,
+  term: number | undefined,
+): Promise<void> {
   const { engine: kind, initialMembers, clusterId, memberId } = directory.identity
   const engine: ReplaceableEngine =
     kind === 'memory'
@@ -254,6 +270,7 @@ async function fill(directory: DataDirectory, contents: StateContents): Promise<
       initialVoters: initialMembers.map(({ id }) => id),
       random: new SystemRandom(),
       storage: directory.storage,
+      term,
       inMemory: kind === 'memory' ? await ReplicatedState.open(engine) : undefined,
     })
   } finally {

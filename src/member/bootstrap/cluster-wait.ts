@@ -5,7 +5,8 @@ import type { Store } from '../../store/index.js'
 
 export interface ClusterWaitOptions {
   readonly clock: Clock
-  readonly timeoutMs: number
+  /** Undefined to wait without a limit. */
+  readonly timeoutMs: number | undefined
   readonly retryIntervalMs: number
   /** Each aborts startup; a pending wait then throws the abort reason. */
   readonly signals: readonly AbortSignal[]
@@ -21,7 +22,8 @@ export class ClusterWait {
     // Node 20 can garbage-collect an AbortSignal.timeout inside AbortSignal.any, so that it never
     // fires.
     const timeout = new AbortController()
-    options.clock.schedule(options.timeoutMs, () => timeout.abort())
+    const { clock, timeoutMs } = options
+    if (timeoutMs !== undefined) clock.schedule(timeoutMs, () => timeout.abort())
     this.#ended = AbortSignal.any([...options.signals, timeout.signal])
   }
 

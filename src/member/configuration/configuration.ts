@@ -83,6 +83,7 @@ export interface Configuration extends ListenerConfiguration {
   readonly forceNewCluster: boolean
   /** Whether the operator has confirmed that the member has never run. */
   readonly confirmFirstStart: boolean
+  readonly restoreIfEmpty: boolean
   /** Policy for rejecting membership changes and promoting learners. */
   readonly memberLimits: MemberLimits
   /** How long to wait for a leader before serving clients anyway. */
@@ -218,6 +219,11 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
       ? 'requires --backup-directory'
       : undefined,
   )
+  checks.compare('restore-if-empty', ['backup-continuous'], () =>
+    values['restore-if-empty'] && !values['backup-continuous']
+      ? 'requires --backup-continuous'
+      : undefined,
+  )
   checks.compare('io-threads', ['grpc-server'], () =>
     values['io-threads'] && values['grpc-server'] === 'grpc-js'
       ? 'must be 0 with --grpc-server grpc-js'
@@ -336,6 +342,7 @@ type ClusterSettings = Pick<
   | 'autoReplaceAfterMs'
   | 'forceNewCluster'
   | 'confirmFirstStart'
+  | 'restoreIfEmpty'
   | 'initialClusterToken'
   | 'identityGiven'
   | 'initialElectionTickAdvance'
@@ -367,6 +374,7 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
     autoReplaceAfterMs: values['auto-replace-after'],
     forceNewCluster: values['force-new-cluster'],
     confirmFirstStart: values['confirm-first-start'],
+    restoreIfEmpty: values['restore-if-empty'],
     initialClusterToken: values['initial-cluster-token'],
     identityGiven: discovery === undefined && identitySettings.some((name) => raw.has(name)),
     initialElectionTickAdvance: values['initial-election-tick-advance'],

@@ -18,6 +18,7 @@ export const system: Pick<
   | 'heapBytes'
   | 'memoryBytes'
   | 'importEtcdData'
+  | 'restoreArchive'
   | 'openAuditOutput'
 > = {
   clock: {
@@ -32,6 +33,8 @@ export const system: Pick<
   heapBytes: heapBytes(),
   memoryBytes,
   importEtcdData,
+  restoreArchive: async (options) =>
+    (await import('../backup/restore-seed.js')).restoreSeed(options),
   openAuditOutput: async (options) =>
     (await import('./logs/audit-file.js')).AuditFile.open(options),
 }

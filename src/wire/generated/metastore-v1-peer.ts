@@ -61,6 +61,7 @@ export interface PeerClusterRequest {
   silentMs: number
   name: string
   membershipId: bigint
+  wantsSeedOffer?: boolean | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -74,6 +75,7 @@ export const PeerClusterRequest: PeerClusterRequestCodec = {
     silentMs: init.silentMs ?? 0,
     name: init.name ?? '',
     membershipId: init.membershipId ?? 0n,
+    wantsSeedOffer: init.wantsSeedOffer,
   }),
   encode: (message: PeerClusterRequest) => {
     const writer = messageWriter.begin()
@@ -91,6 +93,7 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
   let silentMs = 0
   let name = ''
   let membershipId = 0n
+  let wantsSeedOffer: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -109,6 +112,9 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
       case 40:
         membershipId = reader.unsignedId()
         break
+      case 48:
+        wantsSeedOffer = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -119,10 +125,12 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
     silentMs,
     name,
     membershipId,
+    wantsSeedOffer,
   }
 }
 
 function writePeerClusterRequest(message: PeerClusterRequest, writer: Writer): void {
+  if (message.wantsSeedOffer !== undefined) writer.bool(48, message.wantsSeedOffer)
   if (message.membershipId) writer.id(40, message.membershipId)
   if (message.name !== '') writer.string(34, message.name)
   if (message.silentMs !== 0) writer.uint64(24, message.silentMs)
@@ -137,6 +145,7 @@ export interface PeerCluster {
   founders: readonly PeerClusterMember[]
   members: readonly PeerClusterMember[]
   joiningId: bigint
+  seedOffer?: SeedOffer | undefined
 }
 
 export const PeerCluster: MessageCodec<PeerCluster> = {
@@ -146,6 +155,7 @@ export const PeerCluster: MessageCodec<PeerCluster> = {
     founders: init.founders ?? [],
     members: init.members ?? [],
     joiningId: init.joiningId ?? 0n,
+    seedOffer: init.seedOffer,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -162,6 +172,7 @@ function readPeerCluster(reader: Reader): PeerCluster {
   const founders: PeerClusterMember[] = []
   const members: PeerClusterMember[] = []
   let joiningId = 0n
+  let seedOffer: SeedOffer | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -183,6 +194,13 @@ function readPeerCluster(reader: Reader): PeerCluster {
       case 32:
         joiningId = reader.unsignedId()
         break
+      case 42: {
+        const outer = reader.enter()
+        reader.once(seedOffer)
+        seedOffer = readSeedOffer(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -192,10 +210,16 @@ function readPeerCluster(reader: Reader): PeerCluster {
     founders,
     members,
     joiningId,
+    seedOffer,
   }
 }
 
 function writePeerCluster(message: PeerCluster, writer: Writer): void {
+  if (message.seedOffer !== undefined) {
+    const mark = writer.mark()
+    writeSeedOffer(message.seedOffer, writer)
+    writer.message(42, mark)
+  }
   if (message.joiningId !== 0n) writer.id(32, message.joiningId)
   for (let index = message.members.length - 1; index >= 0; index--) {
     const mark = writer.mark()
@@ -208,6 +232,62 @@ function writePeerCluster(message: PeerCluster, writer: Writer): void {
     writer.message(18, mark)
   }
   if (message.clusterId !== 0n) writer.id(8, message.clusterId)
+}
+
+export interface SeedOffer {
+  appliedIndex: number
+  neededIndex: number
+  term: number
+}
+
+export const SeedOffer: MessageCodec<SeedOffer> = {
+  name: 'metastore.v1.SeedOffer',
+  create: (init = {}) => ({
+    appliedIndex: init.appliedIndex ?? 0,
+    neededIndex: init.neededIndex ?? 0,
+    term: init.term ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeSeedOffer(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readSeedOffer(new Reader(bytes)),
+  read: readSeedOffer,
+  write: writeSeedOffer,
+}
+
+function readSeedOffer(reader: Reader): SeedOffer {
+  let appliedIndex = 0
+  let neededIndex = 0
+  let term = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        appliedIndex = reader.uint64()
+        break
+      case 16:
+        neededIndex = reader.uint64()
+        break
+      case 24:
+        term = reader.uint64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    appliedIndex,
+    neededIndex,
+    term,
+  }
+}
+
+function writeSeedOffer(message: SeedOffer, writer: Writer): void {
+  if (message.term !== 0) writer.uint64(24, message.term)
+  if (message.neededIndex !== 0) writer.uint64(16, message.neededIndex)
+  if (message.appliedIndex !== 0) writer.uint64(8, message.appliedIndex)
 }
 
 export interface PeerClusterMember {

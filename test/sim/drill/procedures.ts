@@ -2,6 +2,7 @@ import { hasCode } from '../../../src/base/errors/errors.js'
 import { ClusterService } from '../../../src/wire/generated/services.js'
 import { Violation } from '../check/violation.js'
 import { peerUrlOf } from '../simulated-cluster.js'
+import { startDateMs } from '../world/environment.js'
 import { archivedTimeline, restoreVolumes } from './restore.js'
 import { initialNames, type Site } from './site.js'
 import type { Workload } from './workload.js'
@@ -37,6 +38,11 @@ export const procedures: Record<string, Procedure> = {
   'replace a member': { run: replaceMember },
   'force a new cluster': { run: forceNewCluster },
   restore: { run: restore },
+  'lose every volume': {
+    // The flags in `deploy/` name only the initial members.
+    isPossible: ({ names }) => names.size === 3 && initialNames.every((name) => names.has(name)),
+    run: loseEveryVolume,
+  },
 }
 
 async function roll(site: Site, whileStopped: (name: string) => void): Promise<void> {
@@ -128,7 +134,7 @@ async function meetEmptyCluster(site: Site, survivor: string): Promise<void> {
   const { cluster, flags } = site
   const empty = initialNames.filter((name) => name !== survivor)
   site.note(`${empty} form an empty cluster`)
-  for (const name of empty) cluster.launch(name, flags)
+  for (const name of empty) cluster.launch(name, [...flags, '--restore-if-empty=false'])
   await cluster.converged(empty)
   const machine = cluster.launch(survivor, flags)
   await cluster.advance(3000)
@@ -156,4 +162,20 @@ async function restore(site: Site, workload: Workload): Promise<void> {
   for (const name of names) for (const set of [site.names, site.intact]) set.add(name)
   site.risk()
   for (const name of names) await site.ready(name)
+}
+
+/** The supervisor restarts the members with their usual flags, which include `--restore-if-empty`. */
+async function loseEveryVolume(site: Site, workload: Workload): Promise<void> {
+  const owed = await workload.put()
+  await archivedTimeline(site, workload.lostMs, owed)
+  for (const name of initialNames) site.discard(name)
+  site.seeds.onRestored = ({ restoredRevision: revision, recordsTime }) => {
+    if (revision < owed)
+      throw new Violation(`restored revision ${revision}, but ${owed} is archived`)
+    const recordsMs = Date.parse(recordsTime) - startDateMs
+    workload.acceptLoss({ revision, isCompacted: true, hasRecord: ({ atMs }) => atMs < recordsMs })
+  }
+  for (const name of initialNames) site.names.add(name)
+  site.risk()
+  for (const name of initialNames) await site.ready(name)
 }

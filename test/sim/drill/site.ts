@@ -9,6 +9,7 @@ import { Violation } from '../check/violation.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags } from '../world/machine.js'
+import { SeedRestores } from './seed.js'
 
 /** These members always start with the `--initial-cluster` of the bootstrap, as in `deploy/`. */
 export const initialNames = ['a', 'b', 'c']
@@ -25,11 +26,13 @@ const backupFlags = [
   '--backup-continuous',
   '--backup-include-records',
   '--backup-every=20s',
+  '--restore-if-empty',
 ]
 
 /** A cluster with a supervisor, as its operator sees it: through probes and RPCs. */
 export class Site {
   readonly cluster: SimulatedCluster
+  readonly seeds = new SeedRestores()
   /** The members that the supervisor keeps running, unless they are {@link down}. */
   readonly names = new Set(initialNames)
   readonly down = new Set<string>()
@@ -49,7 +52,11 @@ export class Site {
   constructor(seed: number, note: (line: string) => void) {
     this.below = seededRandom(seed ^ 0x2545f491).below
     this.flags = [`--engine=${this.pick(['level', 'memory'])}`, ...deployFlags, ...backupFlags]
-    this.cluster = new SimulatedCluster({ seed, tuning: { storage: { segmentBytes: 1 << 15 } } })
+    this.cluster = new SimulatedCluster({
+      seed,
+      restoreArchive: this.seeds.restoreArchive,
+      tuning: { storage: { segmentBytes: 1 << 15 } },
+    })
     this.note = (line) => note(`${Math.floor(this.cluster.clock.nowMs())} ${line}`)
   }
 
@@ -129,6 +136,7 @@ export class Site {
     for (const name of this.names) if (!this.down.has(name)) this.#supervise(name)
     this.#checkAvailability()
     this.onStep()
+    await this.seeds.run(this.cluster.bucket, this.below)
     await this.cluster.advance(stepMs)
   }
 

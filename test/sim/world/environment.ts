@@ -2,6 +2,8 @@ import { isS3Url, openTarget } from '../../../src/archive/target/index.js'
 import type { Logger } from '../../../src/base/logging/logger.js'
 import type { Random } from '../../../src/base/random.js'
 import type {
+  ArchiveSeed,
+  ArchiveSeedOptions,
   MemberClock,
   MemberDisk,
   MemberEnvironment,
@@ -27,6 +29,11 @@ export interface World {
   readonly network: SimulatedNetwork
   /** Where backups to an S3 URL go. */
   readonly bucket?: SimulatedBucket
+  readonly restoreArchive?: (
+    disk: MachineDisk,
+    process: SimulatedProcess,
+    options: ArchiveSeedOptions,
+  ) => Promise<ArchiveSeed>
 }
 
 /** A machine's files, and the rows of the engine in its `level` folder. */
@@ -74,7 +81,7 @@ export function simulatedEnvironment(
   options: EnvironmentOptions,
 ): Pick<
   MemberEnvironment,
-  'clock' | 'disk' | 'network' | 'random' | 'logger' | 'openBackupTarget'
+  'clock' | 'disk' | 'network' | 'random' | 'logger' | 'openBackupTarget' | 'restoreArchive'
 > {
   return {
     clock: memberClock(world, options),
@@ -82,6 +89,7 @@ export function simulatedEnvironment(
     network: memberNetwork(world, options),
     random: world.random,
     logger: options.logger,
+    restoreArchive: world.restoreArchive?.bind(world, options.disk, options.process),
     openBackupTarget: async (location, directory) => {
       const { bucket } = world
       if (!isS3Url(location)) return openTarget(location, directory)

@@ -250,6 +250,10 @@ export const settings = {
     false,
     'Also back up every change between snapshots, so that any moment can be restored',
   ),
+  'restore-if-empty': backups.boolean(
+    false,
+    'If all initial members are empty, restore the latest state from the continuous backup before serving',
+  ),
   'backup-segment-interval': backups.setting<number | undefined>({
     placeholder: '<duration>',
     description: 'With --backup-continuous, the interval at which new changes are written',

@@ -1,0 +1,126 @@
+import { type Catalogue, readCatalogue, type Timeline } from '../../archive/format/index.js'
+import { isS3Url, type Target } from '../../archive/target/index.js'
+import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import { RateLimitedLogger } from '../../base/logging/logger.js'
+import { pause } from '../../base/time/clock.js'
+import { SeedOffer } from '../../wire/index.js'
+import { configuredIdentity } from '../bootstrap/bootstrap.js'
+import type { MemberIdentity } from '../data-directory/data-directory.js'
+import { removeLossMarkers } from '../data-directory/loss-marker.js'
+import { RestoreTarget } from '../data-directory/restore-target.js'
+import type { PeerHostOptions } from '../peer-host.js'
+import type { Startup } from '../startup.js'
+import { lowestId } from './agreement.js'
+import type { SeedSource } from './seed.js'
+
+const retryMs = 5000
+/** All members can read the archive, so their offers are equal. */
+const offer = SeedOffer.create()
+
+/** Whether `--restore-if-empty` applies to this start. An interrupted restore counts as empty. */
+export async function mayRestore({ configuration, environment }: Startup): Promise<boolean> {
+  const { restoreIfEmpty, initialClusterState, dataDirectory, walDirectory } = configuration
+  if (!restoreIfEmpty || initialClusterState !== 'new' || dataDirectory === undefined) return false
+  const configured = configuredIdentity(configuration)
+  const { disk } = environment
+  // The usual start explains what is wrong with a directory.
+  return new RestoreTarget({ disk, dataDirectory, walDirectory, configured }).check().then(
+    () => true,
+    () => false,
+  )
+}
+
+export function archiveSource(startup: Startup, target: Target): SeedSource {
+  const { configuration, environment } = startup
+  const { identity } = configuredIdentity(configuration)
+  return {
+    description: 'the backup',
+    identity,
+    offer,
+    load: async () => {
+      await restoreWhenReachable(startup, target, identity)
+      await forgetLoss()
+    },
+    follow: async (wereAllEmpty) => (wereAllEmpty ? forgetLoss() : undefined),
+  }
+  /** A peer that reported this member's data as lost has since lost its own. */
+  async function forgetLoss(): Promise<void> {
+    const [files, directory = ''] = [environment.disk.fileSystem, configuration.dataDirectory]
+    if (await files.exists(directory)) await removeLossMarkers(files, directory)
+  }
+}
+
+/** The others keep their offers, in case the loader loses its volume before they have the data. */
+export function afterArchiveSeeding({
+  memberId,
+  initialMembers,
+}: MemberIdentity): PeerHostOptions['seeding'] {
+  const seederId = lowestId(initialMembers.map(({ id }) => id))
+  return { seederId, offer: memberId === seederId ? undefined : offer }
+}
+
+async function restoreWhenReachable(
+  startup: Startup,
+  target: Target,
+  identity: MemberIdentity,
+): Promise<void> {
+  const { clock, logger, signal = new AbortController().signal } = startup.environment
+  const warnings = new RateLimitedLogger(logger, clock)
+  for (; ; await pause(clock, retryMs, signal)) {
+    try {
+      return await restoreLatest(startup, target, identity)
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof MetastoreError)) throw error
+      if (error.code !== 'backup-unreachable') {
+        const message = `--restore-if-empty: ${messageOf(error)}; to choose another point, use metastore snapshot restore`
+        throw new MetastoreError(error.code, message, { cause: error })
+      }
+      warnings.warn('cannot reach the backup to restore; retrying', { error })
+    }
+  }
+}
+
+async function restoreLatest(
+  { configuration, environment }: Startup,
+  target: Target,
+  identity: MemberIdentity,
+): Promise<void> {
+  const { disk, logger, signal, restoreArchive } = environment
+  const location = target.locate()
+  // A target lists a missing directory as empty.
+  if (!isS3Url(location) && !(await disk.fileSystem.exists(location))) {
+    const message = `${location} does not exist; mount it, or create it if the cluster is new`
+    throw new MetastoreError('backup-unreachable', message)
+  }
+  const catalogue = await readCatalogue(target, signal)
+  const timelines = candidatesIn(catalogue, toHexId(identity.clusterId))
+  if (timelines.length + catalogue.problems.length + catalogue.snapshots.length === 0) {
+    logger.info('the backup is empty; starting a new cluster', { location })
+    return
+  }
+  if (restoreArchive === undefined) throw new MetastoreError('unimplemented')
+  const timeline = timelines.length === 1 ? timelines[0]?.id : undefined
+  logger.info('all members are empty; restoring the backup', { location, timeline })
+  const { warnings, ...fields } = await restoreArchive({
+    configuration,
+    target,
+    timeline,
+    signal,
+  })
+  logger.warn('restored the cluster from its backup', { location, ...fields })
+  for (const warning of warnings) logger.warn('the restore is incomplete', { warning })
+}
+
+/** A cluster that came back empty and was never written to must not hide the one before it. */
+export function hasWrites({ end }: Timeline): boolean {
+  return end.revision > 1
+}
+
+/** Other cluster IDs count too, because a cluster may be restored under new addresses. */
+function candidatesIn(catalogue: Catalogue, clusterId: string): readonly Timeline[] {
+  const latest = catalogue.timelines.filter(hasWrites)
+  const own = latest.filter((timeline) => timeline.clusterId === clusterId)
+  return own.length > 0 ? own : latest
+}
