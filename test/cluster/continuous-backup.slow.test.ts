@@ -1,7 +1,8 @@
+import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { MaintenanceService } from '../../src/wire/generated/services.js'
-import { HashKVRequest } from '../../src/wire/index.js'
+import { KvService, MaintenanceService } from '../../src/wire/generated/services.js'
+import { HashKVRequest, RangeRequest } from '../../src/wire/index.js'
 import { archivedThrough } from '../support/archive-progress.js'
 import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { entryPoint, startMember } from '../support/member-process.js'
@@ -51,6 +52,40 @@ test('the archive survives its writer and restores the hash of the cluster', asy
   await using restored = await startMember({ engine: 'level', dataDirectory })
   expect(await hashOf(restored.endpoint)).toBe(hash)
 }, 60_000)
+
+test('--restore-if-empty brings back a cluster that has lost every volume', async () => {
+  await using folder = await temporaryFolder('restore-if-empty')
+  const archive = join(folder.path, 'archive')
+  await mkdir(archive)
+  const flags = ['--backup-directory', archive, '--backup-continuous', '--restore-if-empty']
+  await using cluster = await ClusterProcesses.start({
+    engine: 'level',
+    folder: folder.path,
+    flags,
+  })
+  const [endpoint] = cluster.endpoints
+  const load = new PutLoad(endpoint, 'load', 4)
+  await waitFor('the writes', () => load.acknowledged.length >= 100)
+  await load.stop()
+  await archivedThrough(endpoint)
+  const before = await keysOf(endpoint)
+
+  for (const spec of cluster.specs) await cluster.kill(spec)
+  for (const { dataDirectory } of cluster.specs) await rm(dataDirectory, { recursive: true })
+  await Promise.all(cluster.specs.map((spec) => cluster.start(spec)))
+  for (const each of cluster.endpoints) expect(await keysOf(each)).toEqual(before)
+}, 60_000)
+
+async function keysOf(endpoint: string) {
+  const client = new RawClient(endpoint)
+  try {
+    const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0), serializable: true }
+    const { header, kvs } = await client.call(KvService.range, RangeRequest.create(everything))
+    return [header.clusterId, ...kvs.map(({ key, modRevision }) => `${key} ${modRevision}`)]
+  } finally {
+    client.close()
+  }
+}
 
 async function snapshotCommand(...words: string[]): Promise<[number | null, string]> {
   const args = [entryPoint, 'snapshot', ...words]
