@@ -1,9 +1,9 @@
 import { auditedStore } from '../api/grpc/index.js'
-import { openTarget } from '../archive/target/index.js'
+import { openTarget, type Target } from '../archive/target/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import type { Topics } from '../topics/controller/index.js'
 import { backupFiles } from './backup/backup-files.js'
-import { type BackupStorage, Backups } from './backup/backups.js'
+import { Backups } from './backup/backups.js'
 import { ClusterWait } from './bootstrap/cluster-wait.js'
 import { spaceHint } from './cluster-log.js'
 import type { MemberConfiguration } from './configuration/index.js'
@@ -87,7 +87,7 @@ export class Member {
     try {
       const backupTarget = await openBackupTarget(startup)
       const data = await withAuditLog(startup, (audited) =>
-        openData(audited, discardsData, backupTarget?.target),
+        openData(audited, discardsData, backupTarget),
       )
       const check = startCorruptionCheck(data)
       const { beforeServing } = configuration.corruptionChecks
@@ -208,7 +208,7 @@ function startCorruptionCheck(data: OpenedData): CorruptionCheck {
   return check
 }
 
-function checkBackup(data: OpenedData, { target }: BackupStorage): void {
+function checkBackup(data: OpenedData, target: Target): void {
   const closing = new AbortController()
   // Not awaited, because a call to a hung file system cannot be cancelled.
   void reportUnusedBackup(data, target, closing.signal)
@@ -216,17 +216,17 @@ function checkBackup(data: OpenedData, { target }: BackupStorage): void {
 }
 
 /** Sends no request, so an unreachable bucket does not prevent the start. */
-async function openBackupTarget(startup: Startup): Promise<BackupStorage | undefined> {
+async function openBackupTarget(startup: Startup): Promise<Target | undefined> {
   const { configuration, environment, cleanup } = startup
   const { backups, dataDirectory, walDirectory } = configuration
   if (backups === undefined) return undefined
   const { disk, random } = environment
   const ownDirectories = [dataDirectory, walDirectory].filter((path) => path !== undefined)
-  const files = backupFiles(disk.fileSystem, backups.continuous ? ownDirectories : [])
+  const files = backupFiles(disk.fileSystem, ownDirectories)
   const open = environment.openBackupTarget ?? openTarget
   const target = await open(backups.directory, { files, random })
   cleanup.defer(async () => target.close())
-  return { target, files }
+  return target
 }
 
 /** Recorded peer URLs take precedence over the flags, which apply only at bootstrap. */

@@ -1,7 +1,7 @@
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { WorkCounts } from '../../src/api/http/index.js'
-import { systemFileSystem as files } from '../../src/base/disk/file-system.js'
+import { openTarget } from '../../src/archive/target/index.js'
 import { ScheduledBackups, writesBackup } from '../../src/member/backup/scheduled-backups.js'
 import { MemberStatus, StatusResponse } from '../../src/wire/index.js'
 import { withoutStallTimer } from '../support/backup-clock.js'
@@ -13,6 +13,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 
 const minuteMs = 60_000
+const owner = { directoryId: 1n, isOfCluster: (id) => id === 1n }
 const nameAt = (minute: number) => `metastore-1970-01-01T00-0${minute}-00.000Z.db`
 
 /**
@@ -58,6 +59,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   const lines: Line[] = []
   const member = { cluster: 'L', isBroken: false }
   const clusterStatus = async () => ({ members: statuses(member.cluster) })
+  const target = await openTarget(directory)
   const start = () => {
     const work = new WorkCounts()
     const store = {
@@ -71,7 +73,8 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
     const backups = new ScheduledBackups({
       configuration,
       store,
-      files,
+      target,
+      owner,
       clock: withoutStallTimer(clock),
       work,
       clusterStatus,
@@ -89,7 +92,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
 
   const first = start()
   await isIdle()
-  expect(await readdir(directory)).toEqual([nameAt(0)])
+  expect(await readdir(directory)).toEqual([nameAt(0), 'owners'])
   await writeFile(`${directory}/${nameAt(0)}.1234.part`, 'left by a crash')
   await writeFile(`${directory}/notes.txt`, 'of somebody else')
   const farAhead = 'metastore-1999-01-01T00-00-00.000Z.db'
@@ -97,7 +100,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   await passMinute()
   expect(first.work.lastBackupMs).toBe(0)
   await passMinute()
-  expect(await readdir(directory)).toEqual([nameAt(0), nameAt(2), farAhead, 'notes.txt'])
+  expect(await readdir(directory)).toEqual([nameAt(0), nameAt(2), farAhead, 'notes.txt', 'owners'])
   await rm(`${directory}/${farAhead}`)
   await first.backups.close()
   expect(clock.timerCount).toBe(0)
@@ -116,7 +119,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   expect(second.work.isBackupFailing).toBe(true)
   member.isBroken = false
   await passMinute()
-  expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt'])
+  expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt', 'owners'])
   expect(lines.at(-1)).toMatchObject({ message: 'saved backup', fields: { lastAgeSeconds: 180 } })
 
   expect(second.work.isBackupFailing).toBe(false)
@@ -124,7 +127,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   await passMinute()
   await passMinute()
   await passMinute()
-  expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt'])
+  expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt', 'owners'])
   await second.backups.close()
   const [code, status] = await snapshotCommand('status', `${directory}/${nameAt(5)}`)
   expect([code, status]).toEqual([0, expect.stringContaining('checksum: valid')])
@@ -133,7 +136,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
 test.each([
   ['is empty', 0],
   ['has had more writes', 5],
-])("a new cluster that %s does not rotate out its predecessor's backups", async (_, writes) => {
+])('a cluster that has lost its data and %s keeps the backups of that data', async (_, writes) => {
   await using folder = await temporaryFolder('backups')
   const directory = folder.path
   const clock = new FakeClock()
@@ -147,7 +150,8 @@ test.each([
         range: () => server.store.range({ key: 'k' }),
         snapshot: () => server.store.snapshot(),
       },
-      files,
+      target: await openTarget(directory),
+      owner,
       clock: withoutStallTimer(clock),
       work: new WorkCounts(),
       clusterStatus: async () => ({ members: statuses('L') }),
@@ -164,7 +168,7 @@ test.each([
   await backUpTwice('old', 3)
   await writeFile(`${directory}/${nameAt(1)}.records`, 'records')
   await backUpTwice('new', writes)
-  expect(await readdir(directory)).toEqual([nameAt(2), nameAt(3), 'set-aside'])
-  const kept = await readdir(`${directory}/set-aside/1`)
-  expect(kept).toEqual([nameAt(0), nameAt(1), `${nameAt(1)}.records`])
+  const lost = [nameAt(0), nameAt(1), `${nameAt(1)}.records`]
+  expect(await readdir(directory)).toEqual([...lost, nameAt(2), nameAt(3), 'owners'])
+  expect(await readdir(`${directory}/owners`)).toEqual([`${nameAt(2)}.1`, `${nameAt(3)}.1`])
 })

@@ -1,6 +1,7 @@
 export { listBaseSnapshots, readApplyState, verifyBase } from './bases.js'
 export { type Catalogue, type Gap, type Period, readCatalogue, type Timeline } from './catalogue.js'
 export { findDamagedSegments } from './damaged-segments.js'
+export { deleteSnapshots } from './delete-snapshots.js'
 export type { ArchiveFile } from './envelope.js'
 export {
   type BaseManifest,

@@ -1,6 +1,7 @@
 import { hasCode } from '../../base/errors/errors.js'
 import type { Target } from '../target/index.js'
 import { isOwnSnapshot, verifyBase } from './bases.js'
+import { deleteSnapshots } from './delete-snapshots.js'
 import { ancestryOf, contentsOf, findHistories, type History, writersOf } from './histories.js'
 import type { BaseManifest } from './manifests.js'
 import {
@@ -132,34 +133,25 @@ function clones(survey: Survey, origin: Origin, anchor: BaseManifest): History[]
 }
 
 /** Deletes each manifest last, because it is the proof that the other files are ours. */
-async function deleteBases(
+function deleteBases(
   expired: readonly BaseManifest[],
   { files, bases }: Listing,
   { target, origin, signal }: RetentionOptions,
 ): Promise<string[]> {
   const expiredKeys = new Set(expired.map(baseKey))
   const kept = bases.filter((base) => !expiredKeys.has(baseKey(base)))
-  const recordsOf = (snapshot: string) => `${snapshot}.records`
-  const hasRecords = ({ snapshot }: { snapshot: string }) =>
-    files.has(snapshot) && files.has(recordsOf(snapshot))
-  // Segments have no topic records, so the last copy of those stays, as a plain snapshot.
-  const lastRecords = kept.some((base) => base.timeline === origin.timeline && hasRecords(base))
-    ? undefined
-    : expired.findLast(hasRecords)
-  const deleted: string[] = []
-  for (const base of expired) {
-    const { snapshot } = base
-    const isNeeded = base === lastRecords || kept.some((other) => other.snapshot === snapshot)
-    if (!isNeeded && (await isOwnSnapshot(target, base, signal))) {
-      await target.delete(snapshot, { signal })
-      deleted.push(snapshot)
-    }
-    if (files.has(recordsOf(snapshot)) && (await target.size(snapshot, { signal })) === undefined) {
-      await target.delete(recordsOf(snapshot), { signal })
-    }
-    await target.delete(baseKey(base), { signal })
-  }
-  return deleted
+  return deleteSnapshots(expired, {
+    target,
+    files,
+    kept: kept.filter(({ timeline }) => timeline === origin.timeline),
+    // Segments have no topic records, so the last copy of those stays, as a plain snapshot.
+    keepsLastRecords: true,
+    mayDelete: async (base) =>
+      !kept.some(({ snapshot }) => snapshot === base.snapshot) &&
+      isOwnSnapshot(target, base, signal),
+    onDone: (base) => target.delete(baseKey(base), { signal }),
+    signal,
+  })
 }
 
 /**

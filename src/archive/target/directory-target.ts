@@ -5,7 +5,13 @@ import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
 import type { ErrorCode } from '../../base/errors/error-catalogue.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Random, randomPositiveId } from '../../base/random.js'
-import { concatenate, type ReadOptions, type Target, type TargetOptions } from './target.js'
+import {
+  concatenate,
+  type PutOptions,
+  type ReadOptions,
+  type Target,
+  type TargetOptions,
+} from './target.js'
 
 const chunkBytes = 1024 * 1024
 
@@ -28,7 +34,7 @@ export class DirectoryTarget implements Target {
   async put(
     name: string,
     contents: Uint8Array | AsyncIterable<Uint8Array>,
-    { signal }: TargetOptions = {},
+    { signal, beforeCommit }: PutOptions = {},
   ): Promise<void> {
     signal?.throwIfAborted()
     const files = this.#files
@@ -45,6 +51,7 @@ export class DirectoryTarget implements Target {
         position += chunk.length
       }
       await step(file.sync())
+      await beforeCommit?.(file)
       await step(file.close())
       await step(files.rename(staged, path))
     } catch (error) {

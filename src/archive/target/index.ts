@@ -1,4 +1,3 @@
-export { DirectoryTarget } from './directory-target.js'
 export {
   openTarget,
   rejectUnsupportedUrl,

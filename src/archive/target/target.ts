@@ -1,6 +1,16 @@
+import type { FileHandle } from '../../base/disk/file-system.js'
+
 export interface TargetOptions {
   /** Cancels the operation, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
+}
+
+export interface PutOptions extends TargetOptions {
+  /**
+   * Receives the complete contents before they get their name. If it rejects, nothing is stored.
+   * Only a target that can read them by then calls it: a directory does, and S3 does not.
+   */
+  readonly beforeCommit?: ((contents: FileHandle) => Promise<void>) | undefined
 }
 
 export interface ReadOptions extends TargetOptions {
@@ -33,7 +43,7 @@ export interface Target {
   put(
     name: string,
     contents: Uint8Array | AsyncIterable<Uint8Array>,
-    options?: TargetOptions,
+    options?: PutOptions,
   ): Promise<void>
   /** Reads an object, or a range of it, into memory. */
   get(name: string, options?: ReadOptions): Promise<Buffer>

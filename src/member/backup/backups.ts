@@ -2,31 +2,24 @@ import { clusterStatus } from '../../api/grpc/index.js'
 import { compressInThreadPool, maxRunSegments } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import type { FileSystem } from '../../base/disk/file-system.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
 import type { OpenedData } from '../open-data.js'
 import { ContinuousBackup } from './continuous-backup.js'
 import { ScheduledBackups } from './scheduled-backups.js'
 
-/** Where backups go. `files` is what the target uses if it is a directory. */
-export interface BackupStorage {
-  readonly target: Target
-  readonly files: FileSystem
-}
-
 /** A member's scheduled and continuous backups. Its peers count on it from its creation. */
 export class Backups {
   readonly #data: OpenedData
   readonly #configuration: BackupConfiguration
-  readonly #storage: BackupStorage
+  readonly #target: Target
   readonly #continuous: ContinuousBackup | undefined
   #scheduled: ScheduledBackups | undefined
 
-  constructor(data: OpenedData, configuration: BackupConfiguration, storage: BackupStorage) {
+  constructor(data: OpenedData, configuration: BackupConfiguration, target: Target) {
     this.#data = data
     this.#configuration = configuration
-    this.#storage = storage
+    this.#target = target
     const continuous = this.#openContinuous()
     this.#continuous = continuous
     data.work.archive = continuous && (() => continuous.status())
@@ -41,7 +34,7 @@ export class Backups {
       topics,
       work,
       logger,
-      ...this.#storage,
+      target: this.#target,
       owner: peers.directory,
       archive: this.#continuous,
       clock,
@@ -72,7 +65,7 @@ export class Backups {
     return new ContinuousBackup({
       configuration: continuous,
       everyMs,
-      target: this.#storage.target,
+      target: this.#target,
       log: store.appliedLog,
       store,
       clusterId: identity.clusterId,

@@ -6,13 +6,11 @@ import {
   type Origin,
   type Position,
 } from '../../archive/format/index.js'
-import { DirectoryTarget, isS3Url, type Target } from '../../archive/target/index.js'
+import type { Target } from '../../archive/target/index.js'
 import { NotWriterError } from '../../archive/writer/index.js'
 import { abortable } from '../../base/cancel-signal.js'
-import type { FileSystem } from '../../base/disk/file-system.js'
-import { hasCode, invariant, MetastoreError } from '../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
-import { systemRandom } from '../../base/random.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -25,11 +23,17 @@ import type {
   MemberStatus,
 } from '../../wire/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
-import { BackupBucket, type BackupOwner } from './backup-bucket.js'
-import { BackupDirectory } from './backup-directory.js'
-import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
-import { type Backup, type BackupLocation, parseBackupName } from './backup-location.js'
+import { openObject } from './object-file.js'
+import {
+  type Backup,
+  type BackupOwner,
+  markSaved,
+  reserveName,
+  type SharedTarget,
+} from './ownership.js'
+import { SnapshotRetention } from './snapshot-retention.js'
 import { withStallLimit } from './stall-limit.js'
+import { uploadBackup } from './upload-backup.js'
 
 export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
 
@@ -50,12 +54,10 @@ export interface ScheduledBackupsOptions {
   readonly store: Pick<ReplicatedStore, 'snapshot' | 'getRaftStatus' | 'range'>
   readonly topics: Pick<Topics, 'exportRecords'>
   readonly clusterStatus: (signal: AbortSignal) => Promise<GetClusterStatusResponse>
-  /** The configured location, which the caller closes. Required for a bucket. */
-  readonly target?: Target
-  /** Required for a bucket. */
-  readonly owner?: BackupOwner
+  /** The caller closes it. */
+  readonly target: Target
+  readonly owner: BackupOwner
   readonly archive?: BaseArchive | undefined
-  readonly files: FileSystem
   readonly clock: Clock
   /** Wall-clock time in milliseconds since the Unix epoch. */
   readonly dateMs: () => number
@@ -69,9 +71,6 @@ const checkIntervalMs = 60_000
 
 /** How long a shutdown waits for a canceled backup, which may be stuck on a network file system. */
 const closeTimeoutMs = 5000
-
-/** When another process's temporary file in a shared directory counts as left by a crash. */
-const abandonedAfterMs = 60 * 60_000
 
 /**
  * Whether this member should write the backup. Followers are preferred, in ID order, because all
@@ -88,33 +87,24 @@ export function writesBackup(ownId: bigint, members: readonly MemberStatus[]): b
 }
 
 /**
- * Writes a backup whenever the newest one in the directory is old enough, on one member per
- * cluster. The schedule therefore survives restarts, and another member can take over if the
- * directory is shared.
+ * Writes a backup whenever the cluster's newest one in the target is old enough, on one member per
+ * cluster. The schedule therefore survives restarts, and another member can take over if the target
+ * is shared.
  */
 export class ScheduledBackups {
-  readonly #options: ScheduledBackupsOptions & { readonly target: Target }
+  readonly #options: ScheduledBackupsOptions & SharedTarget
   readonly #closing = new AbortController()
-  readonly #location: BackupLocation
+  readonly #retention: SnapshotRetention
   #timer: Timer | undefined
   /** Settles after all checks and backups that were started. Never rejects. */
   #queue: Promise<unknown> = Promise.resolve()
   /** The last backup that this member wrote should have had records, but has none. */
   #lacksRecords = false
-  /** The snapshots that this process has begun, and that are not bases. */
-  #ownNames: string[] = []
 
   constructor(options: ScheduledBackupsOptions) {
     const logger = options.logger.with({ caller: 'member/backup/scheduled-backups.ts' })
-    const { configuration, files, owner, dateMs } = options
-    const { directory } = configuration
-    const target = options.target ?? new DirectoryTarget(directory, files, systemRandom)
-    this.#options = { ...options, target, logger }
-    if (isS3Url(directory)) {
-      invariant(owner !== undefined && options.target !== undefined, 'a bucket has an owner')
-      const { signal } = this.#closing
-      this.#location = new BackupBucket({ target, owner, dateMs, logger, signal })
-    } else this.#location = new BackupDirectory(directory, files, logger)
+    this.#options = { ...options, logger, signal: this.#closing.signal }
+    this.#retention = new SnapshotRetention(this.#options)
     void this.#enqueue(() => this.#check())
   }
 
@@ -130,11 +120,8 @@ export class ScheduledBackups {
       stopped.throwIfAborted()
       const origin = this.#options.archive?.origin()
       if (origin === undefined) throw new NotWriterError()
-      const { name, base } = await this.#backUp(origin, stopped)
+      const base = await this.#backUp(origin, stopped)
       invariant(base !== undefined, 'a backup with an origin is a base')
-      await this.#applyRetention(name).catch((error: unknown) => {
-        if (!stopped.aborted) this.#options.logger.warn('failed to remove old backups', { error })
-      })
       return base
     })
     return abortable(taking, stopped)
@@ -183,11 +170,10 @@ export class ScheduledBackups {
   async #saveIfDue(): Promise<void> {
     const { configuration, archive, store, dateMs, work, clusterStatus } = this.#options
     const { signal } = this.#closing
-    const backups = await this.#list()
-    const last = await this.#lastOf(backups)
+    const last = await this.#findLast()
     work.lastBackupMs = last?.dateMs
     // Another member may have written a complete backup since.
-    if (last !== undefined && hasRecords(last, backups)) this.#lacksRecords = false
+    if (last?.files.includes(recordsPathOf(last.snapshot))) this.#lacksRecords = false
     if (last !== undefined && dateMs() - last.dateMs < configuration.everyMs) return
     const origin = archive?.origin()
     if (origin === undefined) {
@@ -195,44 +181,49 @@ export class ScheduledBackups {
       const { members } = await clusterStatus(signal)
       if (!writesBackup(store.getRaftStatus().nodeId, members)) return
     }
-    const { name } = await this.#backUp(origin, signal)
-    await this.#applyRetention(name)
+    await this.#backUp(origin, signal)
   }
 
   /** The backup that the schedule counts from. An archive needs bases of its own timeline. */
-  async #lastOf(backups: readonly Backup[]): Promise<Backup | undefined> {
-    const { archive, target } = this.#options
+  async #findLast(): Promise<Backup | undefined> {
+    const { archive, target, signal } = this.#options
+    const backups = await this.#retention.list()
     const timeline = archive?.origin()?.timeline
-    const bases =
-      timeline === undefined
-        ? undefined
-        : await listBaseSnapshots(target, this.#closing.signal, timeline)
-    return backups.findLast(({ kind, name }) => kind === 'snapshot' && (bases?.has(name) ?? true))
+    if (timeline === undefined) return backups.findLast(({ state }) => state === 'saved')
+    const bases = await listBaseSnapshots(target, signal, timeline)
+    return backups.findLast(
+      ({ snapshot, files }) => bases.has(snapshot) && files.includes(snapshot),
+    )
   }
 
   /** With an origin, the backup becomes a base. */
   async #backUp(
     origin: Origin | undefined,
     signal: AbortSignal,
-  ): Promise<{ name: string; base?: BaseManifest }> {
+  ): Promise<BaseManifest | undefined> {
     const { store, dateMs, work } = this.#options
+    const retention = this.#retention
+    await retention.beforeAttempt()
     const startMs = dateMs()
     // The linearizable read ensures that a follower has every write acknowledged before the file's
     // timestamp.
     await store.range({ key: Buffer.of(0) }, { signal })
-    const name = await this.#location.reserve(startMs)
-    if (origin !== undefined) this.#ownNames.push(name)
+    const name = await reserveName(this.#options, startMs)
     let state: BaseState | undefined
     const onBaseState = (captured: BaseState) => {
       state = captured
     }
-    const saved = await this.#save(name, signal, origin && onBaseState)
+    const saved = await this.#save(name, signal, origin && onBaseState).catch(
+      async (error: unknown) => {
+        await retention.afterFailure()
+        throw error
+      },
+    )
     const base =
       origin &&
       state &&
       (await this.#writeManifest(origin, name, state, signal).catch(async (error: unknown) => {
-        // Otherwise each retry would add a snapshot.
-        await this.#applyRetention(name).catch(() => {})
+        await retention.afterFailedManifest(name)
         throw error
       }))
     this.#logSaved(
@@ -241,13 +232,14 @@ export class ScheduledBackups {
       work.lastBackupMs && Math.round((startMs - work.lastBackupMs) / 1000),
     )
     work.lastBackupMs = startMs
-    return base === undefined ? { name } : { name, base }
+    await retention.afterBackup(name)
+    return base
   }
 
   #logSaved(name: string, saved: SavedBackup, lastAgeSeconds: number | undefined): void {
-    const { configuration, logger } = this.#options
+    const { configuration, target, logger } = this.#options
     const { revision, sizeBytes, topics, records, deletedTopics } = saved
-    const path = this.#location.locate(name)
+    const path = target.locate(name)
     logger.info('saved backup', {
       path,
       revision,
@@ -275,8 +267,8 @@ export class ScheduledBackups {
     signal: AbortSignal,
     onBaseState: ((state: BaseState) => void) | undefined,
   ): Promise<SavedBackup> {
-    const { configuration, store, topics, clock, logger } = this.#options
-    const path = this.#location.locate(name)
+    const { configuration, store, topics, target, clock, logger } = this.#options
+    const path = target.locate(name)
     const exportRecords = (request: ExportRecordsRequest) =>
       topics.exportRecords(request, { signal })
     const records = {
@@ -288,8 +280,14 @@ export class ScheduledBackups {
     }
     const options: SnapshotOptions = { signal, onBaseState }
     const saved = await withStallLimit(store.snapshot(options), clock, (responses, stalled) =>
-      this.#location.save(name, { responses, ...records }, AbortSignal.any([signal, stalled])),
+      uploadBackup(
+        target,
+        name,
+        { responses, ...records },
+        { signal: AbortSignal.any([signal, stalled]) },
+      ),
     )
+    await markSaved(this.#options, name)
     this.#lacksRecords = configuration.includesRecords && saved.records === undefined
     return saved
   }
@@ -303,18 +301,17 @@ export class ScheduledBackups {
     const { archive, target } = this.#options
     invariant(archive !== undefined, 'only an archive has an origin')
     const { index, term, revision, timeMs, compactedRevision: compactRevision } = state
-    const file = await this.#location.read(snapshot, async (file) => {
-      const checksum = await (await EtcdSnapshot.open(file)).checksum()
-      invariant(checksum !== undefined, 'a saved snapshot has a checksum')
-      return { sizeBytes: await file.size(), sha256: checksum.toString('hex') }
-    })
+    const file = await openObject(target, snapshot, { signal })
+    const checksum = await (await EtcdSnapshot.open(file)).checksum()
+    invariant(checksum !== undefined, 'a saved snapshot has a checksum')
     const base: BaseManifest = {
       timeline: origin.timeline,
       writer: origin.writer,
       clusterId: archive.clusterId,
       snapshot,
       position: { index, term, revision, timeMs },
-      ...file,
+      sizeBytes: await file.size(),
+      sha256: checksum.toString('hex'),
       hashes: (['keys', 'all'] as const).map((kind) => ({
         kind,
         index,
@@ -329,88 +326,4 @@ export class ScheduledBackups {
     archive.onBase(base)
     return base
   }
-
-  /** Bases are left to the retention of their archive, even if this member does not write one. */
-  async #applyRetention(newest: string): Promise<void> {
-    const all = await this.#list()
-    const bases = await listBaseSnapshots(this.#options.target, this.#closing.signal)
-    const protectedNames = new Set([...bases].flatMap((name) => [name, recordsPathOf(name)]))
-    const plain = all.filter(({ name }) => !protectedNames.has(name))
-    this.#ownNames = this.#ownNames.filter((own) => plain.some(({ name }) => name.startsWith(own)))
-    const backups = plain.filter((backup) => this.#mayRemove(backup))
-    const unrelated = await this.#findUnrelated(backups, newest)
-    if (unrelated.length > 0) await this.#location.setAside(unrelated)
-    await this.#removeOld(backups.filter(({ name }) => !unrelated.includes(name)))
-  }
-
-  /**
-   * A bucket lists only this cluster's files. In a directory, a snapshot without a base manifest may
-   * be anyone's, so an archive leaves it alone unless this process wrote it.
-   */
-  #mayRemove({ name, dateMs, kind }: Backup): boolean {
-    const { archive, configuration, dateMs: nowMs } = this.#options
-    if (archive === undefined || isS3Url(configuration.directory)) return true
-    if (this.#ownNames.some((own) => name.startsWith(own))) return true
-    return kind === 'part' && nowMs() - dateMs >= abandonedAfterMs
-  }
-
-  /** Retention must not replace the backups of a lost cluster with those of its empty successor. */
-  async #findUnrelated(backups: readonly Backup[], newestName: string): Promise<string[]> {
-    const newest = await this.#readLineage(newestName)
-    if (newest === undefined) {
-      throw new MetastoreError('disk-failed', `cannot read ${this.#location.locate(newestName)}`)
-    }
-    const unrelated: string[] = []
-    for (const backup of backups) {
-      if (backup.kind !== 'snapshot' || backup.name >= newestName) continue
-      const earlier = await this.#readLineage(backup.name)
-      if (earlier === undefined || mayContinue(earlier, newest)) continue
-      // The records move first, because retention deletes a records file without its snapshot.
-      if (hasRecords(backup, backups)) unrelated.push(recordsPathOf(backup.name))
-      unrelated.push(backup.name)
-    }
-    return unrelated
-  }
-
-  /** Returns undefined if the file is not a readable snapshot. A failed request proves nothing. */
-  #readLineage(name: string): Promise<Lineage | undefined> {
-    return this.#location.read(name, readLineage).catch((error: unknown) => {
-      this.#closing.signal.throwIfAborted()
-      if (hasCode(error, 'backup-denied', 'backup-unreachable', 'backup-failed')) throw error
-      return undefined
-    })
-  }
-
-  /**
-   * Removes old backups and files left by crashes. While records cannot be saved, the newest backup
-   * that has them is kept too.
-   */
-  async #removeOld(backups: readonly Backup[]): Promise<void> {
-    const snapshots = backups.filter(({ kind }) => kind === 'snapshot')
-    const kept = snapshots.slice(-this.#options.configuration.keep)
-    const complete = this.#lacksRecords && snapshots.findLast((each) => hasRecords(each, backups))
-    if (complete) kept.push(complete)
-    const keptNames = new Set(kept.flatMap(({ name }) => [name, recordsPathOf(name)]))
-    // A snapshot sorts before its records file, so a crash cannot leave it without one.
-    for (const { name } of backups) {
-      this.#closing.signal.throwIfAborted()
-      if (!keptNames.has(name)) await this.#location.remove(name)
-    }
-  }
-
-  /**
-   * Lists backups, oldest first. Ignores other files and backups dated far in the future by a wrong
-   * clock.
-   */
-  async #list(): Promise<Backup[]> {
-    const names = await this.#location.list()
-    const latestMs = this.#options.dateMs() + this.#options.configuration.everyMs
-    return names
-      .flatMap((name) => parseBackupName(name) ?? [])
-      .filter(({ dateMs }) => dateMs <= latestMs)
-  }
-}
-
-function hasRecords(snapshot: Backup, backups: readonly Backup[]): boolean {
-  return backups.some(({ name }) => name === recordsPathOf(snapshot.name))
 }

@@ -1,4 +1,5 @@
 import type { Target, TargetOptions } from '../../archive/target/index.js'
+import type { FileHandle } from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type EtcdSnapshot, openSavedSnapshot } from '../../store/backup/index.js'
 import {
@@ -7,31 +8,50 @@ import {
   type RecordsSink,
   type RecordsSummary,
   recordsPathOf,
+  type SaveBackupOptions,
   type SavedBackup,
   SavedTopics,
   writeRecords,
 } from '../../topics/backup/index.js'
-import type { BackupSource } from './backup-location.js'
 import { openObject } from './object-file.js'
+
+type BackupSource = Pick<SaveBackupOptions, 'responses' | 'exportRecords' | 'onRecordsFailure'>
 
 /** An upload cannot rewind, so it starts again if records are removed before they are saved. */
 const maxRecordsUploads = 5
 
 /**
  * Streams a snapshot and, optionally, its records to new objects, and verifies them by reading them
- * back. Uses no local disk. After a failure, the caller deletes both objects.
+ * back. In a directory, the snapshot gets its name only then. After a failure, the caller deletes
+ * both objects.
  */
 export async function uploadBackup(
   target: Target,
   name: string,
-  { responses, exportRecords, onRecordsFailure }: BackupSource,
+  source: BackupSource,
   options: TargetOptions,
 ): Promise<SavedBackup> {
   async function* blobs() {
-    for await (const { blob } of responses) yield blob
+    for await (const { blob } of source.responses) yield blob
   }
-  await target.put(name, blobs(), options)
-  const snapshot = await openSavedSnapshot(await openObject(target, name, options))
+  let saved: SavedBackup | undefined
+  const complete = (file: FileHandle) => completeBackup(target, name, file, source, options)
+  const beforeCommit = async (file: FileHandle) => {
+    saved = await complete(file)
+  }
+  await target.put(name, blobs(), { ...options, beforeCommit })
+  return saved ?? complete(await openObject(target, name, options))
+}
+
+/** Verifies a stored snapshot, and adds its records. */
+async function completeBackup(
+  target: Target,
+  name: string,
+  file: FileHandle,
+  { exportRecords, onRecordsFailure }: BackupSource,
+  options: TargetOptions,
+): Promise<SavedBackup> {
+  const snapshot = await openSavedSnapshot(file)
   const summary = await snapshot.check()
   const topics = await SavedTopics.read(snapshot)
   const deleted = new Set<string>()
@@ -46,7 +66,9 @@ export async function uploadBackup(
     } catch (error) {
       if (onRecordsFailure === undefined) throw error
       onRecordsFailure(error)
-      await target.delete(recordsName, options)
+      // The member may lack the permission to delete, which matters only if something was stored.
+      const isStored = (await target.size(recordsName, options)) !== undefined
+      if (isStored) await target.delete(recordsName, options)
     }
   }
   const deletedTopics = [...deleted]

@@ -4,6 +4,7 @@ import { SimulatedCluster } from '../simulated-cluster.js'
 import { leaderFirst } from './requests.js'
 
 const directory = '/backups'
+const owners = `${directory}/owners`
 
 test('a follower writes the backups, another takes over when it is killed, and the leader reports their age', async () => {
   const flags = [`--backup-directory=${directory}`, '--backup-every=1s']
@@ -16,10 +17,16 @@ test('a follower writes the backups, another takes over when it is killed, and t
     const name = writer() as string
     // Simulates a shared directory. Members read only the names of its files.
     const path = String(cluster.logs(name, 'saved backup').at(-1)?.fields.path)
-    expect(await cluster.complete(cluster.machine(name).disk.exists(path))).toBe(true)
+    const { disk: own } = cluster.machine(name)
+    expect(await cluster.complete(own.exists(path))).toBe(true)
+    const markers = (await cluster.complete(own.list(owners))).map((each) => `${owners}/${each}`)
     for (const other of cluster.running.filter((each) => each !== name)) {
-      const file = await cluster.complete(cluster.machine(other).disk.open(path, 'create'))
-      await cluster.complete(file.close())
+      const { disk } = cluster.machine(other)
+      await cluster.complete(disk.makeDirectory(owners))
+      for (const each of [path, ...markers]) {
+        if (await cluster.complete(disk.exists(each))) continue
+        await cluster.complete((await cluster.complete(disk.open(each, 'create'))).close())
+      }
     }
     return name
   }

@@ -235,7 +235,8 @@ test('scheduled backups prune records with their snapshot, but keep the last com
     },
     clusterStatus: async () =>
       ({ members: [MemberStatus.create({ memberId: 1n, status })] }) as never,
-    files,
+    target: await openTarget(folder.path),
+    owner: { directoryId: 1n, isOfCluster: () => true },
     clock: withoutStallTimer(clock),
     work,
     logger: recordingLogger(lines),
@@ -245,7 +246,8 @@ test('scheduled backups prune records with their snapshot, but keep the last com
   const next = async () => {
     await clock.advance(1000)
     await isIdle()
-    return (await readdir(folder.path)).map((name) => name.replace(/.*-0(\d)\.000Z/, '$1'))
+    const names = (await readdir(folder.path)).filter((name) => name !== 'owners')
+    return names.map((name) => name.replace(/.*-0(\d)\.000Z/, '$1'))
   }
   await isIdle()
   expect(await next()).toEqual(['1.db', '1.db.records'])

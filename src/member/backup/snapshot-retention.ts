@@ -1,0 +1,207 @@
+import { deleteSnapshots, listBaseSnapshots } from '../../archive/format/index.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import type { Logger } from '../../base/logging/logger.js'
+import type { BackupConfiguration } from '../configuration/index.js'
+import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
+import { openObject } from './object-file.js'
+import { type Backup, listBackups, type SharedTarget } from './ownership.js'
+
+export interface SnapshotRetentionOptions extends SharedTarget {
+  readonly configuration: BackupConfiguration
+  readonly logger: Logger
+}
+
+/** How long the upload of a manifest may still take effect after it has failed. */
+const lateManifestMs = 60_000
+/** The failed attempts that cannot be deleted, from which on the pause between attempts doubles. */
+const maxPromptAttempts = 3
+const firstPauseMs = 60_000
+
+/**
+ * Applies `--backup-keep` to the snapshots that this cluster owns, and deletes what its failed
+ * attempts left. Bases are left to the retention of their archive, even if this member writes none.
+ */
+export class SnapshotRetention {
+  readonly #options: SnapshotRetentionOptions
+  /** Snapshots that were meant to be bases, with the time at which their manifest failed. */
+  readonly #failedBases = new Map<string, number>()
+  #reportedUnowned = 0
+  #hasReportedForeign = false
+
+  constructor(options: SnapshotRetentionOptions) {
+    this.#options = options
+  }
+
+  /** Oldest first. Ignores backups that a wrong clock has dated far in the future. */
+  async list(): Promise<Backup[]> {
+    const { dateMs, configuration } = this.#options
+    const backups = await listBackups(this.#options)
+    return backups.filter((backup) => backup.dateMs <= dateMs() + configuration.everyMs)
+  }
+
+  /**
+   * Deletes what earlier attempts left, which may be taking the room for the next one.
+   * @throws MetastoreError `backup-failed` if it cannot, and the next attempt should wait
+   */
+  async beforeAttempt(): Promise<void> {
+    const { dateMs, configuration, signal } = this.#options
+    const backups = await this.list()
+    await this.#sweep(backups).catch((cause: unknown) => {
+      signal.throwIfAborted()
+      const failed = backups
+        .slice(backups.findLastIndex(({ state }) => state === 'saved') + 1)
+        .filter(({ state }) => state === 'failed')
+      const last = failed.at(-1)
+      if (last === undefined || failed.length < maxPromptAttempts) return
+      const pauseMs = firstPauseMs * 2 ** (failed.length - maxPromptAttempts)
+      const nextMs = last.dateMs + Math.min(pauseMs, configuration.everyMs)
+      if (dateMs() >= nextMs) return
+      const message = `the files of ${failed.length} failed backups cannot be deleted; the next attempt waits until they are, or until ${new Date(nextMs).toISOString()}`
+      throw new MetastoreError('backup-failed', message, { cause })
+    })
+  }
+
+  /** Never rejects: the attempt's own error matters more, and the next one tries again. */
+  async afterFailure(): Promise<void> {
+    await this.list()
+      .then((backups) => this.#sweep(backups))
+      .catch(() => {})
+  }
+
+  /** A verified snapshot got no manifest. It stays until a newer snapshot replaces it. */
+  async afterFailedManifest(snapshot: string): Promise<void> {
+    this.#failedBases.set(snapshot, this.#options.dateMs())
+    await this.afterBackup(snapshot)
+  }
+
+  /** Never rejects: the backup is good even if older ones cannot be deleted. */
+  async afterBackup(newest: string): Promise<void> {
+    const { logger, signal } = this.#options
+    await this.#apply(newest).catch((error: unknown) => {
+      if (!signal.aborted) logger.warn('failed to remove old backups', { error })
+    })
+  }
+
+  async #apply(newest: string): Promise<void> {
+    const { target, configuration, signal } = this.#options
+    const backups = await this.list()
+    const bases = await listBaseSnapshots(target, signal)
+    const plain = backups.filter(({ snapshot }) => !bases.has(snapshot))
+    this.#reportOthers(plain)
+    const saved = plain.filter(({ state }) => state === 'saved')
+    const own = await this.#disownUnrelated(saved, newest)
+    const expired = this.#findExpired(own, newest)
+    await deleteSnapshots([...expired], {
+      target,
+      files: new Set(own.flatMap(({ files }) => files)),
+      kept: own.filter((backup) => !expired.has(backup)),
+      keepsLastRecords: configuration.includesRecords,
+      onDone: async ({ markers }, isDeleted) => {
+        if (isDeleted) await this.#delete(markers)
+      },
+      signal,
+    })
+    await this.#sweep(backups)
+  }
+
+  /** Oldest first. Failed bases are counted separately, so that retries cannot displace the rest. */
+  #findExpired(own: readonly Backup[], newest: string): Set<Backup> {
+    const { configuration, dateMs } = this.#options
+    const failedBases = this.#failedBases
+    const names = new Set(own.map(({ snapshot }) => snapshot))
+    for (const name of failedBases.keys()) if (!names.has(name)) failedBases.delete(name)
+    const surplus = (isFailed: boolean) =>
+      own
+        .filter(({ snapshot }) => failedBases.has(snapshot) === isFailed)
+        .slice(0, -configuration.keep)
+    const expired = new Set([...surplus(false), ...surplus(true)])
+    const isReplaced = ({ snapshot }: Backup) =>
+      snapshot < newest && dateMs() - (failedBases.get(snapshot) ?? dateMs()) >= lateManifestMs
+    return new Set(own.filter((backup) => expired.has(backup) || isReplaced(backup)))
+  }
+
+  /** Deletes temporary files, failed attempts, and markers that are no longer needed. */
+  async #sweep(backups: readonly Backup[]): Promise<void> {
+    const { target, signal } = this.#options
+    for (const { snapshot, state, files, reservations, markers } of backups) {
+      if (state === 'uploading') continue
+      if (state === 'saved') await this.#delete(files.filter((name) => name.endsWith('.part')))
+      else if (state === 'failed' && files.length > 0) {
+        if (!(await listBaseSnapshots(target, signal)).has(snapshot)) await this.#delete(files)
+      } else if (state === 'deleted') {
+        // The listing of a network file system can be stale.
+        if ((await target.size(snapshot, { signal })) !== undefined) continue
+        await this.#delete([...files, ...markers])
+      }
+      await this.#delete(reservations)
+    }
+  }
+
+  /**
+   * A cluster that went back to an older copy of its data must not replace the backups of what it
+   * lost. Those stay in place without an owner. Returns the others.
+   */
+  async #disownUnrelated(saved: readonly Backup[], newestName: string): Promise<readonly Backup[]> {
+    const { target, logger } = this.#options
+    const older = saved.filter(({ snapshot }) => snapshot < newestName)
+    if (older.length === 0) return saved
+    const newest = await this.#readLineage(newestName)
+    if (newest === undefined) {
+      throw new MetastoreError('backup-failed', `cannot read ${target.locate(newestName)}`)
+    }
+    const unrelated: Backup[] = []
+    for (const backup of older) {
+      const earlier = await this.#readLineage(backup.snapshot)
+      if (earlier === undefined || mayContinue(earlier, newest)) continue
+      // A reservation without its marker would look like a failed attempt.
+      await this.#delete([...backup.reservations, ...backup.markers])
+      unrelated.push(backup)
+      logger.warn(
+        'a backup is exempt from retention, because it holds data that this cluster never had or has lost',
+        { path: target.locate(backup.snapshot) },
+      )
+    }
+    this.#reportedUnowned += unrelated.length
+    return saved.filter((backup) => !unrelated.includes(backup))
+  }
+
+  /** Returns undefined if the file is not a readable snapshot. A failed request proves nothing. */
+  #readLineage(name: string): Promise<Lineage | undefined> {
+    const { target, signal } = this.#options
+    return openObject(target, name, { signal })
+      .then(readLineage)
+      .catch((error: unknown) => {
+        signal.throwIfAborted()
+        if (hasCode(error, 'backup-denied', 'backup-unreachable', 'backup-failed')) throw error
+        return undefined
+      })
+  }
+
+  /** Says what retention will never delete: once, and again if more of it has no owner. */
+  #reportOthers(plain: readonly Backup[]): void {
+    const { target, logger } = this.#options
+    const describe = (backups: readonly Backup[]) => ({
+      location: target.locate(),
+      count: backups.length,
+      oldest: backups[0]?.files[0],
+      newest: backups.at(-1)?.files[0],
+    })
+    const unowned = plain.filter(({ state }) => state === 'unowned')
+    if (unowned.length > this.#reportedUnowned) {
+      logger.warn(
+        'found backups without a recorded owner, such as those of an earlier release; retention keeps them, so delete them once they are no longer needed',
+        describe(unowned),
+      )
+    }
+    this.#reportedUnowned = unowned.length
+    const foreign = plain.filter(({ state, files }) => state === 'foreign' && files.length > 0)
+    if (foreign.length === 0 || this.#hasReportedForeign) return
+    this.#hasReportedForeign = true
+    logger.info('found backups of another cluster; retention keeps them', describe(foreign))
+  }
+
+  async #delete(keys: readonly string[]): Promise<void> {
+    const { target, signal } = this.#options
+    for (const key of keys) await target.delete(key, { signal })
+  }
+}
