@@ -1,4 +1,5 @@
 export {
+  isUnsupportedUrl,
   openTarget,
   rejectUnsupportedUrl,
   splitLocation,

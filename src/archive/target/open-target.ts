@@ -33,9 +33,13 @@ export async function openTarget(
  * member's disk. The error does not quote the URL, which may contain credentials.
  */
 export function rejectUnsupportedUrl(location: string): void {
-  // A single letter is a Windows drive.
-  if (isS3Url(location) || !/^[a-z][a-z\d+.-]+:\//i.test(location)) return
+  if (!isUnsupportedUrl(location)) return
   throw configurationError('unsupported URL: expected a directory or s3://BUCKET/PREFIX')
+}
+
+export function isUnsupportedUrl(location: string): boolean {
+  // A single letter is a Windows drive.
+  return !isS3Url(location) && /^[a-z][a-z\d+.-]+:\//i.test(location)
 }
 
 /** Splits the path or URL of one object into the location of its target and its name. */

@@ -1,7 +1,12 @@
-import { resolve } from 'node:path'
-import { isS3Url, parseS3Url, rejectUnsupportedUrl } from '../../archive/target/index.js'
+import { resolve, sep } from 'node:path'
+import {
+  isS3Url,
+  isUnsupportedUrl,
+  parseS3Url,
+  rejectUnsupportedUrl,
+} from '../../archive/target/index.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
-import type { SettingValues } from './settings/settings.js'
+import type { RawValues, SettingName, SettingValues } from './settings/settings.js'
 
 export interface BackupConfiguration {
   /** An absolute path, or `s3://bucket/prefix`. */
@@ -48,4 +53,58 @@ function backupLocation(text: string, isContinuous: boolean): string {
   } catch (error) {
     throw configurationError(`--backup-directory: ${messageOf(error)}`, error)
   }
+}
+
+const continuousSettings: readonly SettingName[] = ['backup-segment-interval', 'backup-retention']
+const dependentSettings: readonly SettingName[] = [
+  'backup-every',
+  'backup-keep',
+  'backup-include-records',
+  ...continuousSettings,
+]
+
+/** Warns of each setting that will not do what it appears to do. */
+export function backupWarnings(
+  raw: RawValues,
+  values: SettingValues,
+  dataDirectory: string,
+): string[] {
+  const warn = (name: SettingName, text: string): string[] => {
+    const origin = raw.get(name)?.origin
+    const isOff = values[name] === undefined || values[name] === false
+    return origin === undefined || isOff ? [] : [`${origin}: ${text}`]
+  }
+  const directory = values['backup-directory']
+  if (directory === undefined) {
+    const text = 'has no effect without --backup-directory; no backups are written'
+    return dependentSettings.flatMap((name) => warn(name, text))
+  }
+  const problem = locationProblem(directory, dataDirectory)
+  const warnings = problem === undefined ? [] : warn('backup-directory', problem)
+  if (!values['backup-continuous']) {
+    const text = `has no effect without --backup-continuous; only snapshots are written, and the newest ${values['backup-keep']} are kept (--backup-keep)`
+    return [...warnings, ...continuousSettings.flatMap((name) => warn(name, text))]
+  }
+  const keepText = 'does not limit the snapshots of --backup-continuous; use --backup-retention'
+  warnings.push(...warn('backup-keep', keepText))
+  if (values['backup-retention'] < values['backup-every']) {
+    const text =
+      'backups are kept for up to twice --backup-every, which is longer than --backup-retention'
+    warnings.push(...warn(raw.has('backup-retention') ? 'backup-retention' : 'backup-every', text))
+  }
+  return warnings
+}
+
+/** Does not quote a URL, which may contain credentials. */
+function locationProblem(location: string, dataDirectory: string): string | undefined {
+  if (isS3Url(location)) return undefined
+  if (isUnsupportedUrl(location)) {
+    return 'only s3://BUCKET/PREFIX is supported as a URL, so backups go to a local directory of that name'
+  }
+  if (/^~(?:\/|$)/.test(location)) {
+    return '"~" is not expanded, so backups go to a directory of that name in the working directory'
+  }
+  return `${resolve(location)}${sep}`.startsWith(`${dataDirectory}${sep}`)
+    ? 'is inside the data directory, so the backups would be lost with the data'
+    : undefined
 }

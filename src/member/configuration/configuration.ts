@@ -9,7 +9,7 @@ import type {
   TlsProtocol,
 } from '../../net/tls/index.js'
 import type { CompactionRetention, MemberLimits } from '../../store/index.js'
-import { type BackupConfiguration, backupConfiguration } from './backup-settings.js'
+import { type BackupConfiguration, backupConfiguration, backupWarnings } from './backup-settings.js'
 import {
   type DiscoveryConfiguration,
   discoveryConfiguration,
@@ -236,12 +236,14 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
   const webSettings = webConfiguration(checks, clientTls)
   const logRotation = logRotationOf(checks)
   checks.throwProblems()
+  const dataDirectory = resolve(values['data-dir'] ?? `${values.name}.metastore`)
+  checks.warnings.push(...backupWarnings(raw, values, dataDirectory))
   const walDirectory = values['wal-dir']
   const auditPath = values['audit-log']
   return {
     name: values.name,
     engine: values.engine,
-    dataDirectory: resolve(values['data-dir'] ?? `${values.name}.metastore`),
+    dataDirectory,
     walDirectory: walDirectory === undefined ? undefined : resolve(walDirectory),
     listenClientUrls: values['listen-client-urls'],
     advertiseClientUrls: values['advertise-client-urls']?.map((url) => url.text),
