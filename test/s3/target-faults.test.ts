@@ -33,6 +33,10 @@ const half =
     response.write('abc', () => then === 'reset' && response.destroy())
   }
 
+const created = succeed(
+  '<InitiateMultipartUploadResult><UploadId>id</UploadId></InitiateMultipartUploadResult>',
+)
+
 describe('errors', () => {
   test.each([
     [404, 'NoSuchKey', 'backup-not-found'],
@@ -158,9 +162,6 @@ describe('a broken download', () => {
 })
 
 describe('a multipart upload is aborted', () => {
-  const created = succeed(
-    '<InitiateMultipartUploadResult><UploadId>id</UploadId></InitiateMultipartUploadResult>',
-  )
   const aborted = { method: 'DELETE', url: expect.stringContaining('uploadId=id') }
 
   test.each([
@@ -192,6 +193,116 @@ describe('a multipart upload is aborted', () => {
     controller.abort()
     expect([await upload, read]).toEqual([controller.signal.reason, 5])
     expect(requests.at(-1)).toMatchObject(aborted)
+  })
+})
+
+describe('server-side encryption', () => {
+  test.each([
+    ['', '', [undefined, undefined]],
+    ['AES256', '', ['AES256', undefined]],
+    ['aws:kms', '', ['aws:kms', undefined]],
+    ['', 'alias/backups', ['aws:kms', 'alias/backups']],
+    ['aws:kms:dsse', 'alias/backups', ['aws:kms:dsse', 'alias/backups']],
+  ])('%j with key %j is requested only when an object is started', async (name, key, expected) => {
+    const { requests } = await mockServer(
+      succeed(),
+      created,
+      succeed('<CompleteMultipartUploadResult></CompleteMultipartUploadResult>'),
+    )
+    vi.stubEnv('AWS_SERVER_SIDE_ENCRYPTION', name)
+    vi.stubEnv('AWS_SSE_KMS_KEY_ID', key)
+    const target = await open()
+    await target.put('single', Buffer.from('abc'))
+    await target.put('multipart', Buffer.from('abcdef'))
+    await target.get('single')
+    const sent = requests.map(({ headers }) => [
+      headers['x-amz-server-side-encryption'],
+      headers['x-amz-server-side-encryption-aws-kms-key-id'],
+    ])
+    expect(sent).toEqual([expected, expected, ...Array(4).fill([undefined, undefined])])
+  })
+
+  test.each([
+    ['kms', '', 'must be one of AES256, aws:kms'],
+    ['AES256', 'alias/backups', 'unset one of them'],
+    ['', 'alias/backups\n', 'ID, ARN or alias'],
+  ])('%j with key %j is rejected', async (name, key, problem) => {
+    await mockServer(stall)
+    vi.stubEnv('AWS_SERVER_SIDE_ENCRYPTION', name)
+    vi.stubEnv('AWS_SSE_KMS_KEY_ID', key)
+    await expect(open()).rejects.toThrow(problem)
+  })
+
+  test('is suggested if a policy denies an upload without it', async () => {
+    await mockServer(fail(403, 'AccessDenied'))
+    const upload = async () => (await open()).put('a', Buffer.of(1))
+    await expect(upload()).rejects.toThrow('set AWS_SERVER_SIDE_ENCRYPTION')
+    vi.stubEnv('AWS_SERVER_SIDE_ENCRYPTION', 'AES256')
+    await expect(upload()).rejects.toThrow(/AccessDenied\)$/)
+  })
+})
+
+describe.each(['AWS_SHARED_CREDENTIALS_FILE', 'AWS_CONFIG_FILE'])('a key in %s', (variable) => {
+  async function useFile(...script: Respond[]) {
+    const { requests } = await mockServer(...script)
+    const folder = await temporaryFolder('credentials')
+    onTestFinished(folder.remove)
+    const path = join(folder.path, 'file')
+    vi.stubEnv('AWS_ACCESS_KEY_ID', '')
+    vi.stubEnv('AWS_SECRET_ACCESS_KEY', '')
+    vi.stubEnv(variable, path)
+    return {
+      write: (key: string, more = '') =>
+        writeFileSync(
+          path,
+          `[default]\naws_access_key_id=${key}\naws_secret_access_key=secret\n${more}`,
+        ),
+      usedKeys: () =>
+        requests.map(({ headers }) => /=(\w+)\//.exec(`${headers.authorization}`)?.[1]),
+    }
+  }
+
+  test('is read again when a request is denied, which then succeeds', async () => {
+    const { write, usedKeys } = await useFile(succeed(), fail(403, 'InvalidAccessKeyId'), succeed())
+    write('FIRST')
+    const target = await open()
+    await target.get('a')
+    write('SECOND')
+    await target.put('a', Buffer.of(1))
+    await target.get('a')
+    expect(usedKeys()).toEqual(['FIRST', 'FIRST', 'SECOND', 'SECOND'])
+  })
+
+  test('is found after it was missing or revoked, and is not retried while unchanged', async () => {
+    const { write, usedKeys } = await useFile(
+      fail(403, 'InvalidAccessKeyId'),
+      fail(400, 'ExpiredToken'),
+      succeed(),
+    )
+    const target = await open()
+    await expect(target.get('a')).rejects.toThrow('cannot get AWS credentials')
+    write('FIRST')
+    await expect(target.get('a')).rejects.toThrow('the access key is unknown')
+    write('SECOND')
+    await target.get('a')
+    expect(usedKeys()).toEqual(['FIRST', 'FIRST', 'SECOND'])
+  })
+
+  test('is read again if it is the source of a role', async () => {
+    const assumed = succeed(`<AssumeRoleResponse><AssumeRoleResult><Credentials>
+      <AccessKeyId>ROLE</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
+      </Credentials></AssumeRoleResult></AssumeRoleResponse>`)
+    const { write, usedKeys } = await useFile(fail(403, 'InvalidClientTokenId'), assumed, succeed())
+    const section = variable === 'AWS_CONFIG_FILE' ? 'profile backup' : 'backup'
+    const role = `[${section}]\nrole_arn=arn:aws:iam::123456789012:role/backup\nsource_profile=default`
+    vi.stubEnv('AWS_PROFILE', 'backup')
+    vi.stubEnv('AWS_REGION', 'us-east-1')
+    write('FIRST', role)
+    const target = await open()
+    await expect(target.get('a')).rejects.toThrow('cannot get AWS credentials')
+    write('SECOND', role)
+    await target.get('a')
+    expect(usedKeys()).toEqual(['FIRST', 'SECOND', 'ROLE'])
   })
 })
 

@@ -2,16 +2,52 @@ import type { S3Client, S3ClientConfig } from '@aws-sdk/client-s3'
 import { configurationError } from '../../base/errors/errors.js'
 import type { S3Sdk } from './s3-sdk.js'
 
-export interface S3Connection {
-  readonly client: S3Client
+/** Holds the SDK's client, which keeps credentials that have no expiry for as long as it lives. */
+export class S3Connection {
   /** The origin of a custom endpoint. */
   readonly server: string | undefined
+  readonly #sdk: S3Sdk
+  readonly #config: S3ClientConfig
+  #client: S3Client
+
+  constructor(sdk: S3Sdk, config: S3ClientConfig, server: string | undefined) {
+    this.server = server
+    this.#sdk = sdk
+    this.#config = config
+    this.#client = createQuietly(sdk, config)
+  }
+
+  get client(): S3Client {
+    return this.#client
+  }
+
+  /**
+   * Replaces a client that was denied with one that reads its credentials again and shares its
+   * sockets. Returns whether the credentials have changed. Never rejects.
+   */
+  async reloadCredentials(denied: S3Client): Promise<boolean> {
+    if (this.#client === denied) {
+      const { requestHandler } = denied.config
+      this.#client = createQuietly(this.#sdk, { ...this.#config, requestHandler })
+    }
+    const [before, after] = await Promise.all([denied, this.#client].map(credentialsOf))
+    return after !== undefined && after !== before
+  }
+
+  /** Closes all sockets, and keeps a pending request for credentials from opening another. */
+  close(): void {
+    const { requestHandler } = this.#client.config
+    requestHandler.handle = () => Promise.reject(new Error('the client is closed'))
+    this.#client.destroy()
+  }
 }
 
 const defaultAttempts = 5
 const ignore = () => {}
 /** The SDK falls back to the console unless it has a logger. */
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
+/** The client passes this on to its credential providers, which otherwise read a file once per process. */
+const providerOptions = { ignoreCache: true }
 
 /** Configures a client from the `AWS_*` variables and AWS's configuration files. */
 export async function connectToS3(sdk: S3Sdk, idleTimeoutMs: number): Promise<S3Connection> {
@@ -30,7 +66,8 @@ export async function connectToS3(sdk: S3Sdk, idleTimeoutMs: number): Promise<S3
   if (!Number.isInteger(attempts) || attempts < 1) {
     throw configurationError('AWS_MAX_ATTEMPTS must be a positive integer')
   }
-  const client = createQuietly(sdk, {
+  const config: S3ClientConfig = {
+    ...providerOptions,
     region,
     followRegionRedirects: true,
     forcePathStyle: endpoint !== undefined,
@@ -40,14 +77,16 @@ export async function connectToS3(sdk: S3Sdk, idleTimeoutMs: number): Promise<S3
     responseChecksumValidation: 'WHEN_REQUIRED',
     expectContinueHeader: false,
     requestHandler: { connectionTimeout: idleTimeoutMs, socketTimeout: idleTimeoutMs, logger },
-  })
-  return { client, server: endpoint?.origin }
+  }
+  return new S3Connection(sdk, config, endpoint?.origin)
 }
 
-/** Closes all connections, and keeps a pending request for credentials from opening another. */
-export function disconnect(client: S3Client): void {
-  client.config.requestHandler.handle = () => Promise.reject(new Error('the client is closed'))
-  client.destroy()
+function credentialsOf(client: S3Client): Promise<string | undefined> {
+  return client.config.credentials().then(
+    ({ accessKeyId, secretAccessKey, sessionToken }) =>
+      [accessKeyId, secretAccessKey, sessionToken].join(),
+    () => undefined,
+  )
 }
 
 async function configuredEndpoint(config: S3Client['config']): Promise<URL | undefined> {

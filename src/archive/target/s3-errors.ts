@@ -35,6 +35,8 @@ const known = new Map<string, readonly [ErrorCode, string]>([
   ['InvalidIdentityTokenException', badToken],
   ['AuthorizationHeaderMalformed', wrongRegion],
   ['PermanentRedirect', wrongRegion],
+  ['KMS.NotFoundException', ['backup-failed', 'the KMS key does not exist']],
+  ['KMS.DisabledException', ['backup-failed', 'the KMS key is disabled']],
   [
     'CredentialsProviderError',
     [
@@ -46,6 +48,11 @@ const known = new Map<string, readonly [ErrorCode, string]>([
 
 export function statusOf(error: unknown): number | undefined {
   return (error as SdkError | undefined)?.$metadata?.httpStatusCode
+}
+
+/** Whether a policy rejected the request, as opposed to its credentials being invalid. */
+export function isAccessDenied(error: unknown): boolean {
+  return (error as SdkError | undefined)?.name === 'AccessDenied'
 }
 
 /** Classifies an error of the SDK or of a response's body. */

@@ -1,11 +1,12 @@
 import { createHash, getFips } from 'node:crypto'
 import type { Readable } from 'node:stream'
-import type { CompletedPart, GetObjectCommandOutput } from '@aws-sdk/client-s3'
+import type { CompletedPart, GetObjectCommandOutput, S3Client } from '@aws-sdk/client-s3'
 import { abortable, type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemClock, withDeadline } from '../../base/time/clock.js'
-import { connectToS3, disconnect, type S3Connection } from './s3-client.js'
-import { describeS3Failure, statusOf, TransferError } from './s3-errors.js'
+import { connectToS3, type S3Connection } from './s3-client.js'
+import { readEncryption, type S3Encryption } from './s3-encryption.js'
+import { describeS3Failure, isAccessDenied, statusOf, TransferError } from './s3-errors.js'
 import { loadS3Sdk, type S3Sdk } from './s3-sdk.js'
 import type { S3Location } from './s3-url.js'
 import { concatenate, type ReadOptions, type Target, type TargetOptions } from './target.js'
@@ -35,11 +36,13 @@ export class S3Target implements Target {
   readonly #connection: S3Connection
   readonly #location: S3Location
   readonly #partBytes: number
+  readonly #encryption: S3Encryption
 
   static async open(location: S3Location, tuning: Partial<S3Tuning> = {}): Promise<S3Target> {
     const { idleTimeoutMs, partBytes } = { ...defaultTuning, ...tuning }
     const sdk = loadS3Sdk()
-    return new S3Target(sdk, await connectToS3(sdk, idleTimeoutMs), location, partBytes)
+    const encryption = readEncryption(process.env)
+    return new S3Target(sdk, await connectToS3(sdk, idleTimeoutMs), location, partBytes, encryption)
   }
 
   private constructor(
@@ -47,11 +50,13 @@ export class S3Target implements Target {
     connection: S3Connection,
     location: S3Location,
     partBytes: number,
+    encryption: S3Encryption,
   ) {
     this.#sdk = sdk
     this.#connection = connection
     this.#location = location
     this.#partBytes = partBytes
+    this.#encryption = encryption
   }
 
   locate(name = ''): string {
@@ -68,23 +73,21 @@ export class S3Target implements Target {
     if (!(Symbol.asyncIterator in contents) && contents.length <= this.#partBytes) {
       return this.#putWhole(operation, contents)
     }
-    const { client } = this.#connection
     const sdk = this.#sdk
     const object = this.#object(name)
+    const create = new sdk.CreateMultipartUploadCommand({ ...object, ...this.#encryption })
     const parts: CompletedPart[] = []
     let UploadId: string | undefined
     try {
       const chunks = Symbol.asyncIterator in contents ? contents : [contents]
       for await (const { bytes, isLast } of splitIntoParts(chunks, this.#partBytes, signal)) {
         if (isLast && UploadId === undefined) return await this.#putWhole(operation, bytes)
-        UploadId ??= await this.#request(operation, async (options) =>
-          required(
-            (await client.send(new sdk.CreateMultipartUploadCommand(object), options)).UploadId,
-          ),
+        UploadId ??= await this.#request(operation, async (client, options) =>
+          required((await client.send(create, options)).UploadId),
         )
         const PartNumber = parts.length + 1
         const input = { ...object, UploadId, PartNumber, ...bodyOf(bytes) }
-        const ETag = await this.#request(operation, async (options) => {
+        const ETag = await this.#request(operation, async (client, options) => {
           if (PartNumber > maxParts)
             throw new TransferError(`it exceeds ${maxParts} parts of ${this.#partBytes} bytes`)
           return required((await client.send(new sdk.UploadPartCommand(input), options)).ETag)
@@ -92,7 +95,7 @@ export class S3Target implements Target {
         parts.push({ PartNumber, ETag })
       }
       const input = { ...object, UploadId, MultipartUpload: { Parts: parts } }
-      await this.#request(operation, (options) =>
+      await this.#request(operation, (client, options) =>
         client.send(new sdk.CompleteMultipartUploadCommand(input), options),
       )
     } catch (error) {
@@ -175,11 +178,8 @@ export class S3Target implements Target {
       const input = { Bucket, Prefix, Delimiter: '/', ContinuationToken }
       ContinuationToken = await this.#request(
         { action: 'list', name: folder, signal },
-        async (options) => {
-          const page = await this.#connection.client.send(
-            new this.#sdk.ListObjectsV2Command(input),
-            options,
-          )
+        async (client, options) => {
+          const page = await client.send(new this.#sdk.ListObjectsV2Command(input), options)
           for (const each of page.Contents ?? []) names.add(required(each.Key).slice(Prefix.length))
           for (const each of page.CommonPrefixes ?? [])
             names.add(required(each.Prefix).slice(Prefix.length, -1))
@@ -197,8 +197,8 @@ export class S3Target implements Target {
 
   async delete(name: string, { signal }: TargetOptions = {}): Promise<void> {
     const command = new this.#sdk.DeleteObjectCommand(this.#object(name))
-    await this.#request({ action: 'delete', name, signal }, (options) =>
-      this.#connection.client.send(command, options),
+    await this.#request({ action: 'delete', name, signal }, (client, options) =>
+      client.send(command, options),
     ).catch((error: unknown) => {
       // Unlike S3, some stores report a missing object.
       if (!hasCode(error, 'backup-not-found')) throw error
@@ -206,7 +206,7 @@ export class S3Target implements Target {
   }
 
   close(): void {
-    disconnect(this.#connection.client)
+    this.#connection.close()
   }
 
   #object(name: string): { Bucket: string; Key: string } {
@@ -217,10 +217,11 @@ export class S3Target implements Target {
   async #putWhole(operation: Operation, bytes: Uint8Array): Promise<void> {
     const command = new this.#sdk.PutObjectCommand({
       ...this.#object(operation.name),
+      ...this.#encryption,
       ...bodyOf(bytes),
     })
-    await this.#request(operation, async (options) =>
-      required((await this.#connection.client.send(command, options)).ETag),
+    await this.#request(operation, async (client, options) =>
+      required((await client.send(command, options)).ETag),
     )
   }
 
@@ -228,8 +229,8 @@ export class S3Target implements Target {
   async #discard(name: string, UploadId: string): Promise<void> {
     const command = new this.#sdk.AbortMultipartUploadCommand({ ...this.#object(name), UploadId })
     await withDeadline({ clock: systemClock, timeoutMs: discardTimeoutMs }, (signal) =>
-      this.#request({ action: 'delete', name, signal }, (options) =>
-        this.#connection.client.send(command, options),
+      this.#request({ action: 'delete', name, signal }, (client, options) =>
+        client.send(command, options),
       ),
     ).catch(() => {})
   }
@@ -243,9 +244,9 @@ export class S3Target implements Target {
     const last = Number.isFinite(end) ? end - 1 : ''
     const Range = start === 0 && last === '' ? undefined : `bytes=${start}-${last}`
     const command = new this.#sdk.GetObjectCommand({ ...this.#object(operation.name), Range })
-    return this.#request(operation, async (options) => {
+    return this.#request(operation, async (client, options) => {
       try {
-        const response = await this.#connection.client.send(command, options)
+        const response = await client.send(command, options)
         if (response.ETag === undefined) (response.Body as Readable | undefined)?.destroy()
         required(response.ETag)
         return response
@@ -256,23 +257,31 @@ export class S3Target implements Target {
     })
   }
 
-  /** Rejects as soon as the signal aborts, even while the SDK waits for credentials or a retry. */
+  /**
+   * Repeats a denied request once if the credentials have been rotated. Rejects as soon as the signal
+   * aborts, even while the SDK waits for credentials or a retry.
+   */
   #request<T>(
     operation: Operation,
-    send: (options: { abortSignal: AbortSignal }) => Promise<T>,
+    send: (client: S3Client, options: { abortSignal: AbortSignal }) => Promise<T>,
   ): Promise<T> {
     return withLinkedSource(operation.signal, async (source) => {
       if (source.aborted) throw source.reason
       const controller = new AbortController()
       source.addEventListener('abort', () => controller.abort())
-      await abortable(this.#connection.client.config.credentials(), source).catch(
-        (error: unknown) => {
+      for (let isRepeat = false; ; isRepeat = true) {
+        const { client } = this.#connection
+        await abortable(client.config.credentials(), source).catch((error: unknown) => {
           throw this.#failure(operation, error, 'cannot get AWS credentials')
-        },
-      )
-      return abortable(send({ abortSignal: controller.signal }), source).catch((error: unknown) => {
-        throw this.#failure(operation, error)
-      })
+        })
+        try {
+          return await abortable(send(client, { abortSignal: controller.signal }), source)
+        } catch (error) {
+          const failure = this.#failure(operation, error)
+          if (isRepeat || !hasCode(failure, 'backup-denied')) throw failure
+          if (!(await abortable(this.#connection.reloadCredentials(client), source))) throw failure
+        }
+      }
     })
   }
 
@@ -280,10 +289,18 @@ export class S3Target implements Target {
     if (signal?.aborted) return signal.reason
     const { code, reason } = describeS3Failure(error)
     const { server } = this.#connection
+    const mayNeedEncryption =
+      action === 'write' &&
+      step === undefined &&
+      isAccessDenied(error) &&
+      !this.#encryption.ServerSideEncryption
+    const hint = mayNeedEncryption
+      ? '; if the bucket requires encryption headers, set AWS_SERVER_SIDE_ENCRYPTION'
+      : ''
     const where = server === undefined ? this.locate(name) : `${this.locate(name)} at ${server}`
     return new MetastoreError(
       code,
-      [`cannot ${action} ${where}`, step, reason].filter(Boolean).join(': '),
+      [`cannot ${action} ${where}`, step, reason].filter(Boolean).join(': ') + hint,
     )
   }
 }
