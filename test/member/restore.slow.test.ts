@@ -46,6 +46,7 @@ test('three members restored from one snapshot form a new cluster with its data'
     )
     expect([code, printed]).toEqual([0, expect.stringContaining('revision 1000000302')])
     expect(printed).toContain('\rrestoring: 301 changes')
+    expect(printed).not.toContain('watchers miss events')
   }
   const servers = await Promise.all(
     names.map((name) =>
@@ -70,7 +71,10 @@ test.each(['level', 'memory'] as const)(
     const [file, dataDirectory] = [`${folder.path}/snapshot.db`, `${folder.path}/data`]
     const hash = await writeSnapshot(file)
     const flags = ['--data-dir', dataDirectory, '--engine', engine, '--bump-revision', '0']
-    expect((await snapshotCommand('restore', file, ...flags))[0]).toBe(0)
+    expect(await snapshotCommand('restore', file, ...flags)).toEqual([
+      0,
+      expect.stringMatching(/1 lease, .*past revision 302, .*watchers miss events/),
+    ])
     for (const start of ['first', 'second']) {
       await using server = await createMetastore({ dataDirectory, engine })
       expect((await server.store.hashKv({})).hash, start).toBe(hash)

@@ -10,7 +10,7 @@ import {
 import { system } from '../../member/system/index.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
 import { type Preview, printPreview } from '../output/dry-run.js'
-import { counted } from '../output/printing.js'
+import { counted, printProblem } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
@@ -43,6 +43,18 @@ export async function restoreSnapshot(
       : restoreFile(path, request)
   const report = await restoring.finally(() => progress.clear())
   printReport(report, configuration, flags.json, process)
+  if (request.raisedBy === 0 && report.leases > 0) {
+    printProblem(process.stderr, reusedRevisionsWarning(report))
+  }
+}
+
+/** Stopping the writers does not stop the revisions: it makes their leases expire. */
+function reusedRevisionsWarning({ leases, revision }: RestoreReport): string {
+  return (
+    `the backup has ${counted(leases, 'lease')}, and a lease that expires creates a revision even without writers. ` +
+    `If the old cluster went past revision ${revision}, --bump-revision 0 reuses revisions and watchers miss events: ` +
+    'restore without that flag, or restart all clients'
+  )
 }
 
 /** Returns undefined with `--from`. */
