@@ -121,6 +121,40 @@ test('resumes after a disconnect, and copies again if history was compacted', as
   expect(mirror.printed).toContain('copying again: ')
 })
 
+test('warns of the leased keys that it leaves at the destination', async () => {
+  await using source = await createMetastore()
+  await using destination = await createMetastore()
+  const flags = ['--from', source.endpoints.join(), '--to', destination.endpoints.join()]
+  const put = (key: string, lease: bigint) =>
+    source.store.put({ key: bytes(key), value: bytes(`${lease}`), lease })
+  for (const id of [1n, 2n]) await source.store.leaseGrant({ id, ttl: 600 })
+  await put('revoked', 1n)
+  await put('detached', 2n)
+  const preview = new StartedMirror(...flags, '--dry-run')
+  expect(await preview.ended).toBe(0)
+  expect(preview.printed).toContain('2 leased keys, such as detached, would be copied')
+
+  await using first = new StartedMirror(...flags)
+  await waitFor('the early warning', () => first.printed.includes('leases are not copied'))
+  await source.store.leaseRevoke({ id: 1n })
+  await put('detached', 0n)
+  await expectEqual(source, destination)
+  await put('lock', 2n)
+  await expectEqual(source, destination)
+  expect(await first.stop()).toBe(0)
+  expect(first.printed).toContain('1 leased key, such as lock, will never expire')
+
+  // The key is already there, so this mirror does not write it.
+  await using second = new StartedMirror(...flags, '--overwrite')
+  await waitFor('the early warning', () => second.printed.includes('leases are not copied'))
+  await source.store.leaseRevoke({ id: 2n })
+  await expectEqual(source, destination)
+  await put('last', 0n)
+  await expectEqual(source, destination)
+  await second.stop()
+  expect(second.printed).not.toContain('never expire')
+})
+
 test('copies a prefix over TLS with credentials, and overwrites only with --overwrite', async () => {
   await using folder = await temporaryFolder('mirror')
   const authority = new Authority()
@@ -169,7 +203,7 @@ test('copies user keys under __metastore/, but not topic metadata', async () => 
   await using source = await createMetastore({ seed: { '__metastore/topics/a': '1' } })
   await using destination = await createMetastore()
   const [from, to] = [source.endpoints.join(), destination.endpoints.join()]
-  await using _mirror = new StartedMirror('--from', from, '--to', to)
+  await using mirror = new StartedMirror('--from', from, '--to', to)
   await expectEqual(source, destination)
   await source.client.put('__metastore/b', '2')
   await expectEqual(source, destination)
@@ -179,4 +213,5 @@ test('copies user keys under __metastore/, but not topic metadata', async () => 
   await source.client.put('last', '3')
   await waitFor('the last key', async () => (await destination.client.get('last')) === '3')
   expect(await contentsOf(destination)).toEqual({ last: '3' })
+  expect(mirror.printed).not.toContain('lease')
 })

@@ -22,6 +22,7 @@ import {
 import { byRevision } from '../by-revision.js'
 import { readPages, type StoreCalls, Watch } from '../concurrency/index.js'
 import type { RemoteStore } from '../transport/remote-store.js'
+import { LeasedKeys } from './leased-keys.js'
 
 export interface KeyRange {
   readonly key: Buffer
@@ -72,6 +73,7 @@ export class Mirror {
   readonly #batch: Batch
   /** The clusters whose keys under `__metastore/` are known to be topic metadata. */
   readonly #withTopics = new Set<RemoteStore>()
+  #leased = new LeasedKeys()
   #sourceCluster: bigint | undefined
   /** The latest known source revision. */
   #sourceRevision = 0
@@ -81,6 +83,11 @@ export class Mirror {
   constructor(options: MirrorOptions) {
     this.#options = options
     this.#batch = new Batch(options.maxOperations, (operations) => this.#write(operations))
+  }
+
+  /** The copied keys that have a lease at the source. After a preview, those that would be copied. */
+  get leased(): Pick<LeasedKeys, 'count' | 'example'> {
+    return this.#leased
   }
 
   /**
@@ -94,8 +101,9 @@ export class Mirror {
       await this.#requireRoom()
       for (;;) {
         try {
-          await this.#compare((operation) => this.#batch.add([operation]))
+          const leased = await this.#compare((operation) => this.#batch.add([operation]))
           await this.#batch.flush()
+          this.#leased = leased
           return await this.#follow()
         } catch (error) {
           if (!hasCode(error, 'compacted', 'cluster-mismatch')) throw error
@@ -127,8 +135,13 @@ export class Mirror {
     }
   }
 
-  /** Passes on the operations that sync the destination to a single source revision. */
-  async #compare(apply: (operation: RequestOp, difference: Difference) => unknown): Promise<void> {
+  /**
+   * Passes on the operations that sync the destination to a single source revision. Returns the keys
+   * that have a lease at that revision.
+   */
+  async #compare(
+    apply: (operation: RequestOp, difference: Difference) => unknown,
+  ): Promise<LeasedKeys> {
     const { source, destination, range, onProgress } = this.#options
     const { header } = await this.#read(source, { ...range, countOnly: true })
     const revision = header?.revision ?? 0
@@ -139,7 +152,12 @@ export class Mirror {
     const present = this.#keys(destination, 0)
     let other = await present.next()
     let keys = 0
-    for await (const { key, value } of this.#keys(source, revision)) {
+    const leased = new LeasedKeys()
+    for await (const { key, value, lease } of this.#keys(source, revision)) {
+      if (lease !== 0n) {
+        leased.add(key)
+        this.#leased.add(key)
+      }
       while (!other.done && Buffer.compare(other.value.key, key) < 0) {
         await apply(deletion(other.value.key), 'deleted')
         other = await present.next()
@@ -153,6 +171,7 @@ export class Mirror {
     for (; !other.done; other = await present.next()) {
       await apply(deletion(other.value.key), 'deleted')
     }
+    return leased
   }
 
   /** Yields keys in order. Revision 0 reads each page at the latest revision. */
@@ -176,10 +195,12 @@ export class Mirror {
       for (;;) {
         const events = await watch.next()
         if (events === undefined) return
-        for (const changes of byRevision(events).values())
-          await this.#batch.add(await this.#changing(changes))
+        for (const changes of byRevision(events).values()) await this.#queue(changes)
         this.#copiedRevision = events.at(-1)?.kv.modRevision ?? this.#copiedRevision
-        if (!watch.hasWaiting) await this.#batch.flush()
+        if (!watch.hasWaiting) {
+          await this.#batch.flush()
+          this.#leased.confirm()
+        }
         const behind = Math.max(this.#sourceRevision - this.#copiedRevision, 1)
         onProgress({ kind: 'following', behind: watch.hasWaiting ? behind : 0 })
       }
@@ -189,13 +210,20 @@ export class Mirror {
     }
   }
 
+  /** Adds one revision's events to the batch. */
+  async #queue(events: readonly Event[]): Promise<void> {
+    const changes = await this.#withoutMetadata(events)
+    for (const change of changes) if (isLeased(change)) this.#leased.add(change.kv.key)
+    await this.#batch.add(await this.#changing(changes))
+    for (const change of changes) if (!isLeased(change)) this.#leased.release(change.kv.key)
+  }
+
   /**
    * Converts one revision's events to operations. If there are too many, adjacent deletions are
    * merged into range deletions, since the source can delete any number of keys at once.
    */
-  async #changing(all: readonly Event[]): Promise<RequestOp[]> {
+  async #changing(changes: readonly Event[]): Promise<RequestOp[]> {
     const { maxOperations, source } = this.#options
-    const changes = await this.#withoutMetadata(all)
     if (changes.length <= maxOperations) return changes.map(operationOf)
     const operations: RequestOp[] = []
     for (const run of runsOf(changes)) {
@@ -275,6 +303,7 @@ export class Mirror {
   async #write(success: readonly RequestOp[]): Promise<void> {
     const { destination, signal } = this.#options
     await this.#retry(() => destination.txn({ success }, { signal, repeatable: true }))
+    this.#leased.confirm()
   }
 
   /** Retries while the server is unreachable or overloaded. */
@@ -345,6 +374,10 @@ function put(key: Buffer, value: Buffer): RequestOp {
 function deletion(key: Buffer, rangeEnd?: Buffer): RequestOp {
   const range = rangeEnd === undefined ? { key } : { key, rangeEnd }
   return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create(range) })
+}
+
+function isLeased({ type, kv }: Event): boolean {
+  return type === EventType.PUT && kv.lease !== 0n
 }
 
 function operationOf({ type, kv }: Event): RequestOp {
