@@ -42,6 +42,8 @@ const storedFormats = {
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
   archiveRun: { name: 'run manifest', introducedIn: { 1: '0.4.0' } },
   archiveBase: { name: 'base manifest', introducedIn: { 1: '0.4.0' } },
+  /** A timeline's parent. Earlier releases ignore the file. */
+  archiveLineage: { name: 'timeline lineage', introducedIn: { 1: '0.5.0' } },
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */
   etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */

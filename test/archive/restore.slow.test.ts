@@ -1,6 +1,6 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { readCatalogue } from '../../src/archive/format/index.js'
+import { encodeRun, readCatalogue } from '../../src/archive/format/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { TopicsService } from '../../src/wire/generated/services.js'
@@ -74,6 +74,41 @@ test("members agree on a past time after the archive's end, and say where it end
   expect(followed).toEqual(restored)
   expect(followed[1]).toContain('grown to revision 4')
   expect(await set.clusterIdOf('b1')).toBe(await set.clusterIdOf('a1'))
+})
+
+/** Adds what a restored cluster has archived, as far as a listing shows it. */
+async function addTimeline({ cluster: { target } }, clusterId: string, revision: number) {
+  const after = { index: 1, term: 1, revision, timeMs: 9000 }
+  const origin = { timeline: 'd'.repeat(16), writer: 'e'.repeat(16), clusterId }
+  const { key, bytes } = encodeRun({ ...origin, member: 'a', after })
+  await target.put(key, bytes)
+}
+
+const to = (revision: number) => ['--timeline=a', `--to=${revision}`]
+const raisedTo = (revision: number) => [0, expect.stringContaining(`\nrevision ${revision}\n`)]
+
+test('a second restore reuses no revision, and a late member of the first keeps its own', async () => {
+  await using set = await setUp()
+  expect(await set.restoreMember('a1', ...to(3))).toEqual(raisedTo(1_000_000_003))
+  await addTimeline(set, await set.clusterIdOf('a1'), 1_000_000_020)
+  expect(await set.restoreMember('b1', ...to(3))).toEqual(raisedTo(1_000_000_003))
+  for (const directory of ['a2', 'b2']) {
+    expect(await set.restoreMember(directory, ...to(3))).toEqual(raisedTo(2_000_000_003))
+  }
+  expect(await set.restore('single', ...to(2))).toEqual(raisedTo(2_000_000_002))
+  expect(await set.restore('kept', ...to(2), '--bump-revision', '0')).toEqual(raisedTo(2))
+})
+
+test('with read-only access, the token tells a late member from a second restore', async () => {
+  await using set = await setUp()
+  await writeFile(`${set.archive}/restores`, '')
+  expect((await set.restoreMember('a1', ...to(3)))[1]).toContain('cannot record the parent')
+  await addTimeline(set, await set.clusterIdOf('a1'), 1_000_000_020)
+  const late = await set.restoreMember('b1', ...to(3))
+  expect(late).toEqual(raisedTo(1_000_000_003))
+  expect(late[1]).toContain('give every member a new --initial-cluster-token')
+  const again = await set.restoreMember('a2', ...to(3), '--initial-cluster-token=new')
+  expect(again).toEqual(raisedTo(2_000_000_003))
 })
 
 test('history is restored only if the revision is not bumped', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { compressInline, readCatalogue } from '../../src/archive/format/index.js'
+import { compressInline, latestTimelines, readCatalogue } from '../../src/archive/format/index.js'
 import { DirectoryTarget } from '../../src/archive/target/directory-target.js'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { restore } from '../sim/archive/restore.js'
@@ -328,6 +328,10 @@ test('a forced or re-bootstrapped cluster starts its own timeline', async () => 
     await cluster.stop('a')
   }
   expect(await bases()).toEqual([[1], [1]])
+  const catalogue = await readCatalogue(readerOf(cluster.bucket.objects))
+  expect(latestTimelines(catalogue)).toMatchObject([
+    { lineage: { parent: catalogue.timelines[0].id } },
+  ])
   for (const name of ['a', 'b', 'c']) {
     cluster.wipeDisk(name)
     cluster.launch(name)

@@ -1,5 +1,7 @@
+import { hasCode } from '../../base/errors/errors.js'
 import type { Target } from '../target/index.js'
 import { type Contents, contentsOf, findHistories, type History } from './histories.js'
+import { type Lineage, readLineage, timelineLineageKey } from './lineage.js'
 import type { BaseManifest } from './manifests.js'
 import { snapshotDateMs } from './names.js'
 import type { Position } from './position.js'
@@ -32,6 +34,8 @@ export interface Timeline {
   /** The newest position that any file shows. */
   readonly end: Position
   readonly stretches: readonly Stretch[]
+  /** Undefined unless a parent is recorded. */
+  readonly lineage?: Lineage | undefined
 }
 
 export interface Catalogue {
@@ -51,9 +55,10 @@ const maxListings = 3
  */
 export async function readCatalogue(target: Target, signal?: AbortSignal): Promise<Catalogue> {
   const reader = new ArchiveReader(target, signal)
+  const lineageOf = (id: string) => readLineage(target, timelineLineageKey(id), signal)
   let seen: string[] = []
   for (let listings = 1; ; listings++) {
-    const catalogue = await listOnce(reader)
+    const catalogue = await listOnce(reader, lineageOf)
     const faults = catalogue.timelines
       .flatMap(({ id, gaps, periods }) =>
         periods.length === 0 ? id : gaps.map(({ after }) => `${id} ${after.index}`),
@@ -64,7 +69,10 @@ export async function readCatalogue(target: Target, signal?: AbortSignal): Promi
   }
 }
 
-async function listOnce(reader: ArchiveReader): Promise<Catalogue> {
+async function listOnce(
+  reader: ArchiveReader,
+  lineageOf: (timeline: string) => Promise<Lineage | undefined>,
+): Promise<Catalogue> {
   const listing = await reader.list()
   const plain = new Set(listing.files)
   const timelines: Timeline[] = []
@@ -72,9 +80,15 @@ async function listOnce(reader: ArchiveReader): Promise<Catalogue> {
   for (const id of new Set([...listing.bases, ...listing.runs].map(({ timeline }) => timeline))) {
     const survey = await reader.survey(listing, id)
     const histories = await findHistories(reader, survey)
+    const lineage = await lineageOf(id).catch((error: unknown) => {
+      if (!hasCode(error, 'data-corrupt')) throw error
+      problems.push(error.message)
+      return undefined
+    })
     for (const history of histories) {
       const name = histories.length === 1 ? id : `${id}.${forkName(history, histories)}`
-      timelines.push(describeTimeline(name, survey, contentsOf(survey, history), listing))
+      const timeline = describeTimeline(name, survey, contentsOf(survey, history), listing)
+      timelines.push({ ...timeline, lineage })
     }
     problems.push(...survey.problems, ...missingSnapshots(survey, listing))
     for (const { snapshot } of survey.bases) plain.delete(snapshot)

@@ -14,6 +14,7 @@ const magics = {
   archiveSegment: 'MSARCSEG',
   archiveRun: 'MSARCRUN',
   archiveBase: 'MSARCBAS',
+  archiveLineage: 'MSARCLIN',
 } as const
 
 type Kind = keyof typeof magics

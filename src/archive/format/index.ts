@@ -4,6 +4,13 @@ export { findDamagedSegments } from './damaged-segments.js'
 export { deleteSnapshots } from './delete-snapshots.js'
 export type { ArchiveFile } from './envelope.js'
 export {
+  type RestoredStart,
+  readLineage,
+  restoreLineageKey,
+  timelineLineageKey,
+  writeLineage,
+} from './lineage.js'
+export {
   type BaseManifest,
   decodeBase,
   decodeRun,
@@ -41,4 +48,5 @@ export {
   type Segment,
   segmentTargetBytes,
 } from './segment.js'
+export { latestTimelines, lineageFrom } from './succession.js'
 export { findTip, type Tip } from './tip.js'

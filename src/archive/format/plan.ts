@@ -4,6 +4,7 @@ import { type Catalogue, type Gap, type Period, startMsOf, type Timeline } from 
 import type { BaseManifest } from './manifests.js'
 import { snapshotDateMs } from './names.js'
 import { describePosition, describeTime, type Position } from './position.js'
+import { latestTimelines } from './succession.js'
 
 export type Point =
   | { readonly kind: 'latest' }
@@ -134,8 +135,11 @@ function chooseTimeline(catalogue: Catalogue, point: Point, id: string | undefin
     throw new MetastoreError('backup-not-found', 'no continuous backup was found')
   }
   const named = timelines.filter((each) => id === undefined || each.id.startsWith(id))
-  const live = named.filter((each) => !isAbandoned(each, named))
-  const matching = live.length === 1 ? live : live.filter((each) => mayHold(each, point))
+  const latest = latestTimelines({ timelines: named })
+  const live = named.filter((each) => each.periods.length > 0 || latest.includes(each))
+  const holding = live.length === 1 ? live : live.filter((each) => mayHold(each, point))
+  // Timelines follow each other in time, but one revision can mean a different state in each.
+  const matching = point.kind === 'revision' ? holding : latestTimelines({ timelines: holding })
   const [only] = matching
   if (only !== undefined && matching.length === 1) return only
   const problem =
@@ -150,13 +154,6 @@ function chooseTimeline(catalogue: Catalogue, point: Point, id: string | undefin
   })
   const message = `${problem}; choose one with --timeline:${choices.join('')}`
   throw new MetastoreError('configuration-invalid', message)
-}
-
-/** A new cluster's first writer can die before its snapshot, and the next start another timeline. */
-function isAbandoned({ periods, clusterId, end }: Timeline, all: readonly Timeline[]): boolean {
-  const succeeds = (other: Timeline) =>
-    other.clusterId === clusterId && other.periods.length > 0 && startMsOf(other) >= end.timeMs
-  return periods.length === 0 && all.some(succeeds)
 }
 
 /** A timeline holds every time after its start, because its cluster may just be idle. */

@@ -22,6 +22,7 @@ import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
 import { Lag } from './lag.js'
 import { LogReader } from './log-reader.js'
+import { recordLineage } from './record-lineage.js'
 import { RunWriter } from './run-writer.js'
 import {
   type Bootstrap,
@@ -51,6 +52,8 @@ export interface ArchiveWriterOptions {
   readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes'>
   readonly clusterId: bigint
   readonly directories: () => Promise<Bootstrap['directories']>
+  /** The revision at which the cluster was restored, or 0. */
+  readonly restoredRevision?: () => number
   readonly memberName: string
   /** Whether this process began with `--force-new-cluster`, and so leaves its timeline. */
   readonly isForked: boolean
@@ -372,11 +375,16 @@ export class ArchiveWriter {
       findOwnTimelines(target, bootstrap, signal),
     )
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
-    if (this.#mustFork) {
-      this.#forkedTimeline ??= timelines.next
-      return { kind: 'new', timeline: this.#forkedTimeline }
+    if (this.#mustFork) this.#forkedTimeline ??= timelines.next
+    const start: StartingPoint = this.#mustFork
+      ? { kind: 'new', timeline: this.#forkedTimeline ?? timelines.next }
+      : await chooseStartingPoint(timelines, log, this.#reader)
+    if (start.kind === 'new' && mustCatchUp) {
+      const earlier = timelines.existing.map(({ timeline }) => timeline)
+      const restored = { clusterId, revision: this.#options.restoredRevision?.() ?? 0 }
+      const created = { timeline: start.timeline, earlier, restored }
+      await this.#call(timeoutMs, (signal) => recordLineage(this.#options, created, signal))
     }
-    const start = await chooseStartingPoint(timelines, log, this.#reader)
     const isStuck = start.kind === 'continue' && start.tip.position.index === this.#unreadableIndex
     return isStuck ? { ...start, kind: 'gap' } : start
   }

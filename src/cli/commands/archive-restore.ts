@@ -38,7 +38,7 @@ export async function restoreArchive(
       signal: stopSignal(process),
       onProgress: (step, done, total) => request.progress.showBar(step, done, total),
     })
-    const warnings = warningsOf(restored, target)
+    const warnings = [...warningsOf(restored, target), ...restored.warnings]
     await restored.planned.finish?.().catch((error: unknown) => {
       warnings.push(`another restore of this member may reuse this point: ${messageOf(error)}`)
     })

@@ -70,6 +70,7 @@ export class Backups {
       store,
       clusterId: identity.clusterId,
       directories: async () => peers.directory.backupOwners(),
+      restoredRevision: () => peers.directory.standing.restoredRevision,
       memberName: configuration.name,
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),

@@ -24,6 +24,8 @@ const choiceSchema = v.object({
   through: positionSchema,
   /** The requested time, if any. */
   timeMs: v.optional(countSchema),
+  /** The highest revision of any timeline. 0.4.0 neither records nor avoids it. */
+  usedRevision: v.optional(countSchema),
 })
 const voteSchema = v.object({
   choice: choiceSchema,

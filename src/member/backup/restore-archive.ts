@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { lineageFrom, restoreLineageKey, writeLineage } from '../../archive/format/index.js'
 import {
   download,
   type Replayed,
@@ -7,7 +8,7 @@ import {
   withWorkspace,
 } from '../../archive/replay/index.js'
 import { systemFileSystem as files } from '../../base/disk/file-system.js'
-import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { EtcdSnapshot } from '../../store/backup/index.js'
 import type { CapturedContents, Change, KeyValueState } from '../../store/mvcc/index.js'
 import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
@@ -21,7 +22,13 @@ import {
   restore,
   withSnapshot,
 } from './restore.js'
-import { type PlannedPoint, type PointRequest, planPoint } from './restore-point.js'
+import {
+  joinedTimeline,
+  type PlannedPoint,
+  type PointRequest,
+  planPoint,
+  usedRevisionOf,
+} from './restore-point.js'
 import { type FoundRecords, findRecords } from './restore-topics.js'
 
 export interface ArchiveRestoreOptions extends Omit<RestoreOptions, 'onRestored'>, PointRequest {
@@ -35,6 +42,8 @@ export interface ArchiveRestoreOptions extends Omit<RestoreOptions, 'onRestored'
 export interface RestoredArchive extends Restored {
   readonly planned: PlannedPoint
   readonly replayed: Omit<Replayed, 'state' | 'snapshotPath'>
+  /** What the operator should know about the restored state. */
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -58,15 +67,39 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
     withWorkspace(scratch, async (workspace) => {
       const replayed = await replayPlan({ target, workspace, plan, signal, ...progress })
       const restored = await withSnapshot(replayed.snapshotPath, (base) =>
-        restoreReplayed(replayed, base, identity, create, options),
+        restoreReplayed({ planned, replayed }, base, identity, create, options),
       )
-      return { ...restored, planned, replayed }
+      const warnings = await recordParent(planned, restored, options)
+      return { ...restored, planned, replayed, warnings }
     }),
   )
 }
 
+/** Returns warnings. The restore does not depend on the record, so the archive may be read-only. */
+async function recordParent(
+  planned: PlannedPoint,
+  restored: Restored,
+  { target, signal }: ArchiveRestoreOptions,
+): Promise<string[]> {
+  const joined = joinedTimeline(planned, restored.clusterId)
+  if (joined !== undefined) {
+    return [
+      `this member joins the cluster that writes timeline ${joined.id}; to restore that cluster again without reusing its revisions, give every member a new --initial-cluster-token`,
+    ]
+  }
+  const lineage = lineageFrom(planned.catalogue, planned.plan.timeline)
+  try {
+    await writeLineage(target, restoreLineageKey(restored), lineage, signal)
+    return []
+  } catch (error) {
+    return [
+      `cannot record the parent of the new timeline (${messageOf(error)}); if the new cluster backs up to this archive, its next restore needs --timeline`,
+    ]
+  }
+}
+
 async function restoreReplayed(
-  replayed: Replayed,
+  { planned, replayed }: { readonly planned: PlannedPoint; readonly replayed: Replayed },
   base: EtcdSnapshot,
   identity: MemberIdentity,
   create: CreateDirectories,
@@ -86,7 +119,11 @@ async function restoreReplayed(
     const records = topics.count > 0 ? await fetchRecords(replayed, base, options) : undefined
     const onRestored = (changes: number) =>
       options.onProgress('restoring', changes, captured.known.changes)
-    return await restore({ contents, topics, records }, derived, create, { ...options, onRestored })
+    const usedRevision = (clusterId: bigint) => usedRevisionOf(planned, clusterId)
+    return await restore({ contents, topics, records, usedRevision }, derived, create, {
+      ...options,
+      onRestored,
+    })
   } finally {
     captured.close()
   }

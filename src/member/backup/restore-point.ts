@@ -1,9 +1,11 @@
 import {
   type Catalogue,
+  latestTimelines,
   type Plan,
   type Point,
   planRestore,
   readCatalogue,
+  type Timeline,
 } from '../../archive/format/index.js'
 import { rejectFutureTime, timeAfterEnd } from '../../archive/replay/index.js'
 import type { Target } from '../../archive/target/index.js'
@@ -12,6 +14,7 @@ import { toHexId } from '../../base/ids.js'
 import { setTimeout } from '../../base/time/timers.js'
 import type { MemberIdentity } from '../data-directory/data-directory.js'
 import { agreeOnPoint, type Choice } from './restore-agreement.js'
+import { highestRevisionOf } from './restore-revision.js'
 
 export interface PointRequest {
   readonly target: Target
@@ -29,6 +32,8 @@ export interface PlannedPoint {
   readonly choice?: Choice
   /** Whether an earlier command chose the point. */
   readonly isFollowed?: boolean
+  /** Whether the other members plan for themselves, because the archive is read-only. */
+  readonly isUnrecorded?: boolean
   /** Call once the member is restored. */
   finish?(): Promise<void>
 }
@@ -51,7 +56,10 @@ export async function planPoint(
     request: JSON.stringify([toHexId(identity.clusterId), relativeText ?? point, timeline]),
     member: toHexId(identity.memberId),
     choose: () => {
-      own = choiceOf(ownPlan(), identity.name)
+      own = {
+        ...choiceOf(ownPlan(), identity.name),
+        usedRevision: highestRevisionOf(catalogue.timelines),
+      }
       return own
     },
     nowMs: Date.now,
@@ -65,13 +73,31 @@ export async function planPoint(
     if (isFixed && timeAfterEnd(plan) === undefined) return undefined
     throw readOnlyError(error, plan)
   })
-  if (agreement === undefined) return { catalogue, plan: ownPlan() }
+  if (agreement === undefined) return { catalogue, plan: ownPlan(), isUnrecorded: true }
   const { choice, finish } = agreement
   if (choice === own) return { catalogue, plan: ownPlan(), choice, finish }
   // The other member may have seen more of the archive.
   const current = await readCatalogue(target, signal)
   const plan = planOf(choice, current, point)
   return { catalogue: current, plan, choice, isFollowed: true, finish }
+}
+
+/** The highest revision that clients may have seen before the restore of the cluster `clusterId`. */
+export function usedRevisionOf(planned: PlannedPoint, clusterId: bigint): number {
+  if (planned.choice !== undefined) return planned.choice.usedRevision ?? 0
+  const joined = joinedTimeline(planned, clusterId)
+  return highestRevisionOf(planned.catalogue.timelines.filter((each) => each !== joined))
+}
+
+/**
+ * The timeline that the members which were restored earlier have begun since. Without a recorded
+ * choice, only its cluster ID tells it from that of a previous restore.
+ */
+export function joinedTimeline(planned: PlannedPoint, clusterId: bigint): Timeline | undefined {
+  if (!planned.isUnrecorded) return undefined
+  return latestTimelines(planned.catalogue).findLast(
+    (each) => each.clusterId === toHexId(clusterId),
+  )
 }
 
 /** Plans a restore for one member alone. Writes nothing. */

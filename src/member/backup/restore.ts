@@ -29,6 +29,7 @@ import {
 } from '../data-directory/data-directory.js'
 import { type CreateDirectories, RestoreTarget } from '../data-directory/restore-target.js'
 import { systemDisk } from '../system/disk.js'
+import { raisedRevision } from './restore-revision.js'
 import {
   type FoundRecords,
   findRecords,
@@ -82,6 +83,7 @@ export interface RestoreOptions {
 }
 
 export interface Restored {
+  readonly clusterId: bigint
   readonly revision: number
   readonly changes: number
   readonly leases: number
@@ -142,6 +144,8 @@ interface RestoreSource {
   readonly contents: StateContents & { readonly revision: number }
   readonly topics: SavedTopics
   readonly records: FoundRecords | undefined
+  /** The highest revision that clients may have seen, given the new cluster's ID. */
+  readonly usedRevision?: (clusterId: bigint) => number
   /** Runs once all contents are read. */
   readonly verify?: () => Promise<void>
   /** Explains an error in reading the contents. */
@@ -172,7 +176,9 @@ export async function restore(
     contents = plan.applyTo(read)
     records = { source: found?.source, plan }
   }
-  const revision = savedRevision + (records === undefined ? 0 : 1) + raisedBy
+  const { clusterId } = identity
+  const lastRevision = savedRevision + (records === undefined ? 0 : 1)
+  const revision = raisedRevision(lastRevision, raisedBy, source.usedRevision?.(clusterId) ?? 0)
   let summary = found?.summary
   await create(identity, async (directory) => {
     const raised = raisedBy === 0 ? contents : raiseRevision(contents, revision)
@@ -185,7 +191,7 @@ export async function restore(
     summary &&= { ...summary, records: count }
   })
   const { changeCount: changes, leaseCount: leases } = read
-  return { revision, changes, leases, topics: topics.count, records: summary }
+  return { clusterId, revision, changes, leases, topics: topics.count, records: summary }
 }
 
 /** Counts the items read from a source, and lets it explain errors. */

@@ -69,8 +69,9 @@ function jsonOf({ timelines, snapshots }: Catalogue) {
     time: timeMs > 0 ? new Date(timeMs).toISOString() : undefined,
   })
   return {
-    timelines: timelines.map(({ id, clusterId, periods, gaps }) => ({
+    timelines: timelines.map(({ id, clusterId, periods, gaps, lineage }) => ({
       id,
+      parent: lineage?.parent,
       clusterId,
       periods: periods.map(({ first, last, bases, segments }) => ({
         first: point(first),

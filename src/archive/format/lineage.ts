@@ -1,0 +1,63 @@
+import * as v from 'valibot'
+import { hasCode } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { Target } from '../target/index.js'
+import { openHeader, seal } from './envelope.js'
+import { maxManifestHeaderBytes } from './manifests.js'
+import { archiveFolder } from './names.js'
+
+/** Where a timeline comes from. The IDs never name a fork. */
+export interface Lineage {
+  /** The timeline whose state it began with. */
+  readonly parent: string
+  /** The parent, and the other timelines of the same cluster that existed by then. */
+  readonly supersedes: readonly string[]
+}
+
+/** What every member of a restored cluster knows about its start. */
+export interface RestoredStart {
+  readonly clusterId: bigint
+  readonly revision: number
+}
+
+const lineageSchema = v.object({ parent: v.string(), supersedes: v.array(v.string()) })
+
+/** Keeps the header within {@link maxManifestHeaderBytes}. */
+const maxSuperseded = 1000
+
+export function timelineLineageKey(timeline: string): string {
+  return `${archiveFolder}/${timeline}-lineage`
+}
+
+/** A restore cannot know the ID of the new timeline, so it leaves the lineage here for the first writer. */
+export function restoreLineageKey({ clusterId, revision }: RestoredStart): string {
+  return `restores/lineage-${toHexId(clusterId)}-${revision}`
+}
+
+export function writeLineage(
+  target: Target,
+  key: string,
+  { parent, supersedes }: Lineage,
+  signal?: AbortSignal,
+): Promise<void> {
+  const header = { parent, supersedes: supersedes.slice(-maxSuperseded) }
+  return target.put(key, seal('archiveLineage', key, header).bytes, { signal })
+}
+
+/**
+ * Returns undefined if none was recorded.
+ * @throws `data-corrupt`, `program-too-old`, or an error of the target
+ */
+export async function readLineage(
+  target: Target,
+  key: string,
+  signal?: AbortSignal,
+): Promise<Lineage | undefined> {
+  try {
+    const bytes = await target.get(key, { length: maxManifestHeaderBytes, signal })
+    return openHeader('archiveLineage', { key, bytes }, lineageSchema)
+  } catch (error) {
+    if (hasCode(error, 'backup-not-found')) return undefined
+    throw error
+  }
+}
