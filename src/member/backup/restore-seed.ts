@@ -5,7 +5,13 @@ import { restoreFromArchive } from './restore-archive.js'
 
 /** Restores an archive's latest state on the one member that seeds a cluster. */
 export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveSeed> {
-  const { replayed, planned, topics, records } = await restoreFromArchive({
+  const {
+    replayed,
+    planned,
+    topics,
+    records,
+    warnings: notices,
+  } = await restoreFromArchive({
     ...options,
     isSeed: true,
     raisedBy: defaultRaise,
@@ -16,6 +22,7 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
   await planned.finish?.()
   const { timeline, revision, timeMs, damagedBases } = replayed
   const warnings = damagedBases.map((problem) => `used an older snapshot instead of ${problem}`)
+  warnings.push(...notices)
   if (topics > 0 && records === undefined) {
     warnings.push('the backup has no topic records, so partitions start empty')
   }

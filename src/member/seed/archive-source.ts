@@ -1,4 +1,9 @@
-import { type Catalogue, readCatalogue, type Timeline } from '../../archive/format/index.js'
+import {
+  type Catalogue,
+  latestTimelines,
+  readCatalogue,
+  type Timeline,
+} from '../../archive/format/index.js'
 import { isS3Url, type Target } from '../../archive/target/index.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -120,7 +125,7 @@ export function hasWrites({ end }: Timeline): boolean {
 
 /** Other cluster IDs count too, because a cluster may be restored under new addresses. */
 function candidatesIn(catalogue: Catalogue, clusterId: string): readonly Timeline[] {
-  const latest = catalogue.timelines.filter(hasWrites)
+  const latest = latestTimelines({ timelines: catalogue.timelines.filter(hasWrites) })
   const own = latest.filter((timeline) => timeline.clusterId === clusterId)
   return own.length > 0 ? own : latest
 }

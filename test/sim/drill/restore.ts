@@ -1,8 +1,13 @@
-import { readCatalogue, snapshotDateMs } from '../../../src/archive/format/index.js'
+import {
+  latestTimelines,
+  readCatalogue,
+  snapshotDateMs,
+} from '../../../src/archive/format/index.js'
 import type { Target } from '../../../src/archive/target/index.js'
 import { defaultRaise } from '../../../src/member/backup/restore.js'
 import { restoreFromArchive } from '../../../src/member/backup/restore-archive.js'
 import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
+import { hasWrites } from '../../../src/member/seed/archive-source.js'
 import { recordsPathOf } from '../../../src/topics/backup/index.js'
 import { copyOf, readerOf } from '../world/bucket.js'
 import { startDateMs } from '../world/environment.js'
@@ -36,19 +41,28 @@ export function archivedTimeline(site: Site, sinceMs: number, revision: number):
  */
 export async function restoreVolumes(site: Site, names: readonly string[], timeline: string) {
   const target = copyOf(site.cluster.bucket.objects)
+  // Only a cluster that was started empty by mistake leaves the operator a choice.
+  const latest = latestTimelines(await readCatalogue(target))
+  const chosen = latest.every(hasWrites) ? undefined : timeline
   const restored = []
   for (const name of names) {
     const flags = [...clusterFlags(name, names), ...site.flags]
     const restore = (dataDirectory: string) =>
-      restoreMember({ ...configurationOf(flags), dataDirectory }, target, timeline)
+      restoreMember({ ...configurationOf(flags), dataDirectory }, target, chosen)
     restored.push(await restoreOnto(site.cluster.machine(name).disk, site.below, restore))
   }
   const [{ replayed, records }] = restored
+  if (replayed.timeline !== timeline)
+    throw new Error(`restored ${replayed.timeline}, not ${timeline}`)
   const recordsMs = records === undefined ? 0 : clockMsOf(replayed.base.snapshot)
   return { revision: replayed.revision, recordsMs }
 }
 
-async function restoreMember(configuration: MemberConfiguration, target: Target, timeline: string) {
+async function restoreMember(
+  configuration: MemberConfiguration,
+  target: Target,
+  timeline?: string,
+) {
   const restored = await restoreFromArchive({
     configuration,
     raisedBy: defaultRaise,
