@@ -1,5 +1,12 @@
 export { listBaseSnapshots, readApplyState, verifyBase } from './bases.js'
-export { type Catalogue, type Gap, type Period, readCatalogue, type Timeline } from './catalogue.js'
+export {
+  type Catalogue,
+  type Gap,
+  type Period,
+  readCatalogue,
+  startMsOf,
+  type Timeline,
+} from './catalogue.js'
 export { findDamagedSegments } from './damaged-segments.js'
 export { deleteSnapshots } from './delete-snapshots.js'
 export type { ArchiveFile } from './envelope.js'

@@ -1,9 +1,4 @@
-import {
-  type Catalogue,
-  latestTimelines,
-  readCatalogue,
-  type Timeline,
-} from '../../archive/format/index.js'
+import { readCatalogue } from '../../archive/format/index.js'
 import { isS3Url, type Target } from '../../archive/target/index.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -17,6 +12,7 @@ import { RestoreTarget } from '../data-directory/restore-target.js'
 import type { PeerHostOptions } from '../peer-host.js'
 import type { Startup } from '../startup.js'
 import { lowestId } from './agreement.js'
+import { candidatesFor } from './choose-timeline.js'
 import type { SeedSource } from './seed.js'
 
 const retryMs = 5000
@@ -100,7 +96,7 @@ async function restoreLatest(
     throw new MetastoreError('backup-unreachable', message)
   }
   const catalogue = await readCatalogue(target, signal)
-  const timelines = candidatesIn(catalogue, toHexId(identity.clusterId))
+  const timelines = candidatesFor(toHexId(identity.clusterId), catalogue.timelines)
   if (timelines.length + catalogue.problems.length + catalogue.snapshots.length === 0) {
     logger.info('the backup is empty; starting a new cluster', { location })
     return
@@ -116,16 +112,4 @@ async function restoreLatest(
   })
   logger.warn('restored the cluster from its backup', { location, ...fields })
   for (const warning of warnings) logger.warn('the restore is incomplete', { warning })
-}
-
-/** A cluster that came back empty and was never written to must not hide the one before it. */
-export function hasWrites({ end }: Timeline): boolean {
-  return end.revision > 1
-}
-
-/** Other cluster IDs count too, because a cluster may be restored under new addresses. */
-function candidatesIn(catalogue: Catalogue, clusterId: string): readonly Timeline[] {
-  const latest = latestTimelines({ timelines: catalogue.timelines.filter(hasWrites) })
-  const own = latest.filter((timeline) => timeline.clusterId === clusterId)
-  return own.length > 0 ? own : latest
 }

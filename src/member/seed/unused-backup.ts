@@ -4,7 +4,7 @@ import { findOwnTimelines } from '../../archive/writer/index.js'
 import { toHexId } from '../../base/ids.js'
 import { pause } from '../../base/time/clock.js'
 import type { OpenedData } from '../open-data.js'
-import { hasWrites } from './archive-source.js'
+import { hasWrites } from './choose-timeline.js'
 
 const bootstrapPollMs = 500
 const retryMs = 30_000
