@@ -1,7 +1,7 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { AuditLog, MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
-import type { Compress } from '../archive/format/index.js'
+import type { Compress, MergeTuning } from '../archive/format/index.js'
 import type { openTarget, Target } from '../archive/target/index.js'
 import type { FileSystem } from '../base/disk/file-system.js'
 import type { Logger } from '../base/logging/logger.js'
@@ -235,6 +235,7 @@ export interface MemberTuning {
         readonly compress?: Compress
         readonly appliedLogBytes?: number
         readonly runSegments?: number
+        readonly merge?: MergeTuning | undefined
       }
     | undefined
   /** Number of keys that a request processes before yielding. */

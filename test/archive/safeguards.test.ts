@@ -1,4 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { segmentKey } from '../../src/archive/format/names.js'
+import { DirectoryTarget } from '../../src/archive/target/directory-target.js'
 import { LogReader } from '../../src/archive/writer/log-reader.js'
 import { readWholeFile, replaceFile } from '../../src/base/disk/file-system.js'
 import { backupFiles } from '../../src/member/backup/backup-files.js'
@@ -6,7 +8,9 @@ import type { AppliedLog } from '../../src/store/index.js'
 import { AuthUserAddRequest, Command } from '../../src/wire/index.js'
 import { MemoryFiles } from '../consensus/driver/memory-files.js'
 import { openMemberStore } from '../support/member-store.js'
+import { seededRandom } from '../support/seeded-random.js'
 import { turnOnAuth } from '../support/users.js'
+import { id, position } from './format/sample-archive.js'
 
 test('archived entries hold no password or token', async () => {
   const store = await openMemberStore(
@@ -49,4 +53,21 @@ test("backups leave room on the member's own disk, but may fill another", async 
   own = { ...low, freeBytes: 2 ** 33 }
   await replaceFile(files, '/backup', Buffer.of(1))
   expect(await readWholeFile(files, '/backup')).toEqual(Buffer.of(1))
+})
+
+test("backups leave inodes on the member's own disk, except to merge segments", async () => {
+  const inodes = { total: 524_288, free: 16_384 }
+  const space = async () => ({ totalBytes: 2 ** 33, freeBytes: 2 ** 32, inodes })
+  const files = backupFiles(Object.assign(new MemoryFiles(), { space }), ['/data'])
+  const target = new DirectoryTarget('/backup', files, seededRandom(1))
+  const put = (firstIndex: number, index: number) => {
+    const run = { timeline: id('1'), writer: id('a'), afterIndex: 0 }
+    return target.put(segmentKey({ run, firstIndex, last: position(index) }), Buffer.of(1))
+  }
+  await put(1, 1)
+  await put(2, 2)
+  inodes.free--
+  await expect(put(3, 3)).rejects.toThrow('last 16384 inodes')
+  await expect(files.makeDirectory('/backup/run')).rejects.toThrow('last 16384 inodes')
+  await put(1, 2)
 })

@@ -1,5 +1,6 @@
 import type { Target } from '../target/index.js'
 import type { Period, Timeline } from './catalogue.js'
+import { segmentKey } from './names.js'
 import { ArchiveReader, inParallel } from './survey.js'
 
 /** Reads every segment of a period without applying it, and returns what is wrong with each. */
@@ -19,10 +20,13 @@ export async function findDamagedSegments(
       ({ firstIndex, last }) => last.index > afterIndex && firstIndex <= lastIndex,
     )
     const found = await inParallel(ids, async (id) => {
-      const segment = await reader.segment(id)
-      return 'entries' in segment ? [] : [segment.message]
+      const parts = await reader.parts(id)
+      return Array.isArray(parts) ? [] : [{ key: segmentKey(id), problem: parts.message }]
     })
-    problems.push(...found.flat())
+    if (found.flat().length === 0) continue
+    // A segment that has been merged and deleted meanwhile is not a problem.
+    const left = new Set((await reader.listRun(stretch.run)).segments.map(segmentKey))
+    problems.push(...found.flat().flatMap(({ key, problem }) => (left.has(key) ? problem : [])))
   }
   return problems
 }

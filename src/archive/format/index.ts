@@ -26,10 +26,12 @@ export {
   type RunManifest,
   runIdOf,
 } from './manifests.js'
+export { defaultMergeTuning, Merger, type MergerOptions, type MergeTuning } from './merger.js'
 export {
   newWriterId,
   type Origin,
   type RunId,
+  replacesSegments,
   snapshotDateMs,
   snapshotName,
   timelineOf,

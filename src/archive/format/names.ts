@@ -101,6 +101,23 @@ export function parseSegmentKey(key: string): SegmentId | undefined {
   return run && parseSegmentName(run, name)
 }
 
+/** Whether `outer` has all entries of `inner`, and more. Both must be of one run. */
+export function covers(outer: SegmentId, inner: SegmentId): boolean {
+  const before = inner.firstIndex - outer.firstIndex
+  const after = outer.last.index - inner.last.index
+  return before >= 0 && after >= 0 && before + after > 0
+}
+
+/** Whether a file that is being written to a run's folder covers some of the files in it. */
+export function replacesSegments(folder: string, name: string, files: readonly string[]): boolean {
+  const run = parseRunName(folder)
+  const id = run && parseSegmentName(run, name.replace(/\.[\da-f]+\.part$/, ''))
+  if (id === undefined) return false
+  return files
+    .flatMap((file) => parseSegmentName(id.run, file) ?? [])
+    .some((old) => covers(id, old))
+}
+
 function padded(index: number): string {
   return String(index).padStart(16, '0')
 }

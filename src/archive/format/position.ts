@@ -47,6 +47,10 @@ export function areCompatible(a: Position, b: Position): boolean {
   return a.term === b.term && a.revision === b.revision && a.timeMs === b.timeMs
 }
 
+export function isSamePosition(a: Position, b: Position): boolean {
+  return a.index === b.index && areCompatible(a, b)
+}
+
 export function describePosition({ revision, timeMs }: Position): string {
   const time = timeMs === 0 ? '' : ` (${describeTime(timeMs)})`
   return `revision ${revision}${time}`

@@ -5,7 +5,7 @@ import { type SegmentId, segmentKey } from './names.js'
 import { lastRestorable, type Plan, pastTest } from './plan.js'
 import { areCompatible, type Position } from './position.js'
 import type { Segment } from './segment.js'
-import { ArchiveReader, type Stretch } from './survey.js'
+import { ArchiveReader, fewestSegments, type Stretch } from './survey.js'
 
 const prefetchedSegments = 8
 
@@ -53,14 +53,38 @@ async function* follow(
   from: Position,
   end: Position,
 ): AsyncGenerator<Segment | string> {
-  const ids = (await reader.listRun(run)).segments.filter(
-    ({ firstIndex, last }) => last.index > from.index && firstIndex <= end.index,
-  )
-  const fetching = new Map<SegmentId, Promise<Buffer>>()
+  const failed = new Set<string>()
   let at = from
+  // After a failure, the next listing may show the files that the segment was merged from or into.
+  for (let failures = 0; failures === failed.size; failures++) {
+    const usable = (await reader.listRun(run)).segments.filter(
+      (id) => id.firstIndex <= end.index && !failed.has(segmentKey(id)),
+    )
+    for await (const { id, parts } of readAhead(reader, fewestSegments(usable, at.index))) {
+      if (id.firstIndex > at.index + 1) return
+      const rest = Array.isArray(parts) ? parts.filter(({ last }) => last.index > at.index) : []
+      if (rest[0] === undefined || !continues(rest[0], at)) {
+        failed.add(segmentKey(id))
+        yield Array.isArray(parts) ? `${segmentKey(id)} belongs to another history` : parts.message
+        break
+      }
+      for (const part of rest) {
+        const trimmed = trim(part, at, end)
+        yield trimmed
+        at = trimmed.last
+        if (at.index >= end.index) return
+      }
+    }
+  }
+}
+
+async function* readAhead(
+  reader: ArchiveReader,
+  ids: readonly SegmentId[],
+): AsyncGenerator<{ id: SegmentId; parts: Segment[] | MetastoreError }> {
+  const fetching = new Map<SegmentId, Promise<Buffer>>()
   try {
     for (const [place, id] of ids.entries()) {
-      if (id.firstIndex > at.index + 1 || at.index >= end.index) return
       for (const next of ids.slice(place, place + prefetchedSegments)) {
         if (fetching.has(next)) continue
         const bytes = reader.fetch(next)
@@ -68,16 +92,9 @@ async function* follow(
         bytes.catch(() => {})
         fetching.set(next, bytes)
       }
-      const segment = await reader.decode(id, fetching.get(id) as Promise<Buffer>)
+      const parts = await reader.decode(id, fetching.get(id) as Promise<Buffer>)
       fetching.delete(id)
-      if (id.last.index <= at.index) continue
-      if (!('entries' in segment)) yield segment.message
-      else if (!continues(segment, at)) yield `${segmentKey(id)} belongs to another history`
-      else {
-        const trimmed = trim(segment, at, end)
-        yield trimmed
-        at = trimmed.last
-      }
+      yield { id, parts }
     }
   } finally {
     await Promise.allSettled(fetching.values())

@@ -7,6 +7,7 @@ import { parseSegmentKey, type RunId, segmentKey } from './names.js'
 import {
   countSchema,
   hashesSchema,
+  isSamePosition,
   type Position,
   positionSchema,
   type RecordedHash,
@@ -30,15 +31,15 @@ export interface Segment {
   readonly hashes: readonly RecordedHash[]
 }
 
-/** A run fits in about one page of an S3 listing. */
-export const maxRunSegments = 1000
+/** Every restore lists each run, and segments are merged only within one. */
+export const maxRunSegments = 4000
 /** Where a writer cuts a segment, before compression. A larger entry gets a segment of its own. */
 export const segmentTargetBytes = 4 * 1024 * 1024
 /** The most that a reader decompresses. */
 const maxSegmentBytes = 1024 * 1024 * 1024
 
 /** A 48-bit term and a 32-bit length. */
-const entryHeaderBytes = 10
+export const entryHeaderBytes = 10
 
 /** Produces Brotli data. */
 export type Compress = (bytes: Buffer) => Buffer | Promise<Buffer>
@@ -56,19 +57,61 @@ export const compressInThreadPool: Compress = (bytes) =>
 /** For simulations, which must not depend on the timing of threads. */
 export const compressInline: Compress = (bytes) => brotliCompressSync(bytes, { params })
 
+/** What a segment records beside its entries and positions. A merge keeps it for each part. */
+const notesSchema = v.object({ hashes: hashesSchema })
+
 const headerSchema = v.object({
   after: positionSchema,
-  hashes: hashesSchema,
+  ...notesSchema.entries,
   entryBytes: v.pipe(countSchema, v.minValue(entryHeaderBytes), v.maxValue(maxSegmentBytes)),
+  parts: v.optional(v.string()),
 })
 
-export async function encodeSegment(segment: Segment, compress: Compress): Promise<ArchiveFile> {
-  const { run, after, last, entries, hashes } = segment
-  const key = segmentKey({ run, firstIndex: after.index + 1, last })
+/** How far each part advances the index, term, revision and time, and its notes. */
+const partsSchema = v.array(
+  v.tuple([countSchema, countSchema, countSchema, countSchema, notesSchema]),
+)
+const maxPartsBytes = 64 * 1024 * 1024
+
+export function encodeSegment(segment: Segment, compress: Compress): Promise<ArchiveFile> {
+  return encode(segment, undefined, compress)
+}
+
+/**
+ * Encodes consecutive segments of a run as one ordinary segment, from which {@link decodeParts}
+ * recovers them. The clock must not step back in any of them.
+ */
+export async function encodeMerged(
+  parts: readonly Segment[],
+  compress: Compress,
+): Promise<ArchiveFile> {
+  const [first, final] = [parts[0], parts.at(-1)]
+  invariant(first !== undefined && final !== undefined, 'there is nothing to merge')
+  const rows = parts.map(({ run: _run, entries: _entries, after, last, ...notes }) => [
+    last.index - after.index,
+    last.term - after.term,
+    last.revision - after.revision,
+    last.timeMs - after.timeMs,
+    notes,
+  ])
+  const table = await compress(Buffer.from(JSON.stringify(rows)))
+  const entries = parts.flatMap((part) => part.entries)
+  const hashes = parts.flatMap((part) => part.hashes)
+  const whole = { run: first.run, after: first.after, last: final.last, entries, hashes }
+  return encode(whole, table.toString('base64'), compress)
+}
+
+async function encode(
+  segment: Segment,
+  parts: string | undefined,
+  compress: Compress,
+): Promise<ArchiveFile> {
+  const { run, last, entries, ...fields } = segment
+  const key = segmentKey({ run, firstIndex: segment.after.index + 1, last })
   invariant(parseSegmentKey(key) !== undefined, `invalid segment name ${key}`)
   invariant(isComplete(segment), `the entries of ${key} do not match its name`)
   const body = encodeEntries(entries)
-  const header = v.parse(headerSchema, { after, hashes, entryBytes: body.length })
+  const header = v.parse(headerSchema, { ...fields, entryBytes: body.length, parts })
   return seal('archiveSegment', key, header, await compress(body))
 }
 
@@ -89,7 +132,38 @@ function encodeEntries(entries: readonly ArchivedEntry[]): Buffer {
 
 /** @throws `data-corrupt`, or `program-too-old` for a newer version */
 export function decodeSegment(key: string, bytes: Buffer): Segment {
-  const { after, hashes, entryBytes } = openHeader('archiveSegment', { key, bytes }, headerSchema)
+  return decode(key, bytes).segment
+}
+
+/** Like {@link decodeSegment}, but splits a merged segment into those that it was made from. */
+export function decodeParts(key: string, bytes: Buffer): Segment[] {
+  const { segment, table } = decode(key, bytes)
+  if (table === undefined) return [segment]
+  const json = decompress(key, Buffer.from(table, 'base64'), maxPartsBytes)
+  const rows = v.safeParse(v.pipe(v.string(), v.parseJson(), partsSchema), json.toString())
+  if (!rows.success) throw damaged(key, 'invalid header')
+  const offset = segment.after.index
+  let last = segment.after
+  const parts = rows.output.map(([entryCount, terms, revisions, elapsedMs, notes]) => {
+    const after = last
+    last = {
+      index: after.index + entryCount,
+      term: after.term + terms,
+      revision: after.revision + revisions,
+      timeMs: after.timeMs + elapsedMs,
+    }
+    const entries = segment.entries.slice(after.index - offset, last.index - offset)
+    return { run: segment.run, after, last, entries, ...notes }
+  })
+  if (!isSamePosition(last, segment.last) || !parts.every(isComplete)) {
+    throw damaged(key, 'its parts do not match its name')
+  }
+  return parts
+}
+
+function decode(key: string, bytes: Buffer): { segment: Segment; table: string | undefined } {
+  const header = openHeader('archiveSegment', { key, bytes }, headerSchema)
+  const { after, entryBytes, parts: table, ...notes } = header
   const id = parseSegmentKey(key)
   if (id?.firstIndex !== after.index + 1) throw damaged(key, 'invalid header')
   const body = decompress(key, openBody({ key, bytes }), entryBytes)
@@ -102,11 +176,11 @@ export function decodeSegment(key: string, bytes: Buffer): Segment {
     offset = start + body.readUInt32LE(offset + 6)
     entries.push({ index, term, data: body.subarray(start, offset) })
   }
-  const segment = { run: id.run, after, last: id.last, entries, hashes }
+  const segment = { run: id.run, after, last: id.last, entries, ...notes }
   if (offset !== body.length || !isComplete(segment)) {
     throw damaged(key, 'its entries do not match its name')
   }
-  return segment
+  return { segment, table }
 }
 
 function isComplete({ after, last, entries }: Segment): boolean {

@@ -23,7 +23,7 @@ import {
   segmentKey,
 } from './names.js'
 import type { Position } from './position.js'
-import { decodeSegment, type Segment } from './segment.js'
+import { decodeParts, type Segment } from './segment.js'
 
 /** Segments of one run without a hole. Their names are listed again when they are needed. */
 export interface Stretch {
@@ -116,8 +116,11 @@ export class ArchiveReader {
     }
   }
 
-  /** Returns the error if the segment is damaged or missing, and throws any other. */
-  async segment(id: SegmentId): Promise<Segment | MetastoreError> {
+  /**
+   * Returns the segments that a file was merged from, or else its only one. Returns the error if it
+   * is damaged or missing, and throws any other.
+   */
+  async parts(id: SegmentId): Promise<Segment[] | MetastoreError> {
     return this.decode(id, this.fetch(id))
   }
 
@@ -126,10 +129,10 @@ export class ArchiveReader {
     return this.#target.get(key, { signal: this.#signal }).catch(asMissing(key))
   }
 
-  /** Like {@link segment}, for one that is already being fetched. */
-  async decode(id: SegmentId, bytes: Promise<Buffer>): Promise<Segment | MetastoreError> {
+  /** Like {@link parts}, for a file that is already being fetched. */
+  async decode(id: SegmentId, bytes: Promise<Buffer>): Promise<Segment[] | MetastoreError> {
     try {
-      return decodeSegment(segmentKey(id), await bytes)
+      return decodeParts(segmentKey(id), await bytes)
     } catch (error) {
       if (hasCode(error, 'data-corrupt')) return error
       throw error
@@ -138,12 +141,17 @@ export class ArchiveReader {
 
   /** Returns an intact segment of the run that holds the entry `index`, if there is one. */
   async segmentAt(run: RunId, index: number): Promise<Segment | undefined> {
-    for (const id of (await this.listRun(run)).segments) {
-      if (id.firstIndex > index || id.last.index < index) continue
-      const segment = await this.segment(id)
-      if ('entries' in segment) return segment
+    const failed = new Set<string>()
+    for (;;) {
+      // A segment that has gone missing may have been merged since the last listing.
+      const id = (await this.listRun(run)).segments.find(
+        (each) => holds(each, index) && !failed.has(segmentKey(each)),
+      )
+      if (id === undefined) return undefined
+      const parts = await this.parts(id)
+      if (Array.isArray(parts)) return parts.find(({ last }) => last.index >= index)
+      failed.add(segmentKey(id))
     }
-    return undefined
   }
 
   async #manifest<Manifest>(
@@ -167,7 +175,24 @@ function compareNames(a: BaseId, b: BaseId): number {
   return a.snapshot < b.snapshot ? -1 : Number(a.snapshot > b.snapshot)
 }
 
-function stretchesOf(segments: readonly SegmentId[], startMs: number): Stretch[] {
+export function holds({ firstIndex, last }: SegmentId, index: number): boolean {
+  return firstIndex <= index && index <= last.index
+}
+
+/** Chooses the fewest of a run's segments that hold all of its entries after `afterIndex`. */
+export function fewestSegments(segments: readonly SegmentId[], afterIndex: number): SegmentId[] {
+  const chosen: SegmentId[] = []
+  for (const id of segments) {
+    const open = chosen.at(-1)
+    if (id.last.index <= (open?.last.index ?? afterIndex)) continue
+    const nextIndex = (chosen.at(-2)?.last.index ?? afterIndex) + 1
+    if (open !== undefined && id.firstIndex <= Math.max(open.firstIndex, nextIndex)) chosen.pop()
+    chosen.push(id)
+  }
+  return chosen
+}
+
+export function stretchesOf(segments: readonly SegmentId[], startMs: number): Stretch[] {
   const stretches: Stretch[] = []
   for (const { run, firstIndex, last } of segments) {
     const open = stretches.at(-1)

@@ -28,11 +28,13 @@ export interface FileSystem {
   space(directory: string): Promise<DiskSpace>
 }
 
-/** Both are infinite if the disk has no known limit. */
+/** The sizes are infinite if the disk has no known limit. */
 export interface DiskSpace {
   readonly totalBytes: number
   /** Excludes blocks that only the superuser can use. */
   readonly freeBytes: number
+  /** Undefined if the number of files has no known limit. */
+  readonly inodes?: { readonly total: number; readonly free: number } | undefined
 }
 
 export const unlimitedSpace: DiskSpace = {
@@ -131,7 +133,12 @@ export function createFileSystem(system: PlatformFiles): FileSystem {
       // ramfs and some FUSE file systems report no blocks at all.
       if (stats.blocks === 0) return unlimitedSpace
       const blockBytes = await blockSizes.of(directory, stats)
-      return { totalBytes: stats.blocks * blockBytes, freeBytes: stats.bavail * blockBytes }
+      return {
+        totalBytes: stats.blocks * blockBytes,
+        freeBytes: stats.bavail * blockBytes,
+        // Btrfs allocates inodes on demand, and reports none.
+        inodes: stats.files > 0 ? { total: stats.files, free: stats.ffree } : undefined,
+      }
     },
   }
 }

@@ -1,6 +1,12 @@
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
+import { replacesSegments } from '../../archive/format/index.js'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
-import { type FileHandle, type FileSystem, measureSpace } from '../../base/disk/file-system.js'
+import {
+  type DiskSpace,
+  type FileHandle,
+  type FileSystem,
+  measureSpace,
+} from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 
 /**
@@ -12,7 +18,17 @@ const maxCalls = 2
 const mebibyte = 1024 * 1024
 /** More than the free space at which a member starts to reject writes. */
 const maxFloorBytes = 640 * mebibyte
+/** Enough for the tables of a large store, the WAL and the files of topics. */
+const maxFloorInodes = 16_384
 const floorShare = 0.3
+
+/** Describes the reserve of `disk` that a write would take from, given the room in `space`. */
+function reserveTaken(disk: DiskSpace, space: DiskSpace, bytes: number): string | undefined {
+  const floorBytes = Math.min(maxFloorBytes, disk.totalBytes * floorShare)
+  if (space.freeBytes - bytes < floorBytes) return `${Math.ceil(floorBytes / mebibyte)} MiB`
+  const floorInodes = Math.min(maxFloorInodes, Math.ceil((disk.inodes?.total ?? 0) * floorShare))
+  return (space.inodes?.free ?? floorInodes) < floorInodes ? `${floorInodes} inodes` : undefined
+}
 
 /**
  * Returns the file system for a member's backup directory, which can neither take all of its threads
@@ -22,18 +38,24 @@ export function backupFiles(files: FileSystem, ownDirectories: readonly string[]
   const calls = new FairBudget(maxCalls)
   const inTurn = <T>(call: () => Promise<T>) => calls.run(1, {}, call)
 
-  async function requireSpace(directory: string, bytes: number): Promise<void> {
-    const { totalBytes, freeBytes } = await inTurn(() => measureSpace(files, directory))
-    const floorBytes = Math.min(maxFloorBytes, totalBytes * floorShare)
-    if (freeBytes - bytes >= floorBytes) return
+  async function requireSpace(path: string, bytes: number): Promise<void> {
+    if (ownDirectories.length === 0) return
+    const directory = dirname(path)
+    const disk = await inTurn(() => measureSpace(files, directory))
+    if (reserveTaken(disk, disk, bytes) === undefined) return
     for (const ownDirectory of ownDirectories) {
       const own = await measureSpace(files, ownDirectory)
       // Volumes of one pool differ in size, but share their free space.
-      const isAlike = own.totalBytes === totalBytes || own.freeBytes === freeBytes
-      if (!isAlike || own.freeBytes - bytes >= floorBytes) continue
+      const isAlike = own.totalBytes === disk.totalBytes || own.freeBytes === disk.freeBytes
+      const reserve = isAlike ? reserveTaken(disk, own, bytes) : undefined
+      if (reserve === undefined) continue
+      // Merging segments is how a full archive makes room.
+      const siblings = await inTurn(() => files.list(directory))
+      if (replacesSegments(basename(directory), basename(path), siblings)) return
       throw new MetastoreError(
         'backup-failed',
-        `the backup directory is on the member's own disk, whose last ${Math.ceil(floorBytes / mebibyte)} MiB are kept for data; free some space, or move the backups to another disk`,
+        `the backup directory is on the member's own disk, whose last ${reserve} are kept for data; free some space, or move the backups to another disk`,
+        { cause: new MetastoreError('no-space') },
       )
     }
   }
@@ -42,8 +64,8 @@ export function backupFiles(files: FileSystem, ownDirectories: readonly string[]
     let uncheckedBytes = Number.POSITIVE_INFINITY
     const write = (method: 'write' | 'writeSynced') => async (bytes: Uint8Array, at: number) => {
       uncheckedBytes += bytes.length
-      if (ownDirectories.length > 0 && uncheckedBytes >= mebibyte / 4) {
-        await requireSpace(dirname(path), bytes.length)
+      if (uncheckedBytes >= mebibyte / 4) {
+        await requireSpace(path, bytes.length)
         uncheckedBytes = 0
       }
       await inTurn(() => file[method](bytes, at))
@@ -62,7 +84,10 @@ export function backupFiles(files: FileSystem, ownDirectories: readonly string[]
   return {
     list: (directory) => inTurn(() => files.list(directory)),
     exists: (path) => inTurn(() => files.exists(path)),
-    makeDirectory: (directory) => inTurn(() => files.makeDirectory(directory)),
+    async makeDirectory(directory) {
+      await requireSpace(directory, 0)
+      await inTurn(() => files.makeDirectory(directory))
+    },
     open: async (path, mode) => guarded(await inTurn(() => files.open(path, mode)), path),
     rename: (from, to) => inTurn(() => files.rename(from, to)),
     remove: (path) => inTurn(() => files.remove(path)),

@@ -77,6 +77,7 @@ export class Backups {
       memberStatuses: async (signal) => (await this.#clusterStatus(signal)).members,
       compress: tuning?.archive?.compress ?? compressInThreadPool,
       runSegments: tuning?.archive?.runSegments ?? maxRunSegments,
+      merge: tuning?.archive?.merge,
       clock,
       dateMs: clock.dateMs,
       random,

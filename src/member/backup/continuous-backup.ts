@@ -1,4 +1,9 @@
-import { applyRetention, type BaseManifest, type Origin } from '../../archive/format/index.js'
+import {
+  applyRetention,
+  type BaseManifest,
+  type MergeTuning,
+  type Origin,
+} from '../../archive/format/index.js'
 import { ArchiveWriter, type ArchiveWriterOptions } from '../../archive/writer/index.js'
 import { BackgroundTask } from '../../base/background-task.js'
 import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
@@ -8,6 +13,7 @@ import { pause, withDeadline } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { ArchiveStatus, MemberStatus } from '../../wire/index.js'
 import type { ContinuousBackupConfiguration } from '../configuration/index.js'
+import { MergeTask } from './merge-task.js'
 import type { BaseArchive } from './scheduled-backups.js'
 import { currentWriter, gapDelayMs, isPreferred } from './writer-choice.js'
 
@@ -20,6 +26,7 @@ export interface ContinuousBackupOptions
   readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes' | 'getRaftStatus'>
   readonly memberStatuses: (signal: CancelSignal) => Promise<readonly MemberStatus[]>
   readonly dateMs: () => number
+  readonly merge?: MergeTuning | undefined
 }
 
 /** The memory for entries that may not be archived yet. */
@@ -45,6 +52,7 @@ export class ContinuousBackup implements BaseArchive {
   readonly clusterId: string
   readonly #options: ContinuousBackupOptions
   readonly #writer: ArchiveWriter
+  readonly #merges: MergeTask
   readonly #closing = new AbortController()
   #elections: BackgroundTask | undefined
   #baseRequest = new AbortController()
@@ -65,13 +73,18 @@ export class ContinuousBackup implements BaseArchive {
       ...this.#options,
       ...options.configuration,
       takeBase: () => this.#takeBase(),
-      onTakeover: (predecessor) => this.#retainIfDue(predecessor),
+      onTakeover: (predecessor) => {
+        this.#merges.onTakeover(predecessor)
+        this.#retainIfDue(predecessor)
+      },
       onFailure: (error) => this.onFailure(error),
     })
+    this.#merges = new MergeTask({ ...this.#options, signal: this.#closing.signal }, this.#writer)
   }
 
   /** Call once, when bases can be taken. */
   start(): void {
+    void this.#merges.run()
     this.#elections = new BackgroundTask(async (closing) => {
       while (!closing.aborted) {
         await this.#elect(closing, true)
@@ -98,6 +111,7 @@ export class ContinuousBackup implements BaseArchive {
 
   /** Deleting expired files may make room. A target that hangs must not get further calls. */
   onFailure(error: unknown): void {
+    this.#merges.onFailure(error)
     const { origin } = this.#writer
     if (origin !== undefined && !hasCode(error, 'backup-unreachable')) this.#retainIfDue(origin)
   }

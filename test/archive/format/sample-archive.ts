@@ -101,7 +101,9 @@ export class SampleArchive implements Target {
         after: this.position(start),
         last: this.position(end),
         entries,
-        hashes: [],
+        hashes: [
+          { kind: 'keys' as const, index: end, revision: end, compactRevision: 0, hash: at },
+        ],
       }
       files.push(await encodeSegment(segment, compressInline))
     }

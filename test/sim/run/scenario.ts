@@ -1,3 +1,4 @@
+import type { MergeTuning } from '../../../src/archive/format/index.js'
 import type { Random } from '../../../src/base/random.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { type BucketConditions, bucketUrl } from '../world/bucket.js'
@@ -134,6 +135,8 @@ export interface ArchiveScenario {
   readonly everyMs: number
   readonly retentionMs: number
   readonly runSegments: number
+  /** Undefined for the defaults, with which a run is too short to merge segments. */
+  readonly merge?: MergeTuning | undefined
   /** The memory for entries that are not archived yet. Older ones are read from the WAL. */
   readonly appliedLogBytes: number
 }
@@ -274,6 +277,11 @@ export function drawArchive(seed: number): ArchiveScenario {
     retentionMs: either(random, 6000, 3_600_000),
     runSegments: either(random, 4, 1000),
     appliedLogBytes: either(random, 8192, 1024 * 1024),
+    merge: {
+      batchSegments: 2 + random.below(4),
+      graceMs: either(random, 0, 2000),
+      intervalMs: 300 + random.below(1500),
+    },
   }
 }
 

@@ -154,3 +154,23 @@ test('a restore rejects the writes that the quota rejected, and clears its alarm
   expect([rejected, hashes.length].every((count) => count > 5)).toBe(true)
   await expectRestorable(cluster, hashes)
 })
+
+test("a writer merges its own segments and its predecessor's, unless it cannot delete", async () => {
+  const flags = [...archiveFlags, '--backup-every=1h']
+  const tuning = { archive: { merge: { batchSegments: 3, graceMs: 2000, intervalMs: 1000 } } }
+  const cluster = await SimulatedCluster.start({ names: ['a'], flags, tuning })
+  const segments = () => [...cluster.bucket.objects.keys()].filter((name) => name.endsWith('.seg'))
+  cluster.bucket.rejects = (change) => change === 'delete'
+  const early = await write(cluster, 'early', 12)
+  expect(segments().length).toBeGreaterThanOrEqual(12)
+  expect(cluster.logs('a').some(({ message }) => message.includes('failed to merge'))).toBe(true)
+  expect(cluster.machine('a').port?.services.work.archive?.()).toMatchObject({ failures: 0 })
+
+  cluster.kill('a')
+  cluster.bucket.rejects = () => false
+  await cluster.start('a')
+  const late = await write(cluster, 'late', 9)
+  await cluster.advance(3000)
+  expect(segments().length).toBeLessThan(9)
+  await expectRestorable(cluster, [...early, ...late])
+})
