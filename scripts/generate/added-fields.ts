@@ -22,7 +22,7 @@ const addedFields: Record<string, readonly string[]> = {
   MemberStatus: ['archive', 'problems'],
   Partition: ['impaired', 'isOffline', 'isUnderReplicated'],
   PeerAcknowledgement: ['protocolVersion'],
-  PeerCluster: ['seedOffer'],
+  PeerCluster: ['restoredRevision', 'seedOffer'],
   PeerClusterRequest: ['membershipId', 'wantsSeedOffer'],
   PeerMessage: ['processHeartbeat'],
   ProcessRequest: ['clientActivity', 'wallClock'],

@@ -24,6 +24,7 @@ import type {
   MemberConfiguration,
   SocketUrl,
 } from './configuration/index.js'
+import type { SeedSource } from './seed/source.js'
 
 /** Everything outside a member that it uses. The simulator supplies its own. */
 export interface MemberEnvironment {
@@ -42,11 +43,12 @@ export interface MemberEnvironment {
   readonly memoryBytes?: (() => number) | undefined
   readonly tuning?: MemberTuning | undefined
   /**
-   * Imports the data directory if `etcdutl snapshot restore` made it. Runs before it is inspected.
+   * Imports the data directory if `etcdutl snapshot restore` made it, or with `--migrate-from-etcd`.
+   * Runs before it is inspected. Returns whether its member came from etcd, now or earlier.
    * @throws MetastoreError `data-directory-unusable` for any other etcd data, `data-lost`,
    * `data-corrupt`
    */
-  readonly importEtcdData?: ((options: EtcdImportOptions) => Promise<void>) | undefined
+  readonly importEtcdData?: ((options: EtcdImportOptions) => Promise<boolean>) | undefined
   /** Creates the data directory from the latest state in a continuous backup. */
   readonly restoreArchive?: ((options: ArchiveSeedOptions) => Promise<ArchiveSeed>) | undefined
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
@@ -79,6 +81,8 @@ export interface EtcdImportOptions {
   readonly configuration: MemberConfiguration
   /** Whether a member without data would get it from a running cluster. */
   readonly isJoining: boolean
+  /** Agrees with the other members on which of them loads the source. */
+  readonly seed: (source: SeedSource) => Promise<void>
   readonly logger: Logger
   readonly signal: AbortSignal | undefined
 }

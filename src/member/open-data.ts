@@ -14,11 +14,12 @@ import type { MemberTls } from './environment.js'
 import { migrateData } from './migrations/index.js'
 import { openSpace } from './open-space.js'
 import { type MemberStoreOptions, openMemberStore } from './open-store.js'
-import { PeerHost, peerConnectionOptions } from './peer-host.js'
+import { PeerHost, type PeerHostOptions, peerConnectionOptions } from './peer-host.js'
 import { PeerRejections } from './peer-rejections.js'
 import { ProcessStatuses } from './process-statuses.js'
 import { afterArchiveSeeding, archiveSource, mayRestore } from './seed/archive-source.js'
 import { seed } from './seed/seed.js'
+import type { SeedSource } from './seed/source.js'
 import { removedError } from './self-replacement.js'
 import type { IdentifiedStartup, Startup } from './startup.js'
 
@@ -35,6 +36,7 @@ export async function openData(
 ): Promise<OpenedData> {
   await given.environment.network.checkAddresses(given.configuration)
   if (!discardsData) await seedIfEmpty(given, backupTarget)
+  const isFromEtcd = await importEtcdData(given, discardsData)
   const { configuration, found } = await inspect(given, discardsData)
   const startup = { ...given, configuration }
   const { environment, cleanup, fatalErrors } = startup
@@ -65,7 +67,7 @@ export async function openData(
     tls,
     work,
     identities: oldFolder && (await readIdentities(oldFolder)),
-    seeding: configuration.restoreIfEmpty ? afterArchiveSeeding(identity) : undefined,
+    seeding: seedingOf(identified, isFromEtcd),
     onRemoved: rejections.onRemoved,
     onReplaced: rejections.onReplaced,
     onOutvoted: rejections.onOutvoted,
@@ -119,8 +121,30 @@ export async function openData(
 async function seedIfEmpty(given: Startup, backupTarget: Target | undefined): Promise<void> {
   if (backupTarget === undefined || !(await mayRestore(given))) return
   const startup = { ...given, configuration: await withInitialMembers(given) }
-  const source = archiveSource(startup, backupTarget)
+  await seedFrom(startup, archiveSource(startup, backupTarget))
+}
+
+async function importEtcdData(startup: Startup, discardsData: boolean): Promise<boolean> {
+  const { configuration, environment } = startup
+  const { logger, signal } = environment
+  signal?.throwIfAborted()
+  const isJoining = discardsData || configuration.initialClusterState === 'existing'
+  const seed = (source: SeedSource) => seedFrom(startup, source)
+  const options = { configuration, isJoining, seed, logger, signal }
+  return (await environment.importEtcdData?.(options)) ?? false
+}
+
+async function seedFrom(startup: Startup, source: SeedSource): Promise<void> {
   await seed({ ...startup, tls: await openTls(startup), work: new WorkCounts() }, source)
+}
+
+function seedingOf(
+  { configuration, identity }: IdentifiedStartup,
+  isFromEtcd: boolean,
+): PeerHostOptions['seeding'] {
+  // Any member may have loaded etcd's data, so no empty one can stand in for it.
+  if (isFromEtcd) return { seederId: 0n }
+  return configuration.restoreIfEmpty ? afterArchiveSeeding(identity) : undefined
 }
 
 /** Finds the member's data or, if there is none, completes and checks the initial members. */
@@ -129,10 +153,7 @@ async function inspect(
   discardsData: boolean,
 ): Promise<{ configuration: MemberConfiguration; found: Bootstrap }> {
   const { configuration, environment } = startup
-  const { disk, logger, signal, tuning } = environment
-  signal?.throwIfAborted()
-  const isJoining = discardsData || configuration.initialClusterState === 'existing'
-  await environment.importEtcdData?.({ configuration, isJoining, logger, signal })
+  const { disk, tuning } = environment
   const version = tuning?.release?.version
   const found = await Bootstrap.inspect(configuration, disk, version)
   if (found.hasData && !discardsData) return { configuration, found }

@@ -278,9 +278,12 @@ function networkOptions(
     accepts: (from, directoryId, groupId) =>
       admission.accepts(from, directoryId) || groupId === processGroupId,
     describeCluster: async (request) => {
-      const seedOffer = request.wantsSeedOffer && admission.isEmpty && options.seeding?.offer
-      if (!seedOffer) return members.describe(request)
-      return PeerCluster.create({ clusterId: identity.clusterId, seedOffer })
+      if (!request.wantsSeedOffer) return members.describe(request)
+      const seedOffer = admission.isEmpty && options.seeding?.offer
+      if (seedOffer) return PeerCluster.create({ clusterId: identity.clusterId, seedOffer })
+      const { restoredRevision } = admission.directory.standing
+      const cluster = await members.describe(request)
+      return cluster && { ...cluster, restoredRevision }
     },
     limits: {
       connectTimeoutMs,

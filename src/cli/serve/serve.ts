@@ -78,6 +78,10 @@ export async function serve(
       const chosen = { ...configuration, dataDirectory, ioThreads }
       outcome = await serveUntil(stopRequest, chosen, logger, { env: process.env, stderr })
       return outcome
+    } catch (error) {
+      if (!hasCode(error, 'data-directory-unusable')) throw error
+      printProblem(stderr, describeFailure(error))
+      return outcome
     } finally {
       await log.flush(outcome === 'ok' ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
     }

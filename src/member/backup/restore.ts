@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { type FileSystem, systemFileSystem } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
@@ -27,6 +28,7 @@ import {
   directoryError,
   type MemberIdentity,
 } from '../data-directory/data-directory.js'
+import { readEtcdLog } from '../data-directory/etcd-log.js'
 import { type CreateDirectories, RestoreTarget } from '../data-directory/restore-target.js'
 import { systemDisk } from '../system/disk.js'
 import { raisedRevision } from './restore-revision.js'
@@ -74,7 +76,7 @@ export interface RestoreOptions {
   readonly identity?: MemberIdentity
   /** Whether only this member is restored, and the others receive the data through Raft. */
   readonly isSeed?: boolean | undefined
-  /** The Raft term to continue from. Default: 1. */
+  /** The Raft term to continue from. Default: that of a file which etcd wrote, or 1. */
   readonly term?: number | undefined
   /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
   readonly raisedBy: number
@@ -116,9 +118,23 @@ export function restoreDataDirectory(
       },
     )
     const source = { contents: snapshot, topics, records, verify, rethrow: nameFile(path) }
-    return target.build((create) => restore(source, identity, create, options))
+    const term = options.term ?? (await etcdTerm(snapshot, path))
+    return target.build((create) => restore(source, identity, create, { ...options, term }))
   }
   return withSnapshot(path, work, files)
+}
+
+/**
+ * The same flags give the same cluster ID as in etcd, under which clients such as Patroni reject a
+ * lower term. A database in its data directory has the WAL beside it, which also covers etcd 3.4.
+ */
+async function etcdTerm(snapshot: EtcdSnapshot, path: string): Promise<number | undefined> {
+  if (snapshot.savedBy !== 'etcd') return undefined
+  const range = { entriesAfter: Infinity, changesAfter: Infinity }
+  const log = snapshot.hasChecksum
+    ? undefined
+    : await readEtcdLog(systemFileSystem, join(path, '../../wal'), range).catch(() => undefined)
+  return Math.max(restoredPosition.term, snapshot.appliedTerm, log?.term ?? 0)
 }
 
 /** Checks that the member's directories are new, and derives its identity. */

@@ -84,6 +84,7 @@ export interface Configuration extends ListenerConfiguration {
   /** Whether the operator has confirmed that the member has never run. */
   readonly confirmFirstStart: boolean
   readonly restoreIfEmpty: boolean
+  readonly migrateFromEtcd: boolean
   /** Policy for rejecting membership changes and promoting learners. */
   readonly memberLimits: MemberLimits
   /** How long to wait for a leader before serving clients anyway. */
@@ -345,6 +346,7 @@ type ClusterSettings = Pick<
   | 'forceNewCluster'
   | 'confirmFirstStart'
   | 'restoreIfEmpty'
+  | 'migrateFromEtcd'
   | 'initialClusterToken'
   | 'identityGiven'
   | 'initialElectionTickAdvance'
@@ -377,6 +379,7 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
     forceNewCluster: values['force-new-cluster'],
     confirmFirstStart: values['confirm-first-start'],
     restoreIfEmpty: values['restore-if-empty'],
+    migrateFromEtcd: values['migrate-from-etcd'],
     initialClusterToken: values['initial-cluster-token'],
     identityGiven: discovery === undefined && identitySettings.some((name) => raw.has(name)),
     initialElectionTickAdvance: values['initial-election-tick-advance'],

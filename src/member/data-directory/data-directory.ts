@@ -14,6 +14,7 @@ import { DataCopies, isSetAsideMarker } from './data-copies.js'
 import { belongsToEtcd, importRecordName, isCreatedByImport } from './etcd-files.js'
 import { hexId, newerRecordProblem, parseJson } from './json-record.js'
 import { isLossMarker } from './loss-marker.js'
+import type { ClusterMember, MemberIdentity } from './member-identity.js'
 import { MinVersion } from './min-version.js'
 import { buildingFolder } from './restored-files.js'
 import { rejectNewerData } from './version-check.js'
@@ -413,25 +414,7 @@ function unusable(spec: Place, problem: string, cause?: unknown): MetastoreError
 /** The format that this version writes. Older formats are accepted and newer ones rejected. */
 const formatVersion = currentFormat('memberRecord')
 
-export interface ClusterMember {
-  readonly id: bigint
-  readonly name: string
-  readonly peerUrls: readonly string[]
-}
-
-/** A member's identity, fixed for the lifetime of its data. */
-export interface MemberIdentity {
-  readonly engine: 'memory' | 'level'
-  readonly clusterId: bigint
-  readonly memberId: bigint
-  /** The name at the time the directory was created. Informational only. */
-  readonly name: string
-  /**
-   * The cluster's initial members, which are the voters at the start of the log. Includes this
-   * member unless it joined later.
-   */
-  readonly initialMembers: readonly ClusterMember[]
-}
+export type { ClusterMember, MemberIdentity }
 
 export interface ConfiguredIdentity {
   readonly identity: MemberIdentity

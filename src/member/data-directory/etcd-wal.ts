@@ -1,11 +1,21 @@
+import { join } from 'node:path'
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 import * as v from 'valibot'
+import { type FileHandle, type FileSystem, readingFile } from '../../base/disk/file-system.js'
 import { crc32c } from '../../base/encoding/crc32c.js'
 import type { ClusterMember, MemberIdentity } from './data-directory.js'
 
-const recordTypes = { metadata: 1n, entry: 2n, state: 3n, checksum: 4n, snapshot: 5n } as const
-const confChangeEntry = 1n
+export const recordTypes = { metadata: 1, entry: 2, state: 3, checksum: 4, snapshot: 5 } as const
+export const confChangeEntry = 1
 const lengthBytes = 8
+const sectorBytes = 512
+const readBytes = 1024 * 1024
+
+/** A walpb.Record. */
+export interface WalRecord {
+  readonly type: number
+  readonly data: Uint8Array
+}
 
 const memberSchema = v.object({ name: v.string(), peerURLs: v.array(v.string()) })
 
@@ -16,15 +26,12 @@ const memberSchema = v.object({ name: v.string(), peerURLs: v.array(v.string()) 
  */
 export function readRestoredIdentity(wal: Buffer): Omit<MemberIdentity, 'engine'> | undefined {
   try {
-    return identityIn(readRecords(wal))
+    const records: WalRecord[] = []
+    const end = new RecordDecoder().decode(wal, (record) => records.push(record))
+    return frameBytesAt(wal, end) === 0 ? identityIn(records) : undefined
   } catch {
     return undefined
   }
-}
-
-interface WalRecord {
-  readonly type: bigint
-  readonly data: Uint8Array
 }
 
 function identityIn(records: readonly WalRecord[]): Omit<MemberIdentity, 'engine'> | undefined {
@@ -34,7 +41,7 @@ function identityIn(records: readonly WalRecord[]): Omit<MemberIdentity, 'engine
   if (records.map(({ type }) => type).join() !== expected.join()) return undefined
   const initialMembers = entries.map(({ data }) => addedMember(data))
   const ids = new Fields(records[1]?.data)
-  const [memberId, clusterId] = [ids.number(1), ids.number(2)]
+  const [memberId, clusterId] = [ids.id(1), ids.id(2)]
   const own = initialMembers.find(({ id }) => id === memberId)
   return own && { clusterId, memberId, name: own.name, initialMembers }
 }
@@ -46,45 +53,134 @@ function addedMember(data: Uint8Array): ClusterMember {
   const change = new Fields(entry.bytes(4))
   const json: unknown = JSON.parse(Buffer.from(change.bytes(4)).toString())
   const { name, peerURLs } = v.parse(memberSchema, json)
-  return { id: change.number(3), name, peerUrls: peerURLs }
+  return { id: change.id(3), name, peerUrls: peerURLs }
 }
 
 /**
- * Each walpb.Record follows its little-endian length and is padded to 8 bytes. Its checksum covers
- * the data of all records so far. The preallocated rest of the file is zero.
+ * Streams the records of consecutive segments. Returns whether the last one ends in a torn write,
+ * which etcd discards too.
+ * @throws Error naming the damaged segment
  */
-function readRecords(wal: Buffer): WalRecord[] {
-  const records: WalRecord[] = []
-  let checksum = 0
-  for (let at = 0; at < wal.length && wal.readBigUInt64LE(at) !== 0n; ) {
-    const length = wal.readUInt32LE(at)
-    at += lengthBytes
-    const record = new Fields(wal.subarray(at, at + length))
-    const data = record.bytes(3)
-    checksum = crc32c(data, checksum)
-    if (BigInt(checksum) !== record.number(2)) throw new Error('checksum mismatch')
-    records.push({ type: record.number(1), data })
-    at += Math.ceil(length / lengthBytes) * lengthBytes
+export async function readSegments(
+  files: Pick<FileSystem, 'open'>,
+  directory: string,
+  names: readonly string[],
+  onRecord: (record: WalRecord) => void,
+): Promise<{ isTorn: boolean }> {
+  const decoder = new RecordDecoder()
+  for (const name of names) {
+    const path = join(directory, name)
+    const bad = await readingFile(files, path, (file) => readSegment(file, decoder, onRecord))
+    if (bad === undefined) continue
+    if (bad.mayBeTorn && name === names.at(-1)) return { isTorn: true }
+    throw new Error(
+      `${path} is damaged at byte ${bad.position}, or the segment before it is missing`,
+    )
   }
-  return records
+  return { isTorn: false }
+}
+
+/** Returns the first invalid record, if any. */
+async function readSegment(
+  file: FileHandle,
+  decoder: RecordDecoder,
+  onRecord: (record: WalRecord) => void,
+): Promise<{ position: number; mayBeTorn: boolean } | undefined> {
+  const size = await file.size()
+  for (let [position, wanted] = [0, 0]; position < size; ) {
+    const bytes = await file.read(Math.max(wanted, readBytes), position)
+    if (bytes.length < wanted) return { position, mayBeTorn: true }
+    const end = decoder.decode(bytes, onRecord)
+    position += end
+    wanted = frameBytesAt(bytes, end)
+    if (wanted === 0 || position === size) break
+    if (position + wanted > size) return { position, mayBeTorn: true }
+    if (end + wanted > bytes.length) continue
+    const body = bytes.subarray(end + lengthBytes, end + wanted)
+    return { position, mayBeTorn: hasUnwrittenSector(body, position + lengthBytes) }
+  }
+  return undefined
+}
+
+function hasUnwrittenSector(bytes: Buffer, position: number): boolean {
+  for (let at = -(position % sectorBytes); at < bytes.length; at += sectorBytes) {
+    if (bytes.subarray(Math.max(at, 0), at + sectorBytes).every((byte) => byte === 0)) return true
+  }
+  return false
+}
+
+/**
+ * Each record follows its little-endian length and is padded to 8 bytes. Returns the size of all
+ * three as far as `bytes` tells, or 0 for the preallocated rest of a segment.
+ */
+function frameBytesAt(bytes: Buffer, at: number): number {
+  if (at + lengthBytes > bytes.length) return lengthBytes
+  const length = bytes.readUIntLE(at, 6)
+  return length && lengthBytes + Math.ceil(length / lengthBytes) * lengthBytes
+}
+
+/** A record's checksum covers the data of all records so far, across segments. */
+class RecordDecoder {
+  #checksum: number | undefined
+
+  /** Returns the offset of the first record that is incomplete or invalid. */
+  decode(bytes: Buffer, onRecord: (record: WalRecord) => void): number {
+    for (let at = 0; ; ) {
+      const end = at + frameBytesAt(bytes, at)
+      if (end === at || end > bytes.length) return at
+      const start = at + lengthBytes
+      const record = this.#verified(bytes.subarray(start, start + bytes.readUIntLE(at, 6)))
+      if (record === undefined) return at
+      onRecord(record)
+      at = end
+    }
+  }
+
+  #verified(bytes: Buffer): WalRecord | undefined {
+    try {
+      const record = new Fields(bytes)
+      const [type, stored, data] = [record.number(1), record.number(2), record.bytes(3)]
+      // A segment starts with the checksum of the earlier ones, which may have been purged.
+      const checksum = crc32c(data, this.#checksum ?? stored)
+      if (checksum !== stored) return undefined
+      this.#checksum = checksum
+      return { type, data }
+    } catch {
+      return undefined
+    }
+  }
 }
 
 /** The fields of a protobuf message that has only varints and byte strings, by number. */
-class Fields {
-  readonly #numbers = new Map<number, bigint>()
+export class Fields {
+  readonly #varints: [field: number, value: bigint][] = []
   readonly #bytes = new Map<number, Uint8Array>()
 
   constructor(message: Uint8Array = new Uint8Array()) {
     const reader = new BinaryReader(message)
     while (reader.pos < reader.len) {
       const [field, type] = reader.tag()
-      if (type === WireType.Varint) this.#numbers.set(field, BigInt(reader.uint64()))
+      if (type === WireType.Varint) this.#varints.push([field, BigInt(reader.uint64())])
       else this.#bytes.set(field, reader.bytes())
     }
   }
 
-  number(field: number): bigint {
-    return this.#numbers.get(field) ?? 0n
+  /** The numbers of the fields that are byte strings or messages. */
+  get nested(): number[] {
+    return [...this.#bytes.keys()]
+  }
+
+  /** A repeated field that is not packed. */
+  ids(field: number): bigint[] {
+    return this.#varints.filter(([each]) => each === field).map(([, value]) => value)
+  }
+
+  id(field: number): bigint {
+    return this.#varints.find(([each]) => each === field)?.[1] ?? 0n
+  }
+
+  number(field: number): number {
+    return Number(this.id(field))
   }
 
   bytes(field: number): Uint8Array {

@@ -191,8 +191,8 @@ export class RestoreTarget {
   }
 }
 
-/** The restore locks a building folder for longer than it keeps it open. */
-const alreadyHeld: DiskLock = {
+/** For a caller that locks a folder for longer than it keeps it open. */
+export const alreadyHeld: DiskLock = {
   isFragile: false,
   extendTo: async () => true,
   close: async () => {},

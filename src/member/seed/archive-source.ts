@@ -13,7 +13,7 @@ import type { PeerHostOptions } from '../peer-host.js'
 import type { Startup } from '../startup.js'
 import { lowestId } from './agreement.js'
 import { candidatesFor } from './choose-timeline.js'
-import type { SeedSource } from './seed.js'
+import type { SeedSource } from './source.js'
 
 const retryMs = 5000
 /** All members can read the archive, so their offers are equal. */

@@ -1,31 +1,18 @@
 import { messageOf } from '../../base/errors/errors.js'
 import { RateLimitedLogger } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
-import { PeerClusterRequest, type SeedOffer } from '../../wire/index.js'
-import type { ClusterMember, MemberIdentity } from '../data-directory/data-directory.js'
+import { PeerClusterRequest } from '../../wire/index.js'
+import type { ClusterMember } from '../data-directory/data-directory.js'
 import { PeerHost } from '../peer-host.js'
 import type { IdentifiedStartup } from '../startup.js'
-import { agreementOf, type Offers, type Responses } from './agreement.js'
+import { agreementOf, type Responses } from './agreement.js'
+import type { SeedSource } from './source.js'
 
 const pollIntervalMs = 100
 /** Members rarely start at the same instant. */
 const quietMs = 3000
-
-export interface SeedSource {
-  /** Completes "before loading …" in the log. */
-  readonly description: string
-  readonly identity: MemberIdentity
-  readonly offer: SeedOffer
-  /** Runs on every member that has seen all offers. Throws if the cluster must not be seeded. */
-  check?(offers: Offers): void
-  /** Runs on one member. Creates its data directory, unless there is nothing to load. */
-  load(offers: Offers): Promise<void>
-  /**
-   * Runs instead on the other members, before they start empty.
-   * @param wereAllEmpty whether this member saw every offer
-   */
-  follow?(wereAllEmpty: boolean): Promise<void>
-}
+/** Time for the others to collect this member's offer, and so to fail for the same reason. */
+const lingerMs = 10 * pollIntervalMs
 
 export type SeedStartup = Pick<IdentifiedStartup, 'configuration' | 'environment' | 'tls' | 'work'>
 
@@ -65,10 +52,14 @@ async function agreeAndLoad(
   for (; ; await pause(clock, pollIntervalMs, signal)) {
     const { responses, errors } = await poll(source, peers)
     signal.throwIfAborted()
-    const agreement = agreementOf(identity.clusterId, responses)
+    const agreement = agreementOf(identity.clusterId, responses, source.revision)
     if (agreement.kind === 'started') return source.follow?.(loaderId !== undefined)
     if (agreement.kind === 'agreed') {
-      source.check?.(agreement.offers)
+      const problem = source.problemWith?.(agreement.offers)
+      if (problem !== undefined) {
+        await pause(clock, lingerMs, signal)
+        throw problem
+      }
       if (agreement.loaderId === identity.memberId) return source.load(agreement.offers)
       if (loaderId !== agreement.loaderId) {
         logger.info(`another member is loading ${description}`, {
@@ -77,9 +68,11 @@ async function agreeAndLoad(
       }
       loaderId = agreement.loaderId
     } else if (clock.nowMs() - startMs >= quietMs) {
-      const missing = agreement.missing.map(
-        (id) => `${nameOf(id)}: ${errors.get(id) ?? 'cluster ID mismatch'}`,
-      )
+      const reasonOf = (id: bigint) =>
+        responses.get(id)?.clusterId === identity.clusterId
+          ? `started without ${description}`
+          : (errors.get(id) ?? 'cluster ID mismatch')
+      const missing = agreement.missing.map((id) => `${nameOf(id)}: ${reasonOf(id)}`)
       const hint = 'start them with the same flags; one of them may still have newer data'
       warnings.warn(`waiting for all members before loading ${description}`, { missing, hint })
     }

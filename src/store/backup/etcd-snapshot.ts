@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import * as v from 'valibot'
 import type { FileHandle } from '../../base/disk/file-system.js'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { excerpt } from '../../base/encoding/quoting.js'
@@ -39,7 +40,7 @@ export interface SnapshotMember {
   readonly isLearner: boolean
 }
 
-/** Describes the source cluster. Ignored on restore, which creates a new cluster. */
+/** Describes the source cluster. A restore creates a new one, with its own log and members. */
 export interface SnapshotOrigin {
   readonly appliedIndex: number
   readonly appliedTerm: number
@@ -179,6 +180,18 @@ function rowOfMember({ id, isLearner, name, peerUrls, clientUrls }: SnapshotMemb
   return row(id.toString(16), `{"id":${id},${rest.slice(1)}`)
 }
 
+const memberSchema = v.object({
+  name: v.optional(v.string(), ''),
+  peerURLs: v.array(v.string()),
+  clientURLs: v.nullish(v.array(v.string()), []),
+  isLearner: v.optional(v.boolean(), false),
+})
+
+function memberOfRow({ key, value }: BoltRow): SnapshotMember {
+  const { peerURLs, clientURLs, ...rest } = v.parse(memberSchema, JSON.parse(value.toString()))
+  return { id: BigInt(`0x${key}`), peerUrls: peerURLs, clientUrls: clientURLs, ...rest }
+}
+
 /** A row of the `meta` bucket that only metastore writes and reads. */
 const prefixOwnerName = 'metastorePrefixOwner'
 /** Identifies metastore's earlier backups: etcd writes `auto_leave` too, and omits an empty list. */
@@ -243,6 +256,10 @@ export class EtcdSnapshot implements StateContents {
   /** Undefined before etcd 3.6, and in metastore's own snapshots. */
   readonly storageVersion: string | undefined
   readonly savedBy: 'metastore' | 'etcd'
+  /** etcd's consistent index. */
+  readonly appliedIndex: number
+  /** 0 before etcd 3.5. */
+  readonly appliedTerm: number
   readonly #file: FileHandle
   readonly #bolt: BoltReader
 
@@ -277,6 +294,8 @@ export class EtcdSnapshot implements StateContents {
     this.prefixOwner = prefixOwnerIn(small.meta)
     this.storageVersion = valueNamed(small.meta, 'storageVersion')?.toString()
     this.savedBy = isOwnSnapshot(small.meta) ? 'metastore' : 'etcd'
+    this.appliedIndex = Number(valueNamed(small.meta, 'consistent_index')?.readBigUInt64BE() ?? 0)
+    this.appliedTerm = Number(valueNamed(small.meta, 'term')?.readBigUInt64BE() ?? 0)
   }
 
   /** The caller closes `file`. @throws MetastoreError `data-corrupt` */
@@ -288,11 +307,7 @@ export class EtcdSnapshot implements StateContents {
       throw new MetastoreError('data-corrupt', 'not an etcd database (no "key" bucket)')
     }
     const small: Record<string, BoltRow[]> = {}
-    for (const name of smallBuckets) {
-      const rows: BoltRow[] = []
-      for await (const some of bolt.rows(name)) rows.push(...some)
-      small[name] = rows
-    }
+    for (const name of smallBuckets) small[name] = await allRows(bolt, name)
     const lastChange = await bolt.lastRow('key')
     return readable(
       'metadata buckets',
@@ -339,6 +354,13 @@ export class EtcdSnapshot implements StateContents {
     return this.#file.read(checksumBytes, (await this.#file.size()) - checksumBytes)
   }
 
+  /** The members and the cluster version that etcd has stored. @throws MetastoreError `data-corrupt` */
+  async cluster(): Promise<{ members: SnapshotMember[]; version: string | undefined }> {
+    const rows = await allRows(this.#bolt, 'members')
+    const version = valueNamed(await allRows(this.#bolt, 'cluster'), 'clusterVersion')?.toString()
+    return { members: readable('members', () => rows.map(memberOfRow)), version }
+  }
+
   leases(): AsyncGenerator<Lease[], void> {
     return each(this.#bolt.rows('lease'), ({ value }) => {
       const { id, ttl, remainingTtl } = readable('lease', () => StoredLease.decode(value))
@@ -367,6 +389,12 @@ export class EtcdSnapshot implements StateContents {
 
 const smallBuckets = ['alarm', 'auth', 'authRoles', 'authUsers', 'meta'] as const
 type SmallBuckets = Record<(typeof smallBuckets)[number], BoltRow[]>
+
+async function allRows(bolt: BoltReader, name: string): Promise<BoltRow[]> {
+  const rows: BoltRow[] = []
+  for await (const some of bolt.rows(name)) rows.push(...some)
+  return rows
+}
 
 function valueNamed(rows: readonly BoltRow[], name: string): Buffer | undefined {
   return rows.find(({ key }) => key.toString() === name)?.value

@@ -146,6 +146,7 @@ export interface PeerCluster {
   members: readonly PeerClusterMember[]
   joiningId: bigint
   seedOffer?: SeedOffer | undefined
+  restoredRevision?: number | undefined
 }
 
 export const PeerCluster: MessageCodec<PeerCluster> = {
@@ -156,6 +157,7 @@ export const PeerCluster: MessageCodec<PeerCluster> = {
     members: init.members ?? [],
     joiningId: init.joiningId ?? 0n,
     seedOffer: init.seedOffer,
+    restoredRevision: init.restoredRevision,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -173,6 +175,7 @@ function readPeerCluster(reader: Reader): PeerCluster {
   const members: PeerClusterMember[] = []
   let joiningId = 0n
   let seedOffer: SeedOffer | undefined
+  let restoredRevision: number | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -201,6 +204,9 @@ function readPeerCluster(reader: Reader): PeerCluster {
         reader.leave(outer)
         break
       }
+      case 48:
+        restoredRevision = reader.uint64()
+        break
       default:
         reader.skip(tag)
     }
@@ -211,10 +217,12 @@ function readPeerCluster(reader: Reader): PeerCluster {
     members,
     joiningId,
     seedOffer,
+    restoredRevision,
   }
 }
 
 function writePeerCluster(message: PeerCluster, writer: Writer): void {
+  if (message.restoredRevision !== undefined) writer.uint64(48, message.restoredRevision)
   if (message.seedOffer !== undefined) {
     const mark = writer.mark()
     writeSeedOffer(message.seedOffer, writer)
@@ -238,6 +246,7 @@ export interface SeedOffer {
   appliedIndex: number
   neededIndex: number
   term: number
+  membershipId: bigint
 }
 
 export const SeedOffer: MessageCodec<SeedOffer> = {
@@ -246,6 +255,7 @@ export const SeedOffer: MessageCodec<SeedOffer> = {
     appliedIndex: init.appliedIndex ?? 0,
     neededIndex: init.neededIndex ?? 0,
     term: init.term ?? 0,
+    membershipId: init.membershipId ?? 0n,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -261,6 +271,7 @@ function readSeedOffer(reader: Reader): SeedOffer {
   let appliedIndex = 0
   let neededIndex = 0
   let term = 0
+  let membershipId = 0n
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -273,6 +284,9 @@ function readSeedOffer(reader: Reader): SeedOffer {
       case 24:
         term = reader.uint64()
         break
+      case 32:
+        membershipId = reader.unsignedId()
+        break
       default:
         reader.skip(tag)
     }
@@ -281,10 +295,12 @@ function readSeedOffer(reader: Reader): SeedOffer {
     appliedIndex,
     neededIndex,
     term,
+    membershipId,
   }
 }
 
 function writeSeedOffer(message: SeedOffer, writer: Writer): void {
+  if (message.membershipId !== 0n) writer.id(32, message.membershipId)
   if (message.term !== 0) writer.uint64(24, message.term)
   if (message.neededIndex !== 0) writer.uint64(16, message.neededIndex)
   if (message.appliedIndex !== 0) writer.uint64(8, message.appliedIndex)

@@ -10,7 +10,6 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { messageOf } from '../../../src/base/errors/errors.js'
 import { clusterIdOf, initialMemberId } from '../../../src/base/ids.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
@@ -155,20 +154,54 @@ test('rejects a directory that etcd has run on since the import', async () => {
   await expect(start(data)).rejects.toThrow('etcd data that was not imported')
 })
 
-test('names a working command for a directory that etcd has run on', async () => {
-  const directory = at("etcd's data")
-  restore(directory)
-  await (await startEtcd({ dataDirectory: directory })).process.stop()
-  const message = await start(directory).then(() => '', messageOf)
-  expect(readdirSync(directory)).toEqual(['member'])
-  const words = /: metastore (snapshot restore .*)$/.exec(message)?.[1]
-  execFileSync('sh', ['-c', `"$0" "$1" ${words}`, process.execPath, entryPoint])
-  expect(await exchange('first', `${directory}.metastore`)).toBe('saved')
+test('names the flag for a directory that etcd has run on', async () => {
+  // The restore leaves the snapshot's member in the database.
+  restore(data)
+  await (await startEtcd({ dataDirectory: data })).process.stop()
+  await expect(start(data)).rejects.toThrow(/ and --migrate-from-etcd$/)
+  expect(readdirSync(data)).toEqual(['member'])
+  expect(await exchange('first', data, '--migrate-from-etcd')).toBe('saved')
+  expect(await exchange('second', data, '--migrate-from-etcd')).toBe('first')
+  rmSync(join(data, 'member.json'))
+  await expect(start(data, '--migrate-from-etcd')).rejects.toMatchObject({ code: 'data-lost' })
+})
+
+test('migrates a fresh restore with --wal-dir', async () => {
+  const flags = ['--wal-dir', at('wal')]
+  restore(data, ...flags)
+  await expect(start(data, '--migrate-from-etcd')).rejects.toThrow('correct --wal-dir')
+  expect(await exchange('first', data, ...flags, '--migrate-from-etcd')).toBe('saved')
+  expect(await exchange('second', data, ...flags)).toBe('first')
+})
+
+test('does not migrate a running etcd, or a directory without its data', async () => {
+  await expect(start(data, '--migrate-from-etcd')).rejects.toThrow('contains no etcd data')
+  await using _etcd = await startEtcd({ dataDirectory: data })
+  await expect(start(data, '--migrate-from-etcd')).rejects.toThrow('is in use by etcd')
+  expect(readdirSync(data)).toEqual(['member'])
+})
+
+test("a restore of etcd's database continues above its term", async () => {
+  const etcd = await startEtcd({ dataDirectory: data })
+  const status = execFileSync('etcdctl', [
+    '--endpoints',
+    etcd.endpoint,
+    'endpoint',
+    'status',
+    '-w',
+    'json',
+  ])
+  await etcd.process.stop()
+  const words = ['snapshot', 'restore', join(data, 'member/snap/db'), '--data-dir', at('restored')]
+  execFileSync(process.execPath, [entryPoint, ...words])
+  await using served = await start(at('restored'))
+  const { raftTerm } = JSON.parse(String(status))[0].Status
+  expect(served.member.store.header().raftTerm).toBeGreaterThan(raftTerm)
 })
 
 /** The directory of a member without `--data-dir` that starts in the test's folder. */
-async function defaultDirectory(warnings: string[] = []): Promise<string> {
-  const invocation = invoke({ words: [] })
+async function defaultDirectory(warnings: string[] = [], ...words: string[]): Promise<string> {
+  const invocation = invoke({ words })
   if (invocation.kind !== 'serve') throw new Error('nothing to serve')
   return chooseDefaultDirectory(
     { ...invocation.configuration, dataDirectory: at('default.metastore') },
@@ -198,13 +231,13 @@ test('uses a restored or imported NAME.etcd, unless NAME.metastore exists', asyn
   expect(warnings).toEqual([expect.stringContaining('pass it as --data-dir')])
 })
 
-test('warns with a working command if etcd has run on NAME.etcd', async () => {
-  const directory = at('default.etcd')
-  restore(directory)
-  await (await startEtcd({ dataDirectory: directory })).process.stop()
+test('uses a NAME.etcd that etcd has run on only with --migrate-from-etcd', async () => {
+  const [own, etcd] = [at('default.metastore'), at('default.etcd')]
+  await (await startEtcd({ dataDirectory: etcd })).process.stop()
   const warnings: string[] = []
-  expect(await defaultDirectory(warnings)).toBe(at('default.metastore'))
-  const words = /: metastore (snapshot restore .*)$/.exec(warnings.join())?.[1]
-  execFileSync('sh', ['-c', `"$0" "$1" ${words}`, process.execPath, entryPoint])
-  expect(await exchange('first', `${directory}.metastore`)).toBe('saved')
+  expect(await defaultDirectory(warnings)).toBe(own)
+  expect(warnings).toEqual([expect.stringContaining('--migrate-from-etcd')])
+  expect(await defaultDirectory([], '--migrate-from-etcd')).toBe(etcd)
+  mkdirSync(own)
+  await expect(defaultDirectory([], '--migrate-from-etcd')).rejects.toThrow(`move ${own} away`)
 })

@@ -181,6 +181,10 @@ export const settings = {
     false,
     'Confirm that this member has never run, so that it can join while other members are down; use for a single start',
   ),
+  'migrate-from-etcd': cluster.boolean(
+    false,
+    "Take over the data and membership of a stopped etcd cluster; set it on all members, with etcd's own flags",
+  ),
   'corrupt-check-time': cluster.setting<number>({
     placeholder: '<duration>',
     description:

@@ -1,0 +1,147 @@
+import type { FileSystem } from '../../base/disk/file-system.js'
+import { isEtcdWalSegment } from './etcd-files.js'
+import { confChangeEntry, Fields, readSegments, recordTypes, type WalRecord } from './etcd-wal.js'
+
+/**
+ * What an entry can do to the database. A `put` needs no lease or existing key, so only an alarm or
+ * authentication can make it fail. A `gate` can lift one of those.
+ */
+export type Effect = 'none' | 'put' | 'gate' | 'other'
+
+export interface EtcdEntry {
+  readonly index: number
+  readonly bytes: number
+  readonly effect: Effect
+}
+
+export interface MembershipChange {
+  readonly index: number
+  readonly id: bigint
+  readonly role: 'voter' | 'learner' | 'removed'
+}
+
+/** The end of a stopped etcd's Raft log. */
+export interface EtcdLog {
+  readonly memberId: bigint
+  readonly clusterId: bigint
+  /** The highest that the member has seen. */
+  readonly term: number
+  readonly commit: number
+  /** Entries up to this index are in a snapshot, and may be missing from the log. */
+  readonly snapshotIndex: number
+  /** Those after {@link LogRange.entriesAfter}. */
+  readonly entries: readonly EtcdEntry[]
+  /** Those after {@link LogRange.changesAfter}. */
+  readonly changes: readonly MembershipChange[]
+  readonly isTorn: boolean
+}
+
+export interface LogRange {
+  readonly entriesAfter: number
+  readonly changesAfter: number
+}
+
+/** In log order. A segment is named `<sequence>-<first index>.wal`, in padded hexadecimal. */
+export async function listSegments(files: FileSystem, directory: string): Promise<string[]> {
+  return (await files.list(directory)).filter(isEtcdWalSegment).sort()
+}
+
+/**
+ * Reads the segments that cover `range`. An infinite range reads only the last one.
+ * @throws Error if there is none, or one is damaged
+ */
+export async function readEtcdLog(
+  files: FileSystem,
+  directory: string,
+  range: LogRange,
+): Promise<EtcdLog> {
+  const names = await listSegments(files, directory)
+  const indexBefore = (name = '') => Math.max(Number.parseInt(name.slice(17), 16) - 1, 0)
+  const from = Math.min(range.entriesAfter, range.changesAfter)
+  const first = Math.max(
+    names.findLastIndex((name) => indexBefore(name) <= from),
+    0,
+  )
+  const log = new LogReplay(range, indexBefore(names[first]))
+  const { isTorn } = await readSegments(files, directory, names.slice(first), log.add)
+  const { memberId, clusterId, term, commit, snapshotIndex, entries, changes } = log
+  if (memberId === 0n) throw new Error(`${directory} has no WAL that names its member`)
+  return { memberId, clusterId, term, commit, snapshotIndex, entries, changes, isTorn }
+}
+
+/** By raftpb.ConfChangeType. An update of the peer URLs changes no role. */
+const roles = ['voter', 'removed', undefined, 'learner'] as const
+
+class LogReplay {
+  memberId = 0n
+  clusterId = 0n
+  term = 0
+  commit = 0
+  snapshotIndex: number
+  readonly entries: EtcdEntry[] = []
+  readonly changes: MembershipChange[] = []
+  readonly #range: LogRange
+
+  constructor(range: LogRange, snapshotIndex: number) {
+    this.#range = range
+    this.snapshotIndex = snapshotIndex
+  }
+
+  readonly add = ({ type, data }: WalRecord): void => {
+    const fields = new Fields(data)
+    if (type === recordTypes.entry) this.#addEntry(fields, data.length)
+    else if (type === recordTypes.state) {
+      this.term = Math.max(this.term, fields.number(1))
+      this.commit = fields.number(3)
+    } else if (type === recordTypes.snapshot) {
+      this.snapshotIndex = Math.max(this.snapshotIndex, fields.number(1))
+    } else if (type === recordTypes.metadata) {
+      this.memberId = fields.id(1)
+      this.clusterId = fields.id(2)
+    }
+  }
+
+  #addEntry(entry: Fields, bytes: number): void {
+    const index = entry.number(3)
+    this.term = Math.max(this.term, entry.number(2))
+    // A new leader overwrites a suffix by appending entries with earlier indexes.
+    for (const list of [this.entries, this.changes]) {
+      while ((list.at(-1)?.index ?? -1) >= index) list.pop()
+    }
+    const type = entry.number(1)
+    if (index > this.#range.entriesAfter) {
+      const effect = type === 0 ? effectOf(new Fields(entry.bytes(4))) : 'other'
+      this.entries.push({ index, bytes, effect })
+    }
+    if (type !== confChangeEntry || index <= this.#range.changesAfter) return
+    const change = new Fields(entry.bytes(4))
+    const role = roles[change.number(2)]
+    if (role !== undefined) this.changes.push({ index, id: change.id(3), role })
+  }
+}
+
+/** Field numbers of etcdserverpb.InternalRaftRequest. */
+const request = { v2: 2, put: 4, alarm: 10, header: 100, authDisable: 1011 } as const
+const harmless: ReadonlySet<number> = new Set(
+  Object.values({
+    reads: [3, 1013, 1102, 1106, 1107, 1202],
+    leaseCheckpoint: 11,
+    login: 1012,
+    versionsAndAttributes: [1300, 1301, 1302, 9900],
+  }).flat(),
+)
+
+/** An unknown request counts as a change. */
+function effectOf(fields: Fields): Effect {
+  const kinds = fields.nested.filter((field) => field !== request.header)
+  const [kind] = kinds
+  // Older releases publish attributes and versions through the v2 API.
+  if (kind === undefined || kinds.includes(request.v2) || harmless.has(kind)) return 'none'
+  if (kind === request.authDisable) return 'gate'
+  if (kind !== request.alarm && kind !== request.put) return 'other'
+  const body = new Fields(fields.bytes(kind))
+  // Action 0 lists the alarms.
+  if (kind === request.alarm) return body.number(1) === 0 ? 'none' : 'gate'
+  const [lease, ignoreValue, ignoreLease] = [body.id(3), body.id(5), body.id(6)]
+  return lease || ignoreValue || ignoreLease ? 'other' : 'put'
+}

@@ -1,0 +1,163 @@
+import { dirname, join } from 'node:path'
+import { type FileSystem, readingFile, readWholeFile } from '../../base/disk/file-system.js'
+import { crc32c } from '../../base/encoding/crc32c.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { messageOf } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import { EtcdSnapshot, type SnapshotMember } from '../../store/backup/index.js'
+import type { ClusterMember } from './data-directory.js'
+import { etcdDatabasePath } from './etcd-files.js'
+import { type EtcdLog, type MembershipChange, readEtcdLog } from './etcd-log.js'
+import { Fields } from './etcd-wal.js'
+
+/** What the files of a stopped etcd member say about it and its cluster. */
+export interface EtcdState {
+  readonly memberId: bigint
+  readonly clusterId: bigint
+  /** In the order of their IDs. */
+  readonly members: readonly ClusterMember[]
+  readonly term: number
+  readonly revision: number
+  /** The database holds the effects of all entries up to this index. */
+  readonly appliedIndex: number
+  /** The last entry that may be an acknowledged change which this database lacks, or 0. */
+  readonly neededIndex: number
+}
+
+export interface EtcdLocation {
+  readonly dataDirectory: string
+  readonly walDirectory: string
+  /** Whether etcd closed first its WAL and then its database. */
+  readonly wasShutDown: boolean
+  /** Set for a fresh restore, whose database does not list its members yet. */
+  readonly members?: readonly ClusterMember[] | undefined
+}
+
+/** Only reads. @throws Error for damaged files, or a membership that cannot be migrated */
+export async function readEtcdState(files: FileSystem, location: EtcdLocation): Promise<EtcdState> {
+  const path = etcdDatabasePath(location.dataDirectory)
+  const database = await readingFile(files, path, async (file) => {
+    const snapshot = await EtcdSnapshot.open(file)
+    const { auth, alarms, appliedIndex } = snapshot
+    const mayRejectPuts = auth.isEnabled || alarms.length > 0
+    const revision = Math.max(snapshot.revision, snapshot.compactedRevision)
+    return { ...(await snapshot.cluster()), appliedIndex, revision, mayRejectPuts }
+  }).catch((cause: unknown) => {
+    throw new Error(`${path}: ${messageOf(cause)}`, { cause })
+  })
+  const snapshot = await readRaftSnapshot(files, dirname(path))
+  const range = { entriesAfter: database.appliedIndex, changesAfter: snapshot.index }
+  const log = await readEtcdLog(files, location.walDirectory, range)
+  const progress = progressOf(database, log, location.wasShutDown && !log.isTorn)
+  const last = Math.max(log.commit, progress.appliedIndex)
+  const changes = [...snapshot.changes, ...log.changes.filter(({ index }) => index <= last)]
+  const members = location.members ?? currentMembers(database.members, changes)
+  const { memberId, clusterId, term } = log
+  if (members.every(({ id }) => id !== memberId)) {
+    throw new Error(
+      `member ${toHexId(memberId)} was removed from etcd's cluster, or has not joined it yet`,
+    )
+  }
+  const sorted = members.toSorted((left, right) => (left.id < right.id ? -1 : 1))
+  return { memberId, clusterId, members: sorted, term, revision: database.revision, ...progress }
+}
+
+interface Database {
+  /** etcd's consistent index. */
+  readonly appliedIndex: number
+  /** The cluster version. */
+  readonly version: string | undefined
+  readonly mayRejectPuts: boolean
+}
+
+/**
+ * A member that was shut down has recorded the commit index of everything that it acknowledged, so
+ * its later entries are proposals that found no quorum. After a crash, any entry may be committed.
+ */
+function progressOf(
+  database: Database,
+  log: EtcdLog,
+  wasShutDown: boolean,
+): Pick<EtcdState, 'appliedIndex' | 'neededIndex'> {
+  const { appliedIndex } = database
+  const entries = log.entries.filter(({ index }) => !wasShutDown || index <= log.commit)
+  const lastChange = entries.findLast(({ effect }) => effect !== 'none')?.index ?? 0
+  if (log.snapshotIndex > appliedIndex) {
+    return { appliedIndex, neededIndex: Math.max(lastChange, log.snapshotIndex) }
+  }
+  if (wasShutDown && wereAppliedSilently(database, entries)) {
+    return { appliedIndex: Math.max(appliedIndex, log.commit), neededIndex: 0 }
+  }
+  return { appliedIndex, neededIndex: lastChange }
+}
+
+/** etcd takes at most this much of the committed log at a time, and finishes it before it exits. */
+const applyBatchBytes = 1024 * 1024
+
+/**
+ * Before 3.5, etcd stores its index only when a key or user changes. Lease grants, compactions and
+ * failed requests leave it behind. A put that cannot have failed shows that the database is stale.
+ */
+function wereAppliedSilently(database: Database, committed: EtcdLog['entries']): boolean {
+  if (!/^3\.[0-4]\./.test(database.version ?? '3.4.0')) return false
+  if (committed.reduce((sum, { bytes }) => sum + bytes, 0) > applyBatchBytes) return false
+  const effects = new Set(committed.map(({ effect }) => effect))
+  return !effects.has('put') || effects.has('gate') || database.mayRejectPuts
+}
+
+/**
+ * The database has the names and URLs, but Raft decides who is a member: a restore by 3.4 leaves the
+ * old cluster's members in the database, and some 3.5 releases do not store a learner's promotion.
+ */
+function currentMembers(
+  stored: readonly SnapshotMember[],
+  changes: readonly MembershipChange[],
+): ClusterMember[] {
+  const roles = new Map(changes.map(({ id, role }) => [id, role]))
+  const fix = 'start etcd again, and'
+  for (const { id, index } of changes) {
+    // A change in the log may have been rejected, but a snapshot has only real members.
+    if (index > 0 || roles.get(id) === 'removed' || stored.some((each) => each.id === id)) continue
+    throw new Error(`member ${toHexId(id)} has never started; ${fix} start or remove it`)
+  }
+  const members = stored.filter(({ id }) => roles.has(id))
+  for (const { id, name, isLearner } of members) {
+    if (name === '') {
+      throw new Error(`member ${toHexId(id)} has never started; ${fix} start or remove it`)
+    }
+    if (isLearner && roles.get(id) !== 'voter') {
+      throw new Error(`member ${quote(name)} is a learner; ${fix} promote or remove it`)
+    }
+  }
+  return members.map(({ id, name, peerUrls }) => ({ id, name, peerUrls }))
+}
+
+/** Reads the newest valid `.snap` file, as etcd does. Its members are changes at index 0. */
+async function readRaftSnapshot(
+  files: FileSystem,
+  directory: string,
+): Promise<{ index: number; changes: MembershipChange[] }> {
+  const names = (await files.list(directory)).filter((name) => name.endsWith('.snap'))
+  for (const name of names.sort().reverse()) {
+    const metadata = snapshotMetadata(await readWholeFile(files, join(directory, name)))
+    if (metadata === undefined) continue
+    const state = new Fields(metadata.bytes(1))
+    const changes = (['voter', 'learner'] as const).flatMap((role, at) =>
+      state.ids(at + 1).map((id) => ({ index: 0, id, role })),
+    )
+    return { index: metadata.number(2), changes }
+  }
+  return { index: 0, changes: [] }
+}
+
+/** The file is a snappb.Snapshot: a checksum and a raftpb.Snapshot. */
+function snapshotMetadata(bytes: Buffer): Fields | undefined {
+  try {
+    const file = new Fields(bytes)
+    const data = file.bytes(2)
+    if (data.length === 0 || crc32c(data) !== file.number(1)) return undefined
+    return new Fields(new Fields(data).bytes(2))
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,32 @@
+import { clusterIdOf, initialMemberId } from '../../base/ids.js'
+import { SeedOffer } from '../../wire/index.js'
+import type { ClusterMember } from '../data-directory/data-directory.js'
+import type { EtcdState } from '../data-directory/etcd-state.js'
+import type { Offers } from './agreement.js'
+
+export function etcdOffer({ appliedIndex, neededIndex, term, members }: EtcdState): SeedOffer {
+  const hashes = members.map(({ id, peerUrls }) => initialMemberId(peerUrls, String(id)))
+  return SeedOffer.create({ appliedIndex, neededIndex, term, membershipId: clusterIdOf(hashes) })
+}
+
+/** Explains why the most advanced copy cannot stand for the whole cluster, and how to proceed. */
+export function problemWithEtcdOffers(
+  offers: Offers,
+  members: readonly ClusterMember[],
+): string | undefined {
+  const all = [...offers.values()]
+  const remedy =
+    'No data was changed. Stop metastore and start etcd on all members, write any key, ' +
+    'shut etcd down with SIGTERM once all members have it, and migrate again'
+  if (new Set(all.map(({ membershipId }) => membershipId)).size > 1) {
+    return `the members' copies of etcd's member list differ. ${remedy}`
+  }
+  const best = Math.max(...all.map(({ appliedIndex }) => appliedIndex))
+  const ahead = members.filter(({ id }) => (offers.get(id)?.neededIndex ?? 0) > best)
+  if (ahead.length === 0) return undefined
+  const needed = Math.max(...all.map(({ neededIndex }) => neededIndex))
+  return (
+    `acknowledged writes may exist only in etcd's WAL: that of ${ahead.map(({ name }) => name).join(' and ')} ` +
+    `has changes up to index ${needed}, but the most advanced database ends at ${best}. ${remedy}`
+  )
+}

@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest'
+import type { EtcdState } from '../../../src/member/data-directory/etcd-state.js'
+import { agreementOf } from '../../../src/member/seed/agreement.js'
+import { etcdOffer, problemWithEtcdOffers } from '../../../src/member/seed/etcd-offers.js'
+
+const members = ['a', 'b'].map((name, at) => ({
+  id: BigInt(at + 1),
+  name,
+  peerUrls: [`http://${name}`],
+}))
+const state = {
+  memberId: 1n,
+  clusterId: 9n,
+  members,
+  term: 2,
+  revision: 5,
+  appliedIndex: 10,
+  neededIndex: 0,
+}
+
+function problemWith(...changes: Partial<EtcdState>[]) {
+  const offers = changes.map(
+    (change, at) => [BigInt(at + 1), etcdOffer({ ...state, ...change })] as const,
+  )
+  return problemWithEtcdOffers(new Map(offers), members)
+}
+
+test("one member's database can cover another's WAL", () => {
+  expect(problemWith({ appliedIndex: 12 }, { neededIndex: 12 })).toBeUndefined()
+  expect(problemWith({ appliedIndex: 11 }, { neededIndex: 12 })).toContain(
+    'that of b has changes up to index 12, but the most advanced database ends at 11',
+  )
+})
+
+test('the members must agree on the membership', () => {
+  expect(problemWith({}, { members: members.slice(1) })).toContain('member list differ')
+  const moved = members.map((member) => ({ ...member, peerUrls: ['http://moved'] }))
+  expect(problemWith({}, { members: moved })).toContain('member list differ')
+})
+
+test.each([
+  [9n, 5, 'started'],
+  [9n, 4, 'incomplete'],
+  [9n, 0, 'incomplete'],
+  [8n, 5, 'incomplete'],
+])(
+  'with a peer of cluster %d that started from revision %d, seeding is %s',
+  (clusterId, restoredRevision, kind) => {
+    const responses = new Map([
+      [1n, { clusterId: 9n, seedOffer: etcdOffer(state), restoredRevision: 0 }],
+      [2n, { clusterId, seedOffer: undefined, restoredRevision }],
+    ])
+    expect(agreementOf(9n, responses, state.revision).kind).toBe(kind)
+  },
+)
