@@ -1,5 +1,5 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { Random } from '../../base/random.js'
@@ -31,6 +31,7 @@ import {
   type StartingPoint,
 } from './starting-point.js'
 import { TargetCalls } from './target-calls.js'
+import { isStranded, type Tenure, transition, type WriterState } from './writer-state.js'
 
 /**
  * - `writer`: keeps the archive up to date, and starts a period when necessary.
@@ -83,17 +84,6 @@ const runCheckMs = 5000
 const baseCheckMs = 60_000
 const failureLogMs = 60_000
 
-/** The state of one uninterrupted stretch of writing. */
-interface Tenure {
-  readonly run: RunWriter
-  /** Whether the period has a base, without which its segments cannot be restored. */
-  hasBase: boolean
-  /** Whether this writer began the timeline, and has not listed it since. */
-  isNew: boolean
-  runCheckAtMs: number
-  baseCheckAtMs: number
-}
-
 /** Copies applied entries to the archive, in the role that it is given. */
 export class ArchiveWriter {
   readonly #options: ArchiveWriterOptions
@@ -106,7 +96,7 @@ export class ArchiveWriter {
   #ended: Promise<void> | undefined
   #sleep = new CancelSource()
   #role: Role = 'standby'
-  #tenure: Tenure | undefined
+  #state: WriterState = { name: 'detached' }
   #lastManifest: RunManifest | undefined
   #forkedTimeline: string | undefined
   #mustFork: boolean
@@ -117,11 +107,6 @@ export class ArchiveWriter {
   #rescuedIndex = 0
   /** The entries after this one could not be read. */
   #unreadableIndex = -1
-  /** The archive's end, if this member's log does not reach back to it. */
-  #strandedIndex: number | undefined
-  /** A stranded writer leaves the target alone until its role changes or it may leave a gap. */
-  #isWaiting = false
-  #mayLeaveGap = false
   #countedGapIndex = -1
   #nextSegmentMs = 0
   #isDraining = false
@@ -149,8 +134,7 @@ export class ArchiveWriter {
   set role(role: Role) {
     if (role === this.#role) return
     this.#role = role
-    this.#isWaiting = false
-    this.#mayLeaveGap = false
+    if (isStranded(this.#state)) this.#enter({ ...this.#state, name: 'stranded' })
     this.#ended ??= this.#run()
     this.#sleep.abort(undefined)
   }
@@ -179,21 +163,23 @@ export class ArchiveWriter {
       lagMs: this.#lag.behindMs(index, clock.nowMs()),
       gaps: this.#gaps,
       failures: this.#failures,
-      stranded: this.#strandedIndex !== undefined,
+      stranded: isStranded(this.#state),
     })
   }
 
   /** Called on a standby with the status of the writer. */
   follow({ archivedIndex: index, archivedRevision: revision }: ArchiveStatus): void {
+    invariant(this.#role === 'standby', 'only a standby follows another writer')
     if (index > this.#archived.index) this.#archived = { index, revision }
-    if (index > (this.#strandedIndex ?? index)) this.#strandedIndex = undefined
+    if (isStranded(this.#state) && index > this.#state.endIndex) this.#enter({ name: 'detached' })
     this.#options.log.release(index)
   }
 
   /** Lets a stranded writer start a new period, because no other member continues the last one. */
   allowGap(): void {
-    this.#mayLeaveGap = this.#strandedIndex !== undefined
-    this.#isWaiting = false
+    const state = this.#state
+    if (isStranded(state) && state.name !== 'leaving-gap')
+      this.#enter({ ...state, name: 'leaving-gap' })
   }
 
   /** Makes a standby eligible again. */
@@ -237,7 +223,7 @@ export class ArchiveWriter {
   /** Writes what is left and stops. Resolves at the first failure, or on {@link close}. */
   async drain(): Promise<void> {
     this.#isDraining = true
-    this.#isWaiting = false
+    if (this.#state.name === 'waiting') this.#enter({ ...this.#state, name: 'stranded' })
     this.#urgentIndex = this.#options.log.last.index
     this.#sleep.abort(undefined)
     await this.#ended
@@ -248,6 +234,14 @@ export class ArchiveWriter {
     this.#closing.abort(new MetastoreError('server-stopped'))
     this.#sleep.abort(undefined)
     await this.#ended
+  }
+
+  get #tenure(): Tenure | undefined {
+    return this.#state.name === 'attached' ? this.#state.tenure : undefined
+  }
+
+  #enter(state: WriterState): void {
+    this.#state = transition(this.#state, state)
   }
 
   async #run(): Promise<void> {
@@ -265,16 +259,16 @@ export class ArchiveWriter {
   /** Returns the time until the next step. */
   async #step(): Promise<number> {
     if (this.#role === 'standby') {
-      this.#tenure = undefined
+      if (this.#state.name === 'attached') this.#enter({ name: 'detached' })
       return baseCheckMs
     }
-    if (this.#isWaiting) return pollMs
-    this.#tenure ??= await this.#begin()
+    if (this.#state.name === 'waiting') return pollMs
+    if (this.#state.name !== 'attached') await this.#attach()
     const tenure = this.#tenure
     if (tenure === undefined) return pollMs
     if (!tenure.hasBase && this.#role === 'writer') this.#requestBase()
     if (!(await this.#isIntact(tenure))) {
-      this.#tenure = undefined
+      this.#enter({ name: 'detached' })
       return 0
     }
     const waitMs = this.#untilSegment(tenure.run.position.index)
@@ -302,7 +296,7 @@ export class ArchiveWriter {
     if (read === undefined) {
       // Another member may have archived these entries. If not, the next tenure reports the gap.
       this.#unreadableIndex = tenure.run.position.index
-      this.#tenure = undefined
+      this.#enter({ name: 'detached' })
       return
     }
     await tenure.run.append(read)
@@ -316,24 +310,24 @@ export class ArchiveWriter {
     this.#options.log.release(run.position.index)
   }
 
-  /** Returns undefined if a rescuer has nothing to add, or a writer is stranded. */
-  async #begin(): Promise<Tenure | undefined> {
+  /** Begins a tenure, unless a rescuer has nothing to add or a writer is stranded. */
+  async #attach(): Promise<void> {
     const { log, clock, memberName: member, compress, runSegments } = this.#options
     const isWriter = this.#role === 'writer'
     const { lastChangeIndex } = log
-    if (!isWriter && (!this.isBehind || this.#rescuedIndex === lastChangeIndex)) return undefined
+    if (!isWriter && (!this.isBehind || this.#rescuedIndex === lastChangeIndex)) return
     const start = await this.#findStart(isWriter)
     const tip = start.kind === 'continue' ? start.tip : undefined
     if (tip?.hasBase) this.#archived = tip.position
     if (!isWriter && !(tip?.hasBase && this.isBehind)) {
       this.#rescuedIndex = lastChangeIndex
-      return undefined
+      return
     }
-    if (start.kind === 'gap' && !this.#mayLeaveGap && !this.#isDraining) {
-      this.#strandedIndex = start.tip.position.index
-      this.#isWaiting = this.#role === 'writer'
+    if (start.kind === 'gap' && this.#state.name !== 'leaving-gap' && !this.#isDraining) {
+      const name = this.#role === 'writer' ? 'waiting' : 'stranded'
+      this.#enter({ name, endIndex: start.tip.position.index })
       this.#failuresInRow = 0
-      return undefined
+      return
     }
     const after = tip?.position ?? log.last
     const { timeline } = start
@@ -353,16 +347,15 @@ export class ArchiveWriter {
     const put = (file: ArchiveFile) => this.#put(file)
     const run = await RunWriter.open(manifest, { put, compress, runSegments, hashes: this.#hashes })
     this.#mustFork = false
-    this.#strandedIndex = undefined
-    this.#mayLeaveGap = false
     this.#began(start, after)
-    return {
+    const tenure: Tenure = {
       run,
       hasBase: tip?.hasBase === true,
       isNew: start.kind === 'new',
       runCheckAtMs: clock.nowMs() + runCheckMs,
       baseCheckAtMs: clock.nowMs() + baseCheckMs,
     }
+    this.#enter({ name: 'attached', tenure })
   }
 
   async #findStart(mustCatchUp: boolean): Promise<StartingPoint> {

@@ -1,0 +1,44 @@
+import { invariant } from '../../base/errors/errors.js'
+import type { RunWriter } from './run-writer.js'
+
+/** One uninterrupted stretch of writing. */
+export interface Tenure {
+  readonly run: RunWriter
+  /** Whether the period has a base, without which its segments cannot be restored. */
+  hasBase: boolean
+  /** Whether this writer began the timeline, and has not listed it since. */
+  isNew: boolean
+  runCheckAtMs: number
+  baseCheckAtMs: number
+}
+
+/** This member's log does not reach back to the archive's end. */
+interface Stranded {
+  readonly name: 'stranded' | 'waiting' | 'leaving-gap'
+  readonly endIndex: number
+}
+
+/** Where a member stands with the archive, whatever its role. The README describes each state. */
+export type WriterState =
+  | { readonly name: 'detached' }
+  | { readonly name: 'attached'; readonly tenure: Tenure }
+  | Stranded
+
+const successors: Record<WriterState['name'], readonly WriterState['name'][]> = {
+  detached: ['attached', 'waiting', 'stranded'],
+  attached: ['detached'],
+  waiting: ['stranded', 'leaving-gap'],
+  stranded: ['attached', 'waiting', 'stranded', 'leaving-gap', 'detached'],
+  'leaving-gap': ['attached', 'stranded'],
+}
+
+export function isStranded(state: WriterState): state is Stranded {
+  return 'endIndex' in state
+}
+
+/** Returns `to`. @throws MetastoreError `invariant-violated` if it cannot follow `from` */
+export function transition(from: WriterState, to: WriterState): WriterState {
+  const isAllowed = successors[from.name].includes(to.name)
+  invariant(isAllowed, `the archive writer cannot go from ${from.name} to ${to.name}`)
+  return to
+}
