@@ -207,6 +207,20 @@ test('members agree on a point, which binds only those that have not restored it
   expect(await target.list('restores')).toHaveLength(3)
 })
 
+test("a member follows a point that 0.4.0 recorded, and rejects a newer release's", async () => {
+  const { target } = await setUp()
+  const options = { target, request: 'latest', member: 'b', nowMs: () => 5, wait: noPause }
+  const agree = () => agreeOnPoint({ ...options, choose: expect.unreachable })
+  const prefix = 'restores/5e1e2bcac305958b-1'
+  const released =
+    '{"choice":{"chosenBy":"a","chosenAtMs":1,"timeline":"t","snapshot":"s","through":{"index":1,"term":1,"revision":7,"timeMs":0}},"stage":"agreed","writtenAtMs":1}\n'
+  await target.put(`${prefix}-a`, Buffer.from(released))
+  expect((await agree()).choice.through.revision).toBe(7)
+  expect(JSON.parse(String(await target.get(`${prefix}-b`)))).toMatchObject({ format: 1 })
+  await target.put(`${prefix}-a`, Buffer.from('{"format":2}'))
+  await expect(agree()).rejects.toMatchObject({ code: 'program-too-old' })
+})
+
 test('verification does not report what retention deletes meanwhile', async () => {
   const { files, target, cluster } = await setUp()
   for (const timeMs of [1, 2, 3]) {

@@ -3,6 +3,7 @@ import * as v from 'valibot'
 import { countSchema, positionSchema } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { currentFormat, newerFormatProblem } from '../../base/formats.js'
 import { isError } from '../../base/realm.js'
 
 const folder = 'restores'
@@ -27,6 +28,8 @@ const choiceSchema = v.object({
   /** The highest revision of any timeline. 0.4.0 neither records nor avoids it. */
   usedRevision: v.optional(countSchema),
 })
+/** 0.4.0 wrote version 1 without saying so, and ignores the field. */
+const versionSchema = v.object({ format: v.optional(countSchema, 1) })
 const voteSchema = v.object({
   choice: choiceSchema,
   stage: v.picklist(['proposed', 'agreed', 'restored']),
@@ -85,7 +88,9 @@ export async function agreeOnPoint(options: AgreementOptions): Promise<AgreedPoi
   let choice = bestOf(others) ?? options.choose()
   const write = (stage: Vote['stage']) => {
     const vote: Vote = { choice, stage, writtenAtMs: nowMs() }
-    const bytes = Buffer.from(`${JSON.stringify(vote)}\n`)
+    const bytes = Buffer.from(
+      `${JSON.stringify({ format: currentFormat('restorePoint'), ...vote })}\n`,
+    )
     return target.put(`${folder}/${prefix}-${attempt}-${member}`, bytes, { signal })
   }
   // A member that was interrupted never gives in, so the rounds are limited.
@@ -115,7 +120,11 @@ async function listVotes({ target, signal }: AgreementOptions, prefix: string) {
 async function readVote({ target, signal }: AgreementOptions, name: string) {
   try {
     const bytes = await target.get(name, { length: maxFileBytes, signal })
-    return v.parse(voteSchema, JSON.parse(bytes.toString()))
+    const contents: unknown = JSON.parse(bytes.toString())
+    const { format } = v.parse(versionSchema, contents)
+    if (format <= currentFormat('restorePoint')) return v.parse(voteSchema, contents)
+    const problem = newerFormatProblem(target.locate(name), 'restorePoint', format)
+    throw new MetastoreError('program-too-old', `this restore ${problem}`)
   } catch (cause) {
     if (hasCode(cause, 'backup-not-found')) return undefined
     if (!((isError(cause) && cause.name === 'SyntaxError') || v.isValiError(cause))) throw cause
