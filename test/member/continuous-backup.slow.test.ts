@@ -353,3 +353,35 @@ test('with separate directories, the next writer starts with a base', async () =
   const target = new DirectoryTarget('/backups', files, seededRandom(1))
   expect(await cluster.complete(bases(target))).toEqual([[1]])
 })
+
+/** Writes for a while with backups on a disk that `change` has prepared. Returns what they left. */
+async function failingBackups(flags: string[], change) {
+  const { cluster, put } = await archivedCluster({ names: ['a'], flags: ['--backup-every=1s'] })
+  await cluster.stop('a')
+  const { disk } = cluster.machine('a')
+  change(disk)
+  await cluster.start('a', ['--backup-directory=/backups', ...flags])
+  for (let left = 5; left > 0; left--) {
+    await put('a')
+    await cluster.advance(5000)
+  }
+  const paths = [...disk.copy('/backups').keys()].filter((path) => path !== '/backups')
+  return { cluster, paths }
+}
+
+test("scheduled backups spare the member's own disk", async () => {
+  const { cluster, paths } = await failingBackups(['--backup-continuous=false'], (disk) => {
+    disk.space = async () => ({ totalBytes: 2 ** 34, freeBytes: 600 * 2 ** 20 })
+  })
+  expect(String(cluster.logs('a', 'backup failed')[0]?.fields.error)).toContain("member's own disk")
+  expect(paths).toEqual([])
+})
+
+test('runs that cannot be started do not pile up folders', async () => {
+  const { paths } = await failingBackups([], (disk) => {
+    const open = disk.open.bind(disk)
+    disk.open = (path, mode) =>
+      /\/run\.\w+\.part$/.test(path) ? Promise.reject(failed('ENOSPC', path)) : open(path, mode)
+  })
+  expect(paths.filter((path) => /-\d{16}$/.test(path))).toHaveLength(1)
+})

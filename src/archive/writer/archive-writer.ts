@@ -15,9 +15,11 @@ import {
   type Origin,
   type Position,
   type RunManifest,
+  runIdOf,
   segmentTargetBytes,
   type Tip,
 } from '../format/index.js'
+import { runFolder } from '../format/names.js'
 import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
 import { Lag } from './lag.js'
@@ -343,6 +345,8 @@ export class ArchiveWriter {
       last?.timeline === timeline && last.after.index === after.index
         ? last
         : { timeline, writer: this.#id, clusterId, member, after, ...(parent && { parent }) }
+    if (last !== undefined && last !== manifest && this.#failuresInRow > 0)
+      await this.#abandon(last)
     this.#lastManifest = manifest
     const put = (file: ArchiveFile) => this.#put(file)
     const run = await RunWriter.open(manifest, { put, compress, runSegments, hashes: this.#hashes })
@@ -356,6 +360,13 @@ export class ArchiveWriter {
       baseCheckAtMs: clock.nowMs() + baseCheckMs,
     }
     this.#enter({ name: 'attached', tenure })
+  }
+
+  /** In a directory, each failure to start a run would leave an empty folder. Others are kept. */
+  async #abandon(manifest: RunManifest): Promise<void> {
+    const { target } = this.#options
+    const folder = runFolder(runIdOf(manifest))
+    await this.#call(timeoutMs, (signal) => target.delete(folder, { signal })).catch(() => {})
   }
 
   async #findStart(mustCatchUp: boolean): Promise<StartingPoint> {
