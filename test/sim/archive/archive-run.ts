@@ -74,8 +74,9 @@ export class ArchiveRun {
     const bytes = backlog.reduce((sum, { payload }) => sum + entryBytes + payload.length, 0)
     if (bytes > this.#archive.appliedLogBytes) return
     const needless = `${name} left a gap after index ${index}, although its WAL continues there`
+    // The writer needs the archive's last entry too, to see that its history is the same.
     node
-      ?.readPayloadsAfter(index)
+      ?.readPayloadsAfter(Math.max(index - 1, 0))
       ?.read(index + 1)
       .then(
         (read) => read?.entries.length && this.#world.broken(new Violation(needless)),
