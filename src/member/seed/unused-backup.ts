@@ -62,6 +62,8 @@ async function unusedRevision(
     (each) =>
       each.clusterId === toHexId(clusterId) &&
       hasWrites(each) &&
+      // Without a base there is nothing to restore, and it may be this cluster's first run.
+      each.periods.length > 0 &&
       !existing.some(({ timeline }) => each.id.startsWith(timeline)),
   )?.end.revision
 }
