@@ -1,3 +1,4 @@
+export { openObject, requireSize } from './object-file.js'
 export {
   isUnsupportedUrl,
   openTarget,

@@ -1,7 +1,14 @@
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { isS3Url, openTarget, splitLocation, type Target } from '../../archive/target/index.js'
+import {
+  isS3Url,
+  openObject,
+  openTarget,
+  requireSize,
+  splitLocation,
+  type Target,
+} from '../../archive/target/index.js'
 import {
   type FileHandle,
   type FileSystem,
@@ -10,7 +17,6 @@ import {
 } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { openObject, requireSize } from '../../member/backup/object-file.js'
 import {
   isRecordsFile,
   recordsPathOf,

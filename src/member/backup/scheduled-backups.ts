@@ -6,7 +6,7 @@ import {
   type Origin,
   type Position,
 } from '../../archive/format/index.js'
-import type { Target } from '../../archive/target/index.js'
+import { openObject, type Target } from '../../archive/target/index.js'
 import { NotWriterError } from '../../archive/writer/index.js'
 import { abortable } from '../../base/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
@@ -17,13 +17,8 @@ import type { ReplicatedStore } from '../../store/index.js'
 import type { BaseState, SnapshotOptions } from '../../store/maintenance/snapshots.js'
 import { recordsPathOf, type SavedBackup } from '../../topics/backup/index.js'
 import type { Topics } from '../../topics/controller/index.js'
-import type {
-  ExportRecordsRequest,
-  GetClusterStatusResponse,
-  MemberStatus,
-} from '../../wire/index.js'
+import type { ExportRecordsRequest, GetClusterStatusResponse } from '../../wire/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
-import { openObject } from './object-file.js'
 import {
   type Backup,
   type BackupOwner,
@@ -34,6 +29,7 @@ import {
 import { SnapshotRetention } from './snapshot-retention.js'
 import { withStallLimit } from './stall-limit.js'
 import { uploadBackup } from './upload-backup.js'
+import { writesBackup } from './writer-choice.js'
 
 export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
 
@@ -71,20 +67,6 @@ const checkIntervalMs = 60_000
 
 /** How long a shutdown waits for a canceled backup, which may be stuck on a network file system. */
 const closeTimeoutMs = 5000
-
-/**
- * Whether this member should write the backup. Followers are preferred, in ID order, because all
- * writes wait for the leader. A member is skipped while it is down or its backups fail. A failing
- * member still retries, since the others may fail too.
- */
-export function writesBackup(ownId: bigint, members: readonly MemberStatus[]): boolean {
-  const able = members.filter(({ memberId, status, backups }) => {
-    if (status === undefined || status.leader === 0n || status.isLearner) return false
-    return memberId === ownId || backups?.failing === false
-  })
-  const writer = able.find(({ memberId, status }) => status?.leader !== memberId) ?? able[0]
-  return writer?.memberId === ownId
-}
 
 /**
  * Writes a backup whenever the cluster's newest one in the target is old enough, on one member per

@@ -1,9 +1,9 @@
 import { deleteSnapshots, listBaseSnapshots } from '../../archive/format/index.js'
+import { openObject } from '../../archive/target/index.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { BackupConfiguration } from '../configuration/index.js'
 import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
-import { openObject } from './object-file.js'
 import { type Backup, listBackups, type SharedTarget } from './ownership.js'
 
 export interface SnapshotRetentionOptions extends SharedTarget {

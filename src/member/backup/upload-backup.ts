@@ -1,4 +1,4 @@
-import type { Target, TargetOptions } from '../../archive/target/index.js'
+import { openObject, type Target, type TargetOptions } from '../../archive/target/index.js'
 import type { FileHandle } from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type EtcdSnapshot, openSavedSnapshot } from '../../store/backup/index.js'
@@ -13,7 +13,6 @@ import {
   SavedTopics,
   writeRecords,
 } from '../../topics/backup/index.js'
-import { openObject } from './object-file.js'
 
 type BackupSource = Pick<SaveBackupOptions, 'responses' | 'exportRecords' | 'onRecordsFailure'>
 

@@ -1,10 +1,23 @@
-// Which member writes the continuous backup, judging by the members' statuses.
+// Which member writes the backups, judging by the members' statuses.
 
 import { type ArchiveStatus, BackupStatus, type MemberStatus } from '../../wire/index.js'
-import { writesBackup } from './scheduled-backups.js'
 
 /** Long enough for a failing member to retry, and for each of the others to try in turn. */
 const continuationWaitMs = 10_000
+
+/**
+ * Whether this member should write the backup. Followers are preferred, in ID order, because all
+ * writes wait for the leader. A member is skipped while it is down or its backups fail. A failing
+ * member still retries, since the others may fail too.
+ */
+export function writesBackup(ownId: bigint, members: readonly MemberStatus[]): boolean {
+  const able = members.filter(({ memberId, status, backups }) => {
+    if (status === undefined || status.leader === 0n || status.isLearner) return false
+    return memberId === ownId || backups?.failing === false
+  })
+  const writer = able.find(({ memberId, status }) => status?.leader !== memberId) ?? able[0]
+  return writer?.memberId === ownId
+}
 
 function isAble({ failing, stranded }: ArchiveStatus): boolean {
   return !failing && !stranded

@@ -1,7 +1,7 @@
-import type { Target, TargetOptions } from '../../archive/target/index.js'
 import type { FileHandle } from '../../base/disk/file-system.js'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import type { Target, TargetOptions } from './target.js'
 
 const minWindowBytes = 256 * 1024
 const maxWindowBytes = 8 * 1024 * 1024
