@@ -47,7 +47,7 @@ async function agreeAndLoad(
   const { identity, description } = source
   const warnings = new RateLimitedLogger(logger, clock)
   const nameOf = (id: bigint) => identity.initialMembers.find((each) => each.id === id)?.name
-  const startMs = clock.nowMs()
+  let quietSinceMs = clock.nowMs()
   let loaderId: bigint | undefined
   for (; ; await pause(clock, pollIntervalMs, signal)) {
     const { responses, errors } = await poll(source, peers)
@@ -67,7 +67,9 @@ async function agreeAndLoad(
         })
       }
       loaderId = agreement.loaderId
-    } else if (clock.nowMs() - startMs >= quietMs) {
+      // The loader is briefly unreachable when it has finished.
+      quietSinceMs = clock.nowMs()
+    } else if (clock.nowMs() - quietSinceMs >= quietMs) {
       const reasonOf = (id: bigint) =>
         responses.get(id)?.clusterId === identity.clusterId
           ? `started without ${description}`
