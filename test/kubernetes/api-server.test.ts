@@ -4,7 +4,7 @@ import { kubernetesObjects } from '../cluster/deploy/containers.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ApiServer } from './api-server.js'
-import { ConfigMaps } from './config-maps.js'
+import { ConfigMaps, expectNoLoss } from './config-maps.js'
 import { KubeadmCluster } from './kubeadm-cluster.js'
 
 let folder: TemporaryFolder
@@ -26,22 +26,6 @@ afterAll(async () => {
   await folder?.remove()
 })
 
-/** Expects that every write acknowledged around `fault` is stored, and that one watch sees each once. */
-async function expectNoLoss(fault: () => Promise<void>): Promise<void> {
-  const before = await maps.list()
-  const watch = await maps.watch(before.version)
-  const first = maps.acknowledged.length
-  await maps.createDuring(fault)
-  await maps.create(20)
-
-  const { objects } = await maps.list()
-  expect(objects.slice(0, before.objects.length)).toEqual(before.objects)
-  const added = objects.slice(before.objects.length)
-  expect(added).toEqual(expect.arrayContaining(maps.acknowledged.slice(first)))
-  await waitFor('the watch catches up', () => !watch.isOpen || watch.events.length >= added.length)
-  expect(watch).toEqual({ events: added, isOpen: true })
-}
-
 test('deploy/kubernetes.yaml is valid, and meets the restricted Pod Security Standard', async () => {
   const labels = { 'pod-security.kubernetes.io/warn': 'restricted' }
   const namespace = await server.send('/api/v1/namespaces', { metadata: { name: 'apps', labels } })
@@ -56,7 +40,7 @@ test('deploy/kubernetes.yaml is valid, and meets the restricted Pod Security Sta
 })
 
 test('objects and watches survive the death of the leader', () =>
-  expectNoLoss(async () => {
+  expectNoLoss(maps, async () => {
     const leader = await cluster.leader()
     await cluster.stop(leader, 'SIGKILL')
     await maps.create(20)
@@ -64,7 +48,7 @@ test('objects and watches survive the death of the leader', () =>
   }))
 
 test('objects and watches survive a rolling restart', () =>
-  expectNoLoss(async () => {
+  expectNoLoss(maps, async () => {
     for (const member of cluster.members) {
       expect(await cluster.stop(member, 'SIGTERM')).toBe(0)
       await maps.create(10)
@@ -89,5 +73,5 @@ test('a running API server returns to the state of a restored snapshot', async (
     const list = async () => (await maps.list(query)).objects
     await expect.poll(list, { timeout: 60_000 }).toEqual(saved.objects)
   }
-  await expectNoLoss(() => maps.create(10))
+  await expectNoLoss(maps, () => maps.create(10))
 })

@@ -1,4 +1,5 @@
 import { createInterface } from 'node:readline'
+import { expect } from 'vitest'
 import { waitFor } from '../support/wait-for.js'
 import type { ApiServer } from './api-server.js'
 
@@ -85,4 +86,20 @@ export class ConfigMaps {
     if (status === 201) this.acknowledged.push(summary(JSON.parse(body)))
     else if (status < 500 && status !== 429) throw new Error(`create failed: ${body}`)
   }
+}
+
+/** Expects that every write acknowledged around `fault` is stored, and that one watch sees each once. */
+export async function expectNoLoss(maps: ConfigMaps, fault: () => Promise<void>): Promise<void> {
+  const before = await maps.list()
+  const watch = await maps.watch(before.version)
+  const first = maps.acknowledged.length
+  await maps.createDuring(fault)
+  await maps.create(20)
+
+  const { objects } = await maps.list()
+  expect(objects.slice(0, before.objects.length)).toEqual(before.objects)
+  const added = objects.slice(before.objects.length)
+  expect(added).toEqual(expect.arrayContaining(maps.acknowledged.slice(first)))
+  await waitFor('the watch catches up', () => !watch.isOpen || watch.events.length >= added.length)
+  expect(watch).toEqual({ events: added, isOpen: true })
 }

@@ -14,6 +14,9 @@ const oldFlags = [
 ]
 const newFlags = ['--feature-gates=InitialCorruptCheck=true', '--watch-progress-notify-interval=5s']
 
+/** What runs in a member's pod. A migration keeps the flags of Debian's etcd 3.4. */
+type Program = 'metastore' | 'etcd' | 'migration'
+
 export interface KubeadmMember {
   readonly name: string
   readonly clientUrl: string
@@ -42,9 +45,9 @@ export class KubeadmCluster implements AsyncDisposable {
     }))
   }
 
-  static async start(folder: string): Promise<KubeadmCluster> {
+  static async start(folder: string, program: Program = 'metastore'): Promise<KubeadmCluster> {
     const cluster = new KubeadmCluster(folder, await freePorts(9))
-    await Promise.all(cluster.members.map((member) => cluster.start(member)))
+    await Promise.all(cluster.members.map((member) => cluster.start(member, program)))
     return cluster
   }
 
@@ -52,15 +55,26 @@ export class KubeadmCluster implements AsyncDisposable {
     return this.members.map(({ clientUrl }) => clientUrl).join(',')
   }
 
+  /** The flags with which etcdctl and metastore's commands connect. */
+  get clientFlags(): string[] {
+    const { cert, key } = this.client
+    return [
+      `--endpoints=${this.endpoints}`,
+      `--cacert=${this.caFile}`,
+      `--cert=${cert}`,
+      `--key=${key}`,
+    ]
+  }
+
   /** Starts a member and waits until it passes kubeadm's probes. The first has the old flags. */
-  async start(member: KubeadmMember): Promise<void> {
+  async start(member: KubeadmMember, program: Program = 'metastore'): Promise<void> {
     const server = this.#issue(`${member.name}-server`)
     const peer = this.#issue(`${member.name}-peer`)
+    const isEtcd = program === 'etcd'
     const started = await StartedProcess.start({
-      command: process.execPath,
+      command: isEtcd ? 'etcd' : process.execPath,
       args: [
-        entryPoint,
-        ...hostFlags(),
+        ...(isEtcd ? [] : [entryPoint, ...hostFlags()]),
         ...this.#identityFlags(member),
         `--advertise-client-urls=${member.clientUrl}`,
         `--listen-client-urls=${member.clientUrl}`,
@@ -75,12 +89,14 @@ export class KubeadmCluster implements AsyncDisposable {
         '--peer-client-cert-auth=true',
         `--peer-trusted-ca-file=${this.caFile}`,
         '--snapshot-count=10000',
-        ...(member === this.members[0] ? oldFlags : newFlags),
+        ...(member === this.members[0] || program !== 'metastore' ? oldFlags : newFlags),
+        ...(program === 'migration' ? ['--migrate-from-etcd'] : []),
       ],
       readyText: 'ready to serve client requests',
     })
     this.#running.set(member, started)
-    for (const url of [`${member.metricsUrl}/livez`, `${member.metricsUrl}/readyz`]) {
+    for (const probe of isEtcd ? ['health'] : ['livez', 'readyz']) {
+      const url = `${member.metricsUrl}/${probe}`
       await waitFor(url, async () => (await fetch(url)).ok)
     }
   }
@@ -105,9 +121,7 @@ export class KubeadmCluster implements AsyncDisposable {
   }
 
   save(file: string): Promise<void> {
-    const { cert, key } = this.client
-    const tls = [`--cacert=${this.caFile}`, `--cert=${cert}`, `--key=${key}`]
-    return snapshot('save', file, `--endpoints=${this.endpoints}`, ...tls)
+    return snapshot('save', file, ...this.clientFlags)
   }
 
   /** Kills all members, deletes their data, and starts them from a snapshot. */
