@@ -48,7 +48,8 @@ test('an empty file causes a warning', () => {
 test('every duration can be a number of nanoseconds', () => {
   const names = settingNames.filter((name) => settings[name].placeholder === '<duration>')
   const file = names.map((name) => `${name}: 90000000000`).join('\n')
-  expect(setup({ file })).toEqual(setup({ words: names.map((name) => `--${name}=90s`) }))
+  const { configuration } = setup({ words: names.map((name) => `--${name}=90s`) })
+  expect(setup({ file }).configuration).toEqual(configuration)
 })
 
 test.each([
