@@ -52,7 +52,9 @@ export class Stamps {
 
   /** The first stamp prevents a downgrade to versions before 0.3.0, even if its command is denied. */
   appliesTo(command: Command): boolean {
-    if (specOf(command).revision === undefined || !this.isEnabled) return false
+    const { revision, isDated } = specOf(command)
+    if (revision === undefined) return isDated === true && this.isRecording
+    if (!this.isEnabled) return false
     return this.isRecording || this.#parts.state.keyValues.auth.wouldAdmit(command)
   }
 
@@ -91,6 +93,10 @@ export class Stamps {
     const { user, certificateName, address } = caller
     const author = user ?? certificateName
     const now = this.#parts.time.read()
+    if (specOf(command).revision === undefined) {
+      command.stamp = Stamp.create({ timeMs: Math.max(now.timeMs, 0) })
+      return
+    }
     const glitch = now.timeMs > 0 ? this.#glitchToReport(now) : undefined
     command.stamp = Stamp.create({
       timeMs: Math.max(now.timeMs, 0),

@@ -1,11 +1,17 @@
 import { expect, test } from 'vitest'
 import { applyRetention, type Point, readCatalogue } from '../../src/archive/format/index.js'
-import { replayArchive, verifyArchive } from '../../src/archive/replay/index.js'
+import {
+  describeUncertainty,
+  replayArchive,
+  verifyArchive,
+} from '../../src/archive/replay/index.js'
 import { SpillingEngine } from '../../src/archive/replay/spilling-engine.js'
 import { openTarget } from '../../src/archive/target/index.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 import { agreeOnPoint } from '../../src/member/backup/restore-agreement.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import {
+  ChangeAuth,
   ClockGlitch,
   Command,
   CommandHeader,
@@ -127,6 +133,72 @@ test('a time resolves as in the cluster, although stamps are out of order and hi
   expect((await (await replayTo(45)).state.range(other)).count).toBe(0)
   // The grant may have come after this time.
   expect((await replayTo(59)).state.leases.size).toBe(0)
+})
+
+const addRole = (name: string) =>
+  Command.create({ changeAuth: ChangeAuth.create({ roleAdd: { name } }) })
+
+test('roles and leases are as they were at a time, even if a later snapshot has its revision', async () => {
+  const { target, cluster, replayTo } = await setUp()
+  await cluster.base()
+  await cluster.segment(put(10), at(20, addRole('a')))
+  await cluster.segment(at(30, operation.grant(1n)), at(40, addRole('b')))
+  await cluster.base()
+  await cluster.segment(at(1500, operation.grant(2n)), put(2000))
+  const found = []
+  for (const timeMs of [15, 20, 35, 45, 1999]) {
+    const replayed = await replayTo(timeMs)
+    expect(await describeUncertainty(target, replayed)).toEqual([])
+    const contents = replayed.state.capture(noPause)
+    found.push([contents.auth.roles.length, replayed.state.leases.size])
+    contents.close()
+  }
+  expect(found).toEqual([
+    [0, 0],
+    [1, 0],
+    [1, 1],
+    [2, 1],
+    [2, 2],
+  ])
+})
+
+test('changes that have no time, or follow the chosen revision, are reported', async () => {
+  const { target, cluster, replay, replayTo } = await setUp()
+  await cluster.base()
+  await cluster.segment(put(10), addRole('a'))
+  await cluster.segment(operation.grant(1n), addRole('b'), put(30), put(40), addRole('c'))
+  expect(await describeUncertainty(target, await replayTo(20))).toEqual([
+    expect.stringMatching(/followed revision 2 \(2 in all\).*authentication is off/),
+    expect.stringContaining('left out leases'),
+  ])
+  expect(await describeUncertainty(target, await replayTo(35))).toEqual([])
+  expect(
+    await describeUncertainty(target, await replay({ kind: 'revision', revision: 4 })),
+  ).toEqual([expect.stringContaining('(1 in all): to include them, restore to a time')])
+})
+
+test('an unreadable object fails only the replays that need it, and not as corruption', async () => {
+  const { target, cluster, replay } = await setUp()
+  await cluster.base()
+  await cluster.segment(put(1))
+  const segment = await cluster.segment(put(2))
+  const denied = [await cluster.base()]
+  for (const method of ['get', 'size'] as const) {
+    const read = target[method].bind(target)
+    target[method] = async (name, options) => {
+      if (!denied.some((each) => name.includes(each))) return read(name, options)
+      throw new MetastoreError('backup-denied', `cannot read ${name}`)
+    }
+  }
+  expect((await replay()).revision).toBe(3)
+  denied.push(segment)
+  await expect(replay()).rejects.toMatchObject({
+    code: 'backup-denied',
+    message: expect.stringContaining('the last point that can be restored is revision 2'),
+  })
+  expect((await replay({ kind: 'revision', revision: 2 })).revision).toBe(2)
+  denied.push('.base')
+  await expect(replay()).rejects.toMatchObject({ code: 'backup-denied' })
 })
 
 test('a time during a clock glitch is rejected, and a later one is not cut short by it', async () => {

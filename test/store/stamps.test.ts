@@ -1,6 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { anonymous } from '../../src/base/caller.js'
-import { thisRelease } from '../../src/store/mvcc/index.js'
+import { KeyValueState, thisRelease } from '../../src/store/mvcc/index.js'
 import { openMemberStore } from '../support/member-store.js'
 import { bytes } from '../support/requests.js'
 import { turnOnAuth } from '../support/users.js'
@@ -92,6 +92,19 @@ test('a write that is retried after a permission change keeps its address and re
   const expected = { author: 'ann', address: '::1', reason: 'why' }
   expect(await putInfo(store, { caller })).toMatchObject(expected)
   await changed
+})
+
+test('lease grants and auth changes have a time once writes do', async () => {
+  const store = await openMemberStore({ wallClocks: { ownMs: () => epochMs, isManual: true } })
+  await using _ = { [Symbol.asyncDispose]: () => store.close() }
+  using apply = vi.spyOn(KeyValueState.prototype, 'apply')
+  await store.auth.change({ roleAdd: { name: 'before' } })
+  await store.put({ key })
+  await store.auth.change({ roleAdd: { name: 'after' } })
+  await store.leaseGrant({ id: 0n, ttl: 60 })
+  const commands = apply.mock.calls.map(([, , command]) => command)
+  const dated = commands.filter((command) => command?.changeAuth || command?.leaseGrant)
+  expect(dated.map(({ stamp }) => stamp?.timeMs)).toEqual([undefined, epochMs, epochMs])
 })
 
 test('a denied write does not start recording, so a downgrade stays possible', async () => {

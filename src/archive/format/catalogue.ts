@@ -1,11 +1,12 @@
-import { hasCode } from '../../base/errors/errors.js'
+import { hasCode, type MetastoreError } from '../../base/errors/errors.js'
 import type { Target } from '../target/index.js'
 import { type Contents, contentsOf, findHistories, type History } from './histories.js'
 import { type Lineage, readLineage, timelineLineageKey } from './lineage.js'
 import type { BaseManifest } from './manifests.js'
-import { snapshotDateMs } from './names.js'
+import { archiveFolder, snapshotDateMs } from './names.js'
 import type { Position } from './position.js'
 import { ArchiveReader, type Listing, type Stretch, type Survey } from './survey.js'
+import { skippingUnreadable, type Unreadable } from './unreadable.js'
 
 /** Every state from `first` to `last` can be restored, unless a file turns out to be damaged. */
 export interface Period {
@@ -36,6 +37,8 @@ export interface Timeline {
   readonly stretches: readonly Stretch[]
   /** Undefined unless a parent is recorded. */
   readonly lineage?: Lineage | undefined
+  /** Set if one of its files could not be read, so that it may hold more than is shown. */
+  readonly unreadable?: MetastoreError | undefined
 }
 
 export interface Catalogue {
@@ -43,7 +46,7 @@ export interface Catalogue {
   readonly timelines: readonly Timeline[]
   /** Scheduled snapshots that are not bases, oldest first. Each is a single point. */
   readonly snapshots: readonly { readonly name: string; readonly dateMs: number }[]
-  /** Damaged manifests and missing snapshots. */
+  /** Damaged or unreadable manifests, and missing snapshots. */
   readonly problems: readonly string[]
 }
 
@@ -52,13 +55,28 @@ const maxListings = 3
 /**
  * Lists what an archive can restore. A listing is not atomic, so one that races with a writer or
  * with retention can show a fault that never existed. A fault is therefore listed twice.
+ * @throws the error of an unreadable file only if nothing can be restored
  */
 export async function readCatalogue(target: Target, signal?: AbortSignal): Promise<Catalogue> {
+  const catalogue = await skippingUnreadable(target, (skipping, unreadable) =>
+    listUntilStable(skipping, unreadable, signal),
+  )
+  const { timelines } = catalogue
+  const failure = timelines.findLast(({ unreadable }) => unreadable !== undefined)?.unreadable
+  if (failure !== undefined && timelines.every(({ periods }) => periods.length === 0)) throw failure
+  return catalogue
+}
+
+async function listUntilStable(
+  target: Target,
+  unreadable: Unreadable,
+  signal: AbortSignal | undefined,
+): Promise<Catalogue> {
   const reader = new ArchiveReader(target, signal)
   const lineageOf = (id: string) => readLineage(target, timelineLineageKey(id), signal)
   let seen: string[] = []
   for (let listings = 1; ; listings++) {
-    const catalogue = await listOnce(reader, lineageOf)
+    const catalogue = await listOnce(reader, lineageOf, unreadable)
     const faults = catalogue.timelines
       .flatMap(({ id, gaps, periods }) =>
         periods.length === 0 ? id : gaps.map(({ after }) => `${id} ${after.index}`),
@@ -72,26 +90,35 @@ export async function readCatalogue(target: Target, signal?: AbortSignal): Promi
 async function listOnce(
   reader: ArchiveReader,
   lineageOf: (timeline: string) => Promise<Lineage | undefined>,
+  failures: Unreadable,
 ): Promise<Catalogue> {
   const listing = await reader.list()
   const plain = new Set(listing.files)
   const timelines: Timeline[] = []
   const problems: string[] = []
   for (const id of new Set([...listing.bases, ...listing.runs].map(({ timeline }) => timeline))) {
-    const survey = await reader.survey(listing, id)
-    const histories = await findHistories(reader, survey)
-    const lineage = await lineageOf(id).catch((error: unknown) => {
+    const report = (error: unknown) => {
       if (!hasCode(error, 'data-corrupt')) throw error
       problems.push(error.message)
       return undefined
-    })
+    }
+    const empty = { timeline: id, runs: [], manifests: [], stretches: [], bases: [], problems: [] }
+    const survey: Survey = (await reader.survey(listing, id).catch(report)) ?? empty
+    const lineage = await lineageOf(id).catch(report)
+    const histories = await findHistories(reader, survey)
+    const unreadable = [...failures].find(([key]) => key.startsWith(`${archiveFolder}/${id}-`))?.[1]
+    // A timeline that cannot be read at all may still be the latest.
+    if (histories.length === 0 && unreadable !== undefined) histories.push(new Map())
     for (const history of histories) {
       const name = histories.length === 1 ? id : `${id}.${forkName(history, histories)}`
       const timeline = describeTimeline(name, survey, contentsOf(survey, history), listing)
-      timelines.push({ ...timeline, lineage })
+      timelines.push({ ...timeline, lineage, unreadable })
     }
     problems.push(...survey.problems, ...missingSnapshots(survey, listing))
-    for (const { snapshot } of survey.bases) plain.delete(snapshot)
+    const bases = unreadable
+      ? listing.bases.filter(({ timeline }) => timeline === id)
+      : survey.bases
+    for (const { snapshot } of bases) plain.delete(snapshot)
   }
   const snapshots = [...plain].flatMap((name) => {
     const dateMs = snapshotDateMs(name)

@@ -59,3 +59,4 @@ export {
 } from './segment.js'
 export { latestTimelines, lineageFrom } from './succession.js'
 export { findTip, type Tip } from './tip.js'
+export { skippingUnreadable } from './unreadable.js'

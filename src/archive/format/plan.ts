@@ -26,9 +26,10 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
   const { periods, gaps } = timeline
   const oldest = periods[0]
   if (oldest === undefined) {
-    const causes = catalogue.problems.map((problem) => `; ${problem}`).join('')
+    const problems = timeline.unreadable ? [timeline.unreadable.message] : catalogue.problems
+    const causes = problems.map((problem) => `; ${problem}`).join('')
     const message = `timeline ${timeline.id} cannot be restored: it has no snapshot${causes}`
-    throw new MetastoreError('data-corrupt', message)
+    throw new MetastoreError(timeline.unreadable?.code ?? 'data-corrupt', message)
   }
   const hasReached = (position: Position) => compare(position, point) <= 0
   // A revision is best restored from before its entry: a later base includes the lease and user
@@ -57,9 +58,12 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
   const dated = period.bases.filter(
     (base) => point.kind !== 'time' || dateOf(base) >= dateOf(period.bases[0]),
   )
+  // Likewise, a snapshot from after a time can have its revision, but later users and leases.
+  const precedes = (base: BaseManifest) =>
+    isBefore(base.position) && (point.kind !== 'time' || dateOf(base) <= point.timeMs)
   const bases = [
-    ...dated.filter(({ position }) => isBefore(position)).reverse(),
-    ...dated.filter(({ position }) => hasReached(position) && !isBefore(position)),
+    ...dated.filter(precedes).reverse(),
+    ...dated.filter((base) => hasReached(base.position) && !precedes(base)),
   ]
   const isPast = pastTest(timeline, point)
   const from = Math.max(...bases.map(({ position }) => position.index))

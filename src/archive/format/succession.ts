@@ -33,8 +33,8 @@ function supersedes(other: Timeline, timeline: Timeline): boolean {
 }
 
 /** A new cluster's first writer can die before its snapshot, and the next start another timeline. */
-function restarts(other: Timeline, { periods, clusterId, end }: Timeline): boolean {
-  if (periods.length > 0 || other.periods.length === 0) return false
+function restarts(other: Timeline, { periods, clusterId, end, unreadable }: Timeline): boolean {
+  if (periods.length > 0 || unreadable !== undefined || other.periods.length === 0) return false
   return other.clusterId === clusterId && startMsOf(other) >= end.timeMs
 }
 

@@ -1,5 +1,6 @@
 export { endNotice, rejectFutureTime, timeAfterEnd } from './archive-end.js'
 export { download } from './download.js'
 export { type Replayed, type ReplayOptions, replayArchive, replayPlan } from './replay.js'
+export { describeUncertainty } from './uncertainty.js'
 export { type Verification, verifyArchive } from './verify.js'
 export { type Workspace, withTemporaryWorkspace, withWorkspace } from './workspace.js'

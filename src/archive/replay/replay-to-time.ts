@@ -13,9 +13,9 @@ const entryBytes = 200
 /**
  * Replays up to the last revision at or before a time.
  *
- * Only commands that can create a revision have a time. Any other entry, such as the deletion of a
- * user, is applied only if such a command from before the time follows it. Times in the log are not
- * quite ordered, so a later command may be in between. It ends the replay if it creates a revision.
+ * Writes have a time, and since 0.5.0 so do lease grants and changes to users and roles. Any other entry
+ * is applied only if a command from before the time follows it. Times in the log are not quite
+ * ordered, so a later command may be in between. It ends the replay if it creates a revision.
  *
  * @param read returns all segments after the base, each time it is called
  * @throws MetastoreError `time-not-recorded` if the time cannot be resolved
@@ -53,8 +53,9 @@ function scan({ entries }: Segment, timeMs: number): { lastIndex: number; glitch
   let [lastIndex, glitchIndex] = [0, 0]
   for (const entry of entries) {
     const command = commandOf(entry)
-    if (command === undefined || specOf(command).revision === undefined) continue
+    if (command === undefined) continue
     const { timeMs: stampMs = 0, glitch } = command.stamp ?? {}
+    if (stampMs === 0 && specOf(command).revision === undefined) continue
     if (glitch && glitch.afterMs <= timeMs && timeMs < Math.max(stampMs, glitch.untilMs)) {
       throw uncertainError(timeMs, glitch.firstRevision - 1)
     }

@@ -13,6 +13,7 @@ import {
   readApplyState,
   readCatalogue,
   readEntries,
+  skippingUnreadable,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { rejectFutureTime } from './archive-end.js'
@@ -76,9 +77,11 @@ export async function replayArchive(
  * @throws MetastoreError `data-corrupt`, naming the last restorable point; `time-not-recorded`,
  * `program-too-old`, or an error of the target or the workspace
  */
-export async function replayPlan(
-  options: ReplayOptions & { readonly plan: Plan },
-): Promise<Replayed> {
+export function replayPlan(options: ReplayOptions & { readonly plan: Plan }): Promise<Replayed> {
+  return skippingUnreadable(options.target, (target) => replay({ ...options, target }))
+}
+
+async function replay(options: ReplayOptions & { readonly plan: Plan }): Promise<Replayed> {
   const { target, workspace, plan, onProgress, onHashMatched, signal } = options
   const { point } = plan
   const snapshotPath = join(workspace.directory, 'base.db')

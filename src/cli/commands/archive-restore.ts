@@ -92,13 +92,13 @@ function describe({ replayed, planned }: RestoredArchive, target: Target) {
   return { lines, fields, recordsPath: recordsPathOf(snapshot) }
 }
 
-function warningsOf({ replayed, planned, records }: RestoredArchive, target: Target): string[] {
+function warningsOf({ replayed, planned, recordsMs }: RestoredArchive, target: Target): string[] {
   const { revision, timeMs, base, damagedBases, plan } = replayed
   const warnings = damagedBases.map((problem) => `used an older snapshot instead of ${problem}`)
   const savedMs = snapshotDateMs(base.snapshot) ?? 0
-  if (records !== undefined) {
+  if (recordsMs !== undefined) {
     warnings.push(
-      `topic records are as of the snapshot of ${dateOf(savedMs)}; later ones are not in the archive`,
+      `topic records are as of the snapshot of ${dateOf(recordsMs)}; later ones are not in the archive`,
     )
   }
   const notice = endNotice(plan)

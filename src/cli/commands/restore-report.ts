@@ -50,5 +50,11 @@ export function printReport(
       `the records of ${counted(topics, 'topic')} are left out because ${report.recordsPath} does not exist; partitions start empty`,
     )
   }
+  if (report.rewoundConsumers > 0) {
+    printProblem(
+      stderr,
+      `set the offsets of ${counted(report.rewoundConsumers, 'consumer')} back to the end of the restored records`,
+    )
+  }
   for (const warning of report.warnings ?? []) printProblem(stderr, warning)
 }

@@ -1,5 +1,5 @@
 import { snapshotDateMs, snapshotName } from '../../archive/format/index.js'
-import type { Target } from '../../archive/target/index.js'
+import type { Target, TargetOptions } from '../../archive/target/index.js'
 
 /** Cluster IDs follow from the flags, so only the random directory IDs tell clusters apart. */
 export interface BackupOwner {
@@ -123,11 +123,25 @@ export function markSaved({ target, owner, signal }: SharedTarget, name: string)
   return target.put(markerKey(name, directoryId), new Uint8Array(), { signal })
 }
 
+/** Returns the verified snapshots of the cluster that wrote `snapshot`. */
+export async function listOwnedAlike(
+  target: Target,
+  snapshot: string,
+  signal?: AbortSignal,
+): Promise<Set<string>> {
+  const markers = (await listMarkers({ target, signal })).filter(({ isVerified }) => isVerified)
+  const owner = markers.find((each) => each.snapshot === snapshot)?.directoryId
+  return new Set(markers.flatMap((each) => (each.directoryId === owner ? each.snapshot : [])))
+}
+
 function markerKey(snapshot: string, directoryId: bigint): string {
   return `${markerFolder}/${snapshot}.${directoryId.toString(16)}`
 }
 
-async function listMarkers({ target, signal }: SharedTarget): Promise<Marker[]> {
+async function listMarkers({
+  target,
+  signal,
+}: TargetOptions & { readonly target: Target }): Promise<Marker[]> {
   return (await target.list(markerFolder, { signal })).flatMap((name) => {
     const [, snapshot, id, part] = markerPattern.exec(name) ?? []
     if (snapshot === undefined) return []

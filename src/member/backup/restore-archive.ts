@@ -1,27 +1,19 @@
 import { createHash } from 'node:crypto'
 import { lineageFrom, restoreLineageKey, writeLineage } from '../../archive/format/index.js'
 import {
-  download,
+  describeUncertainty,
   type Replayed,
   type ReplayOptions,
   replayPlan,
   withWorkspace,
 } from '../../archive/replay/index.js'
-import { systemFileSystem as files } from '../../base/disk/file-system.js'
-import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import type { EtcdSnapshot } from '../../store/backup/index.js'
+import { messageOf } from '../../base/errors/errors.js'
 import type { CapturedContents, Change, KeyValueState } from '../../store/mvcc/index.js'
-import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
+import { SavedTopics } from '../../topics/backup/index.js'
 import { Alarm } from '../../wire/index.js'
 import type { MemberIdentity } from '../data-directory/data-directory.js'
 import type { CreateDirectories } from '../data-directory/restore-target.js'
-import {
-  checkedTarget,
-  type Restored,
-  type RestoreOptions,
-  restore,
-  withSnapshot,
-} from './restore.js'
+import { checkedTarget, type Restored, type RestoreOptions, restore } from './restore.js'
 import {
   joinedTimeline,
   type PlannedPoint,
@@ -29,7 +21,7 @@ import {
   planPoint,
   usedRevisionOf,
 } from './restore-point.js'
-import { type FoundRecords, findRecords } from './restore-topics.js'
+import { type ArchivedRecords, fetchRecords } from './restore-records.js'
 
 export interface ArchiveRestoreOptions extends Omit<RestoreOptions, 'onRestored'>, PointRequest {
   readonly onProgress: (
@@ -42,6 +34,8 @@ export interface ArchiveRestoreOptions extends Omit<RestoreOptions, 'onRestored'
 export interface RestoredArchive extends Restored {
   readonly planned: PlannedPoint
   readonly replayed: Omit<Replayed, 'state' | 'snapshotPath'>
+  /** When the restored topic records were saved. */
+  readonly recordsMs: number | undefined
   /** What the operator should know about the restored state. */
   readonly warnings: readonly string[]
 }
@@ -66,12 +60,25 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
   return directories.build((create, scratch) =>
     withWorkspace(scratch, async (workspace) => {
       const replayed = await replayPlan({ target, workspace, plan, signal, ...progress })
-      const restored = await withSnapshot(replayed.snapshotPath, (base) =>
-        restoreReplayed({ planned, replayed }, base, identity, create, options),
-      )
-      const warnings = await recordParent(planned, restored, options)
+      const uncertain = await describeUncertainty(target, replayed, signal)
+      const restored = await restoreReplayed({ planned, replayed }, identity, create, options)
+      const unrecorded = await recordParent(planned, restored, options)
+      const warnings = [
+        ...uncertain,
+        ...restored.warnings,
+        ...unreadableWarnings(planned),
+        ...unrecorded,
+      ]
       return { ...restored, planned, replayed, warnings }
     }),
+  )
+}
+
+function unreadableWarnings({ catalogue }: PlannedPoint): string[] {
+  return catalogue.timelines.flatMap(({ id, end, unreadable }) =>
+    unreadable !== undefined && end.revision === 0
+      ? `the new cluster may reuse revisions of timeline ${id}: ${unreadable.message}`
+      : [],
   )
 }
 
@@ -100,11 +107,10 @@ async function recordParent(
 
 async function restoreReplayed(
   { planned, replayed }: { readonly planned: PlannedPoint; readonly replayed: Replayed },
-  base: EtcdSnapshot,
   identity: MemberIdentity,
   create: CreateDirectories,
   options: ArchiveRestoreOptions,
-): Promise<Restored> {
+): Promise<Omit<RestoredArchive, 'planned' | 'replayed'>> {
   const { state, revision } = replayed
   const pause = async () => options.signal?.throwIfAborted()
   // Members that were restored to different states must not accept each other.
@@ -116,14 +122,23 @@ async function restoreReplayed(
     const saved = asInSnapshot(captured)
     const contents = options.raisedBy === 0 ? saved : withoutHistory(saved, state)
     const topics = await SavedTopics.read(contents)
-    const records = topics.count > 0 ? await fetchRecords(replayed, base, options) : undefined
+    const { target, signal } = options
+    const onDownload = (done: number, total: number) =>
+      options.onProgress('downloading', done, total)
+    const request = { target, catalogue: planned.catalogue, replayed, onDownload, signal }
+    const {
+      found: records,
+      savedMs,
+      warnings,
+    }: ArchivedRecords = topics.count > 0 ? await fetchRecords(request) : { warnings: [] }
     const onRestored = (changes: number) =>
       options.onProgress('restoring', changes, captured.known.changes)
     const usedRevision = (clusterId: bigint) => usedRevisionOf(planned, clusterId)
-    return await restore({ contents, topics, records, usedRevision }, derived, create, {
+    const restored = await restore({ contents, topics, records, usedRevision }, derived, create, {
       ...options,
       onRestored,
     })
+    return { ...restored, recordsMs: savedMs, warnings }
   } finally {
     captured.close()
   }
@@ -155,23 +170,4 @@ function withoutHistory(contents: CapturedContents, state: KeyValueState): Captu
       for await (const changes of contents.changes()) yield changes.filter(isNeeded)
     },
   }
-}
-
-/** The base's records fit any later point: a topic's ID is never reused, and offsets never change. */
-async function fetchRecords(
-  { base: { snapshot }, snapshotPath }: Replayed,
-  base: EtcdSnapshot,
-  { target, signal, onProgress }: ArchiveRestoreOptions,
-): Promise<FoundRecords | undefined> {
-  const [name, path] = [recordsPathOf(snapshot), recordsPathOf(snapshotPath)]
-  const report = (done: number, total: number) => onProgress('downloading', done, total)
-  await download({ target, name, files, path, signal, onProgress: report })
-  const location = target.locate(name)
-  const found = await findRecords(snapshotPath, base, await SavedTopics.read(base)).catch(
-    (cause: unknown) => {
-      if (!hasCode(cause, 'data-corrupt')) throw cause
-      throw new MetastoreError(cause.code, cause.message.split(path).join(location), { cause })
-    },
-  )
-  return found && { ...found, summary: { ...found.summary, path: location } }
 }

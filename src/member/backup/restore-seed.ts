@@ -1,4 +1,3 @@
-import { snapshotDateMs } from '../../archive/format/index.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../environment.js'
 import { defaultRaise } from './restore.js'
 import { restoreFromArchive } from './restore-archive.js'
@@ -10,6 +9,7 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
     planned,
     topics,
     records,
+    recordsMs,
     warnings: notices,
   } = await restoreFromArchive({
     ...options,
@@ -26,8 +26,7 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
   if (topics > 0 && records === undefined) {
     warnings.push('the backup has no topic records, so partitions start empty')
   }
-  const savedMs = records && snapshotDateMs(replayed.base.snapshot)
-  const [restoredTime, recordsTime] = [timeMs, savedMs].map((ms) =>
+  const [restoredTime, recordsTime] = [timeMs, recordsMs].map((ms) =>
     ms ? new Date(ms).toISOString() : undefined,
   )
   return { timeline, restoredRevision: revision, restoredTime, recordsTime, warnings }

@@ -4,7 +4,6 @@ import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { SystemRandom } from '../../base/random.js'
 import { systemClock } from '../../base/time/clock.js'
-import type { EtcdSnapshot } from '../../store/backup/index.js'
 import {
   checkRecords,
   type RecordsSource,
@@ -36,7 +35,7 @@ export interface FoundRecords {
  */
 export async function findRecords(
   snapshotPath: string,
-  snapshot: EtcdSnapshot,
+  snapshot: RecordsSource['snapshot'],
   topics: SavedTopics,
   files: Pick<FileSystem, 'open'> = systemFileSystem,
 ): Promise<FoundRecords | undefined> {

@@ -17,7 +17,12 @@ import {
   restoreContents,
   type StateContents,
 } from '../../store/mvcc/index.js'
-import { type RecordsSummary, RestorePlan, SavedTopics } from '../../topics/backup/index.js'
+import {
+  type RecordsSummary,
+  RestorePlan,
+  rewindConsumers,
+  SavedTopics,
+} from '../../topics/backup/index.js'
 import type { RevisionInfo } from '../../wire/index.js'
 import { newIdentities } from '../admission/identities.js'
 import { writeIdentities } from '../admission/identities-file.js'
@@ -92,6 +97,8 @@ export interface Restored {
   readonly topics: number
   /** Undefined if the snapshot has no records file. */
   readonly records: RecordsSummary | undefined
+  /** How many consumers had stored offsets beyond the restored records. */
+  readonly rewoundConsumers: number
 }
 
 /**
@@ -179,7 +186,6 @@ export async function restore(
   const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
   const read = new ReadContents(source, options.onRestored)
   let identity = configured
-  let contents: StateContents = read
   let records: PlannedRecords | undefined
   if ((found !== undefined || isSeed) && topics.count > 0) {
     // The partitions of a seed grow back as the other members join.
@@ -189,11 +195,16 @@ export async function restore(
       const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)
       identity = { ...identity, clusterId }
     }
-    contents = plan.applyTo(read)
     records = { source: found?.source, plan }
   }
   const { clusterId } = identity
-  const lastRevision = savedRevision + (records === undefined ? 0 : 1)
+  const rewound = rewindConsumers(topics, found?.summary.endOffsets, savedRevision + 1)
+  const updates = [...(records?.plan.changes ?? [])]
+  for (const keyValue of rewound) {
+    updates.push({ main: savedRevision + 1, sub: updates.length, isDeletion: false, keyValue })
+  }
+  const contents = updates.length === 0 ? read : followedBy(read, updates)
+  const lastRevision = savedRevision + (updates.length === 0 ? 0 : 1)
   const revision = raisedRevision(lastRevision, raisedBy, source.usedRevision?.(clusterId) ?? 0)
   let summary = found?.summary
   await create(identity, async (directory) => {
@@ -207,7 +218,31 @@ export async function restore(
     summary &&= { ...summary, records: count }
   })
   const { changeCount: changes, leaseCount: leases } = read
-  return { clusterId, revision, changes, leases, topics: topics.count, records: summary }
+  return {
+    clusterId,
+    revision,
+    changes,
+    leases,
+    topics: topics.count,
+    records: summary,
+    rewoundConsumers: rewound.length,
+  }
+}
+
+function followedBy(contents: ReadContents, updates: readonly Change[]): StateContents {
+  const { alarms, auth, prefixOwner, compactedRevision } = contents
+  return {
+    alarms,
+    auth,
+    prefixOwner,
+    compactedRevision,
+    leases: () => contents.leases(),
+    revisionInfos: () => contents.revisionInfos(),
+    async *changes() {
+      yield* contents.changes()
+      yield updates
+    },
+  }
 }
 
 /** Counts the items read from a source, and lets it explain errors. */

@@ -1,8 +1,8 @@
 import { latestTimelines, startMsOf, type Timeline } from '../../archive/format/index.js'
 
 /** A cluster that came back empty and was never written to must not hide the one before it. */
-export function hasWrites({ end }: Timeline): boolean {
-  return end.revision > 1
+export function hasWrites({ end, unreadable }: Timeline): boolean {
+  return end.revision > 1 || unreadable !== undefined
 }
 
 /**
@@ -16,6 +16,9 @@ export function candidatesFor(clusterId: string, all: readonly Timeline[]): read
   const own = latest.filter((timeline) => timeline.clusterId === clusterId)
   // A timeline that began later may have been restored from it without recording a parent.
   return latest.filter(
-    (each) => own.includes(each) || own.every(({ end }) => startMsOf(each) >= end.timeMs),
+    (each) =>
+      own.includes(each) ||
+      each.end.revision === 0 ||
+      own.every(({ end }) => startMsOf(each) >= end.timeMs),
   )
 }

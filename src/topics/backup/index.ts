@@ -5,6 +5,7 @@ export {
   type SavedPartition,
 } from './records-file.js'
 export { RestorePlan } from './restore-plan.js'
+export { rewindConsumers } from './rewind-consumers.js'
 export {
   type ExportRecords,
   type RecordsExport,

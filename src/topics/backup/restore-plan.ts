@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
-import type { Change, StateContents } from '../../store/mvcc/index.js'
+import type { Change } from '../../store/mvcc/index.js'
 import { KeyValue } from '../../wire/index.js'
 import {
   brokerKey,
@@ -61,26 +61,6 @@ export class RestorePlan {
     }
     for (const id of lost.keys()) this.#delete(brokerKey(id))
     for (const { key } of saved.under(folders.online)) this.#delete(key)
-  }
-
-  /** Returns `contents` followed by the metadata updates. */
-  applyTo(contents: StateContents): StateContents {
-    const { alarms, auth, prefixOwner, compactedRevision } = contents
-    const { changes } = this
-    return {
-      alarms,
-      auth,
-      prefixOwner,
-      compactedRevision,
-      leases: () => contents.leases(),
-      async *revisionInfos() {
-        yield* contents.revisionInfos?.() ?? []
-      },
-      async *changes() {
-        yield* contents.changes()
-        yield changes
-      },
-    }
   }
 
   /**

@@ -8,7 +8,7 @@ import type { SavedTopics } from './saved-topics.js'
 export interface RecordsSource {
   readonly files: Pick<FileSystem, 'open'>
   readonly path: string
-  readonly snapshot: EtcdSnapshot
+  readonly snapshot: Pick<EtcdSnapshot, 'checksum'>
   readonly topics: SavedTopics
 }
 
@@ -17,6 +17,8 @@ export interface RecordsSummary {
   readonly partitions: number
   readonly records: number
   readonly checksum: Buffer
+  /** By group ID. */
+  readonly endOffsets: ReadonlyMap<bigint, number>
 }
 
 /**
@@ -42,15 +44,17 @@ export function readRecords(
     const reader = new RecordsFileReader(file, path)
     const groupIds = topics.groupIds()
     let records = 0
+    const endOffsets = new Map<bigint, number>()
     async function* counted(): AsyncGenerator<SavedPartition, void> {
       for await (const partition of reader.partitions(await snapshot.checksum(), groupIds)) {
         records += partition.endOffset - partition.offset
+        endOffsets.set(partition.groupId, partition.endOffset)
         yield partition
       }
     }
     await consume(counted())
     const { checksum } = reader
     invariant(checksum !== undefined, 'all partitions were consumed')
-    return { path, partitions: groupIds.length, records, checksum }
+    return { path, partitions: groupIds.length, records, checksum, endOffsets }
   })
 }

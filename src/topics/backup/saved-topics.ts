@@ -1,32 +1,41 @@
+import { offsetsFolder } from '../../base/consumer-offsets.js'
 import { reservedSpan } from '../../base/reserved-keys.js'
 import type { StateContents } from '../../store/mvcc/index.js'
 import { KeyValue } from '../../wire/index.js'
 import { decodeTopic, folders, groupIdOf, type TopicMetadata } from '../controller/index.js'
 
+const offsetsMarker = Buffer.from(offsetsFolder)
+
 /** The topic metadata in a snapshot, as of its last revision. */
 export class SavedTopics {
   /** Keyed by the key's Latin-1 text. */
   readonly keys: ReadonlyMap<string, KeyValue>
+  /** The keys that may hold a consumer's offsets, in any namespace. */
+  readonly consumers: ReadonlyMap<string, KeyValue>
 
-  constructor(keys: ReadonlyMap<string, KeyValue>) {
+  constructor(keys: ReadonlyMap<string, KeyValue>, consumers: ReadonlyMap<string, KeyValue>) {
     this.keys = keys
+    this.consumers = consumers
   }
 
   /** @throws MetastoreError `data-corrupt` */
   static async read(snapshot: StateContents): Promise<SavedTopics> {
     const keys = new Map<string, KeyValue>()
-    if (snapshot.prefixOwner === 'users') return new SavedTopics(keys)
+    const consumers = new Map<string, KeyValue>()
+    if (snapshot.prefixOwner === 'users') return new SavedTopics(keys, consumers)
     const prefix = reservedSpan.start
     for await (const changes of snapshot.changes()) {
       for (const { keyValue, isDeletion } of changes) {
-        if (!keyValue.key.subarray(0, prefix.length).equals(prefix)) continue
+        const isReserved = keyValue.key.subarray(0, prefix.length).equals(prefix)
+        if (!isReserved && !keyValue.key.includes(offsetsMarker)) continue
+        const kept = isReserved ? keys : consumers
         const key = keyValue.key.toString('latin1')
-        if (isDeletion) keys.delete(key)
+        if (isDeletion) kept.delete(key)
         // The copy does not keep the snapshot's page in memory.
-        else keys.set(key, KeyValue.decode(Buffer.from(keyValue.encoded)))
+        else kept.set(key, KeyValue.decode(Buffer.from(keyValue.encoded)))
       }
     }
-    return new SavedTopics(keys)
+    return new SavedTopics(keys, consumers)
   }
 
   get count(): number {

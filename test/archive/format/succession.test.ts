@@ -7,6 +7,7 @@ import {
   timelineLineageKey,
   writeLineage,
 } from '../../../src/archive/format/index.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { hourMs, id, SampleArchive } from './sample-archive.js'
 
 /** Adds a timeline that runs for two hours. */
@@ -56,6 +57,29 @@ test('a successor without a snapshot, or with a damaged lineage, leaves the choi
   archive.flip(timelineLineageKey(id('3')))
   expect(await latest(archive)).toEqual(['1', '3'])
 })
+
+test.each(['get', 'list'])(
+  'a timeline that denies %s matters only if it is the latest',
+  async (method) => {
+    const archive = new SampleArchive()
+    await add(archive, '1', 1)
+    await add(archive, '2', 10, '1')
+    let denied = '1'
+    const read = archive[method].bind(archive)
+    archive[method] = async (name, options) => {
+      if (name.includes(id(denied)))
+        throw new MetastoreError('backup-denied', `cannot read ${name}`)
+      return read(name, options)
+    }
+    expect(await archive.restore()).toBe('[10] 11 12')
+    await expect(archive.restore({ kind: 'latest' }, '1')).rejects.toMatchObject({
+      code: 'backup-denied',
+    })
+    denied = '2'
+    await expect(archive.restore()).rejects.toThrow('choose one with --timeline')
+    expect(await archive.restore({ kind: 'latest' }, '1')).toBe('[1] 2 3')
+  },
+)
 
 test('a lineage of version 1 stays readable', async () => {
   const archive = new SampleArchive()

@@ -51,10 +51,10 @@ export async function restoreVolumes(site: Site, names: readonly string[], timel
       restoreMember({ ...configurationOf(flags), dataDirectory }, target, chosen)
     restored.push(await restoreOnto(site.cluster.machine(name).disk, site.below, restore))
   }
-  const [{ replayed, records }] = restored
+  const [{ replayed, recordsMs: savedMs }] = restored
   if (replayed.timeline !== timeline)
     throw new Error(`restored ${replayed.timeline}, not ${timeline}`)
-  const recordsMs = records === undefined ? 0 : clockMsOf(replayed.base.snapshot)
+  const recordsMs = savedMs === undefined ? 0 : savedMs - startDateMs
   return { revision: replayed.revision, recordsMs }
 }
 

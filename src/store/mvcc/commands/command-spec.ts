@@ -40,8 +40,10 @@ interface CommandTraits<Request> {
    * disk never reject a command that costs 0.
    */
   readonly cost: (request: Request) => number
-  /** Undefined unless the command can create a revision. Only such commands are stamped. */
+  /** Undefined unless the command can create a revision. Such commands are stamped. */
   readonly revision: RevisionTraits<Request> | undefined
+  /** It creates no revision, but is stamped with its time, so that a restore can tell if it came before a moment. */
+  readonly isDated?: boolean
   /** The leases that it grants, revokes or checkpoints. Their renewals wait until it is applied. */
   readonly changedLeases?: (request: Request) => readonly bigint[]
   /** A lease's time runs once it is applied, so its response must not wait for a long entry. */

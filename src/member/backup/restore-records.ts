@@ -1,0 +1,99 @@
+import { dirname, join } from 'node:path'
+import { type Catalogue, snapshotDateMs } from '../../archive/format/index.js'
+import { download, type Replayed } from '../../archive/replay/index.js'
+import type { Target } from '../../archive/target/index.js'
+import { systemFileSystem as files } from '../../base/disk/file-system.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
+import { listOwnedAlike } from './ownership.js'
+import { nameFile, withSnapshot } from './restore.js'
+import { type FoundRecords, findRecords } from './restore-topics.js'
+
+export interface RecordsRequest {
+  readonly target: Target
+  readonly catalogue: Catalogue
+  readonly replayed: Replayed
+  readonly onDownload: ((doneBytes: number, totalBytes: number) => void) | undefined
+  readonly signal: AbortSignal | undefined
+}
+
+export interface ArchivedRecords {
+  readonly found?: FoundRecords
+  /** When they were saved. */
+  readonly savedMs?: number | undefined
+  readonly warnings: readonly string[]
+}
+
+/**
+ * Downloads the newest usable records that were saved up to a replay's point. They fit any later
+ * point: a topic's ID is never reused, and offsets never change.
+ * @throws MetastoreError the fault of the newest, if there are records but none is usable
+ */
+export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRecords> {
+  const { target, catalogue, replayed, signal } = request
+  const names = new Set(await target.list('', { signal }))
+  const hasRecords = (snapshot: string) => names.has(recordsPathOf(snapshot))
+  const failures: MetastoreError[] = []
+  for await (const snapshot of candidates(request)) {
+    try {
+      const found = hasRecords(snapshot) ? await fetchSaved(request, snapshot) : undefined
+      if (found === undefined) continue
+      const warnings = failures.map(({ message }) => `used older topic records: ${message}`)
+      return { found, savedMs: snapshotDateMs(snapshot), warnings }
+    } catch (error) {
+      if (!hasCode(error, 'data-corrupt', 'backup-denied', 'backup-failed')) throw error
+      failures.push(error)
+    }
+  }
+  if (failures[0] !== undefined) throw failures[0]
+  const other = catalogue.snapshots.findLast(
+    ({ name }) => name < replayed.base.snapshot && hasRecords(name),
+  )
+  if (other === undefined) return { warnings: [] }
+  const warning = `${target.locate(other.name)} has topic records, but is not known to be of this cluster; if it is, you can restore it instead`
+  return { warnings: [warning] }
+}
+
+/** The snapshots of the replayed history up to its point, newest first. */
+async function* candidates(request: RecordsRequest): AsyncGenerator<string> {
+  const { target, catalogue, replayed, signal } = request
+  const { plan, base, index } = replayed
+  const bases = plan.timeline.periods.flatMap((period) => period.bases)
+  for (const { snapshot, position } of bases.toReversed()) {
+    if (position.index <= index) yield snapshot
+  }
+  // Retention keeps the last records beside a plain snapshot. The parent's have the same owner after
+  // `--force-new-cluster`, but may be of changes that were lost.
+  const parent = catalogue.timelines.find(({ id }) => id === plan.timeline.lineage?.parent)
+  const earlier = catalogue.snapshots.filter(
+    ({ name, dateMs }) => name < base.snapshot && dateMs > (parent?.end.timeMs ?? -1),
+  )
+  if (earlier.length === 0) return
+  const owned = await listOwnedAlike(target, base.snapshot, signal)
+  yield* earlier.flatMap(({ name }) => (owned.has(name) ? name : [])).reverse()
+}
+
+/** Returns undefined if retention has deleted the files meanwhile. */
+async function fetchSaved(
+  { target, replayed, onDownload: onProgress, signal }: RecordsRequest,
+  snapshot: string,
+): Promise<FoundRecords | undefined> {
+  const fetch = (name: string, path: string) =>
+    download({ target, name, files, path, onProgress, signal })
+  // The records file names its partitions and its checksum by the snapshot.
+  const isBase = snapshot === replayed.base.snapshot
+  const path = isBase ? replayed.snapshotPath : join(dirname(replayed.snapshotPath), 'other.db')
+  if (!isBase && !(await fetch(snapshot, path))) return undefined
+  if (!(await fetch(recordsPathOf(snapshot), recordsPathOf(path)))) return undefined
+  const location = target.locate(snapshot)
+  return withSnapshot(path, async (opened) => {
+    if (!isBase) await opened.checkChecksum().catch(nameFile(path))
+    const checksum = await opened.checksum()
+    const topics = await SavedTopics.read(opened)
+    const found = await findRecords(path, { checksum: async () => checksum }, topics)
+    return found && { ...found, summary: { ...found.summary, path: recordsPathOf(location) } }
+  }).catch((cause: unknown) => {
+    if (!hasCode(cause, 'data-corrupt')) throw cause
+    throw new MetastoreError(cause.code, cause.message.split(path).join(location), { cause })
+  })
+}
