@@ -13,7 +13,7 @@ export { dataDirectory, peerUrlOf } from './world/machine.js'
 
 const convergeLimitMs = 60_000
 
-export interface SimulatedClusterOptions extends Pick<World, 'restoreArchive'> {
+export interface SimulatedClusterOptions extends Pick<World, 'restoreArchive' | 'importEtcdData'> {
   /** The initial members. Default: a, b and c. */
   readonly names?: readonly string[]
   /** Passed to every member. */
@@ -48,6 +48,7 @@ export class SimulatedCluster {
       random,
       network: this.network,
       bucket: this.bucket,
+      importEtcdData: options.importEtcdData,
       restoreArchive: options.restoreArchive,
     }
     this.#options = options

@@ -55,6 +55,7 @@ export class Site {
     this.cluster = new SimulatedCluster({
       seed,
       restoreArchive: this.seeds.restoreArchive,
+      importEtcdData: this.seeds.importEtcdData,
       tuning: { storage: { segmentBytes: 1 << 15 } },
     })
     this.note = (line) => note(`${Math.floor(this.cluster.clock.nowMs())} ${line}`)

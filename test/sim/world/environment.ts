@@ -4,6 +4,7 @@ import type { Random } from '../../../src/base/random.js'
 import type {
   ArchiveSeed,
   ArchiveSeedOptions,
+  EtcdImportOptions,
   MemberClock,
   MemberDisk,
   MemberEnvironment,
@@ -29,6 +30,11 @@ export interface World {
   readonly network: SimulatedNetwork
   /** Where backups to an S3 URL go. */
   readonly bucket?: SimulatedBucket
+  readonly importEtcdData?: (
+    disk: MachineDisk,
+    process: SimulatedProcess,
+    options: EtcdImportOptions,
+  ) => Promise<boolean>
   readonly restoreArchive?: (
     disk: MachineDisk,
     process: SimulatedProcess,
@@ -81,7 +87,14 @@ export function simulatedEnvironment(
   options: EnvironmentOptions,
 ): Pick<
   MemberEnvironment,
-  'clock' | 'disk' | 'network' | 'random' | 'logger' | 'openBackupTarget' | 'restoreArchive'
+  | 'clock'
+  | 'disk'
+  | 'network'
+  | 'random'
+  | 'logger'
+  | 'openBackupTarget'
+  | 'restoreArchive'
+  | 'importEtcdData'
 > {
   return {
     clock: memberClock(world, options),
@@ -89,6 +102,7 @@ export function simulatedEnvironment(
     network: memberNetwork(world, options),
     random: world.random,
     logger: options.logger,
+    importEtcdData: world.importEtcdData?.bind(world, options.disk, options.process),
     restoreArchive: world.restoreArchive?.bind(world, options.disk, options.process),
     openBackupTarget: async (location, directory) => {
       const { bucket } = world
