@@ -60,9 +60,7 @@ test('running clients lose no write, event or lock in a migration from etcd', as
 
   await expectNoLoss(maps, () => migrate(cluster, maps))
 
-  const stored = (await client.list(prefix)).sort(
-    (left, right) => left.revision - right.revision,
-  )
+  const stored = (await client.list(prefix)).sort((left, right) => left.revision - right.revision)
   const watched = () =>
     printedBy(watcher).flatMap(({ Events }) =>
       Events.map(({ kv }) => [atob(kv.key), kv.mod_revision]),
