@@ -25,18 +25,22 @@ export const systemClock: Clock = {
 }
 
 /** Resolves after `durationMs`, or as soon as the signal aborts. */
-export function pause(clock: Clock, durationMs: number, signal: CancelSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve()
+export function pause(
+  clock: Clock,
+  durationMs: number,
+  signal: CancelSignal | undefined,
+): Promise<void> {
+  if (signal?.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const stop = () => {
       timer.cancel()
       resolve()
     }
     const timer = clock.schedule(durationMs, () => {
-      signal.removeEventListener('abort', stop)
+      signal?.removeEventListener('abort', stop)
       resolve()
     })
-    signal.addEventListener('abort', stop, { once: true })
+    signal?.addEventListener('abort', stop, { once: true })
   })
 }
 

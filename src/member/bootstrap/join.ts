@@ -1,5 +1,4 @@
 import type { ConnectionOptions } from 'node:tls'
-import { CancelSource } from '../../base/cancel-signal.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { clusterIdOf } from '../../base/ids.js'
 import { type Clock, pause } from '../../base/time/clock.js'
@@ -86,7 +85,7 @@ export async function findCluster(
       const message = `cannot join a cluster: ${[...problems].join('; ')}`
       throw new MetastoreError('data-directory-unusable', message)
     }
-    await pause(clock, retryIntervalMs, signal ?? new CancelSource())
+    await pause(clock, retryIntervalMs, signal)
   }
 }
 

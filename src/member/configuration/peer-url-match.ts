@@ -1,6 +1,5 @@
 import { isIP, SocketAddress } from 'node:net'
 import { endpointOf } from '../../base/address.js'
-import { CancelSource } from '../../base/cancel-signal.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { MemberConfiguration } from './configuration.js'
@@ -38,7 +37,7 @@ export async function checkInitialCluster(
     if (clock.nowMs() >= endMs) {
       throw configurationError(`${message}; failed to resolve ${result.unresolvedHost}`)
     }
-    await pause(clock, retryIntervalMs, signal ?? new CancelSource())
+    await pause(clock, retryIntervalMs, signal)
     signal?.throwIfAborted()
   }
 }

@@ -66,13 +66,13 @@ async function restoreWhenReachable(
   target: Target,
   identity: MemberIdentity,
 ): Promise<void> {
-  const { clock, logger, signal = new AbortController().signal } = startup.environment
+  const { clock, logger, signal } = startup.environment
   const warnings = new RateLimitedLogger(logger, clock)
   for (; ; await pause(clock, retryMs, signal)) {
     try {
       return await restoreLatest(startup, target, identity)
     } catch (error) {
-      signal.throwIfAborted()
+      signal?.throwIfAborted()
       if (!(error instanceof MetastoreError)) throw error
       if (error.code !== 'backup-unreachable') {
         const message = `--restore-if-empty: ${messageOf(error)}; to choose another point, use metastore snapshot restore`

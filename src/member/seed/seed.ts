@@ -40,7 +40,7 @@ export async function seed(startup: SeedStartup, source: SeedSource): Promise<vo
 }
 
 async function agreeAndLoad(
-  { environment: { clock, logger, signal = new AbortController().signal } }: SeedStartup,
+  { environment: { clock, logger, signal } }: SeedStartup,
   source: SeedSource,
   peers: PeerHost,
 ): Promise<void> {
@@ -51,7 +51,7 @@ async function agreeAndLoad(
   let loaderId: bigint | undefined
   for (; ; await pause(clock, pollIntervalMs, signal)) {
     const { responses, errors } = await poll(source, peers)
-    signal.throwIfAborted()
+    signal?.throwIfAborted()
     const agreement = agreementOf(identity.clusterId, responses, source.revision)
     if (agreement.kind === 'started') return source.follow?.(loaderId !== undefined)
     if (agreement.kind === 'agreed') {
