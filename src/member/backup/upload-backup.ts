@@ -14,7 +14,10 @@ import {
   writeRecords,
 } from '../../topics/backup/index.js'
 
-type BackupSource = Pick<SaveBackupOptions, 'responses' | 'exportRecords' | 'onRecordsFailure'>
+interface BackupSource extends Pick<SaveBackupOptions, 'responses' | 'exportRecords'> {
+  /** Called if the records cannot be saved. If it returns, the snapshot is kept without them. */
+  readonly onRecordsFailure?: (error: unknown) => void
+}
 
 /** An upload cannot rewind, so it starts again if records are removed before they are saved. */
 const maxRecordsUploads = 5

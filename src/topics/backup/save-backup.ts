@@ -29,8 +29,6 @@ export type ExportRecords = (request: ExportRecordsRequest) => Promise<ExportRec
 export interface SaveBackupOptions extends Omit<SnapshotFileOptions, 'beforeRename'> {
   /** Undefined leaves the records out. */
   readonly exportRecords?: ExportRecords | undefined
-  /** Called if the records cannot be saved. If it returns, the snapshot is kept without them. */
-  readonly onRecordsFailure?: (error: unknown) => void
 }
 
 export interface SavedBackup extends SnapshotSummary {
@@ -49,7 +47,7 @@ export interface SavedBackup extends SnapshotSummary {
  * @throws any error from {@link writeSnapshotFile} or `exportRecords`
  */
 export async function saveBackup(options: SaveBackupOptions): Promise<SavedBackup> {
-  const { files, exportRecords, onRecordsFailure } = options
+  const { files, exportRecords } = options
   const path = recordsPathOf(options.path)
   const part = `${path}.${randomUUID().slice(0, 8)}.part`
   const deleted = new Set<string>()
@@ -71,8 +69,7 @@ export async function saveBackup(options: SaveBackupOptions): Promise<SavedBacku
       records = { ...checked, path }
     } catch (error) {
       await files.remove(part)
-      if (onRecordsFailure === undefined) throw error
-      onRecordsFailure(error)
+      throw error
     }
   }
   const summary = await writeSnapshotFile({ ...options, beforeRename })
