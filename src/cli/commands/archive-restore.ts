@@ -4,7 +4,11 @@ import { openTarget, type Target } from '../../archive/target/index.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { parsePointInTime } from '../../base/time/point-in-time.js'
-import { type RestoredArchive, restoreFromArchive } from '../../member/backup/restore-archive.js'
+import {
+  damagedBaseWarnings,
+  type RestoredArchive,
+  restoreFromArchive,
+} from '../../member/backup/restore-archive.js'
 import { planWithin } from '../../member/backup/restore-point.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
 import { pointOf } from '../parsing/request-flags.js'
@@ -92,9 +96,10 @@ function describe({ replayed, planned }: RestoredArchive, target: Target) {
   return { lines, fields, recordsPath: recordsPathOf(snapshot) }
 }
 
-function warningsOf({ replayed, planned, recordsMs }: RestoredArchive, target: Target): string[] {
-  const { revision, timeMs, base, damagedBases, plan } = replayed
-  const warnings = damagedBases.map((problem) => `used an older snapshot instead of ${problem}`)
+function warningsOf(restored: RestoredArchive, target: Target): string[] {
+  const { replayed, planned, recordsMs } = restored
+  const { revision, timeMs, base, plan } = replayed
+  const warnings = damagedBaseWarnings(restored)
   const savedMs = snapshotDateMs(base.snapshot) ?? 0
   if (recordsMs !== undefined) {
     warnings.push(

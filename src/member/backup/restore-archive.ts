@@ -47,10 +47,7 @@ export interface RestoredArchive extends Restored {
  */
 export async function restoreFromArchive(options: ArchiveRestoreOptions): Promise<RestoredArchive> {
   const { target: directories, identity } = await checkedTarget(options)
-  const planned = await planPoint(
-    options,
-    options.isSeed ? { ...identity, initialMembers: [] } : identity,
-  )
+  const planned = await planPoint(options, identity)
   const { target, signal, onProgress } = options
   const progress: Pick<ReplayOptions, 'onDownload' | 'onProgress'> = {
     onDownload: (done, total) => onProgress('downloading', done, total),
@@ -72,6 +69,10 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
       return { ...restored, planned, replayed, warnings }
     }),
   )
+}
+
+export function damagedBaseWarnings({ replayed }: RestoredArchive): string[] {
+  return replayed.damagedBases.map((problem) => `used an older snapshot instead of ${problem}`)
 }
 
 function unreadableWarnings({ catalogue }: PlannedPoint): string[] {

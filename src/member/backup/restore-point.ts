@@ -43,13 +43,14 @@ export interface PlannedPoint {
  * @throws MetastoreError see {@link planRestore} and {@link agreeOnPoint}
  */
 export async function planPoint(
-  request: PointRequest,
+  request: PointRequest & { readonly isSeed?: boolean | undefined },
   identity: MemberIdentity,
 ): Promise<PlannedPoint> {
   const { target, point, relativeText, timeline, signal } = request
   const catalogue = await readCatalogue(target, signal)
   const ownPlan = () => planWithin(catalogue, request)
-  if (identity.initialMembers.length < 2) return { catalogue, plan: ownPlan() }
+  // A member that restores alone has nobody to agree with.
+  if (request.isSeed || identity.initialMembers.length < 2) return { catalogue, plan: ownPlan() }
   let own: Choice | undefined
   const agreement = await agreeOnPoint({
     target,

@@ -1,17 +1,10 @@
 import type { ArchiveSeed, ArchiveSeedOptions } from '../environment.js'
 import { defaultRaise } from './restore.js'
-import { restoreFromArchive } from './restore-archive.js'
+import { damagedBaseWarnings, restoreFromArchive } from './restore-archive.js'
 
 /** Restores an archive's latest state on the one member that seeds a cluster. */
 export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveSeed> {
-  const {
-    replayed,
-    planned,
-    topics,
-    records,
-    recordsMs,
-    warnings: notices,
-  } = await restoreFromArchive({
+  const restored = await restoreFromArchive({
     ...options,
     isSeed: true,
     raisedBy: defaultRaise,
@@ -19,10 +12,9 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
     relativeText: undefined,
     onProgress: () => {},
   })
-  await planned.finish?.()
-  const { timeline, revision, timeMs, damagedBases } = replayed
-  const warnings = damagedBases.map((problem) => `used an older snapshot instead of ${problem}`)
-  warnings.push(...notices)
+  const { replayed, topics, records, recordsMs } = restored
+  const { timeline, revision, timeMs } = replayed
+  const warnings = [...damagedBaseWarnings(restored), ...restored.warnings]
   if (topics > 0 && records === undefined) {
     warnings.push('the backup has no topic records, so partitions start empty')
   }
