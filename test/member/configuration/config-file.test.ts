@@ -47,9 +47,12 @@ test('an empty file causes a warning', () => {
 
 test('every duration can be a number of nanoseconds', () => {
   const names = settingNames.filter((name) => settings[name].placeholder === '<duration>')
-  const file = names.map((name) => `${name}: 90000000000`).join('\n')
-  const { configuration } = setup({ words: names.map((name) => `--${name}=90s`) })
-  expect(setup({ file }).configuration).toEqual(configuration)
+  const lines = names.map((name) => `${name}: 90000000000`)
+  const words = names.map((name) => `--${name}=90s`)
+  // Without these, the backup intervals cause warnings that name where they were set.
+  lines.push('backup-directory: /backups', 'backup-continuous: true')
+  words.push('--backup-directory=/backups', '--backup-continuous')
+  expect(setup({ file: lines.join('\n') })).toEqual(setup({ words }))
 })
 
 test.each([
