@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import {
   latestTimelines,
@@ -91,4 +92,12 @@ test('a lineage of version 1 stays readable', async () => {
     ),
   )
   expect(await readLineage(archive, 'key')).toEqual({ parent: 'b', supersedes: ['a', 'b'] })
+})
+
+test('a lineage of version 1 is read', async () => {
+  const archive = new SampleArchive()
+  const key = timelineLineageKey(id('3'))
+  await archive.put(key, readFileSync(new URL('fixtures/lineage-1.bin', import.meta.url)))
+  const lineage = { parent: id('2'), supersedes: [id('1'), id('2')] }
+  expect(await readLineage(archive, key)).toEqual(lineage)
 })
