@@ -1,3 +1,4 @@
+import { appliedLogBytes } from '../archive/writer/index.js'
 import { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { configurationError, MetastoreError, messageOf } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
@@ -13,7 +14,6 @@ import {
   type ReplicatedStore,
 } from '../store/index.js'
 import { availableMemory } from './available-memory.js'
-import { appliedLogBytes } from './backup/continuous-backup.js'
 import { ClusterLog } from './cluster-log.js'
 import { corruptError } from './corruption-check.js'
 import type { DataDirectory } from './data-directory/data-directory.js'

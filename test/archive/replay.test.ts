@@ -5,10 +5,10 @@ import {
   replayArchive,
   verifyArchive,
 } from '../../src/archive/replay/index.js'
+import { agreeOnPoint } from '../../src/archive/replay/restore-agreement.js'
 import { SpillingEngine } from '../../src/archive/replay/spilling-engine.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { MetastoreError } from '../../src/base/errors/errors.js'
-import { agreeOnPoint } from '../../src/member/backup/restore-agreement.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import {
   ChangeAuth,

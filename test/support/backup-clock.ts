@@ -1,5 +1,5 @@
+import { maxStallMs } from '../../src/archive/snapshots/stall-limit.js'
 import type { Clock } from '../../src/base/time/clock.js'
-import { maxStallMs } from '../../src/member/backup/stall-limit.js'
 import type { FakeClock } from './fake-clock.js'
 
 /** Omits the stall timer of scheduled backups, so that one timer means that they are idle. */

@@ -58,7 +58,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '5 remove, 1 rename',
     'staging files and caches; old files are replaced by verified, synced conversions',
   ],
-  'member/backup/backup-files.ts': ['1 remove, 1 rename, 1 truncate', 'passes calls on'],
+  'archive/writer/backup-files.ts': ['1 remove, 1 rename, 1 truncate', 'passes calls on'],
   'cli/commands/snapshot-objects.ts': ['2 remove', 'its own temporary folders'],
   'cli/commands/archive/open-archive.ts': ['1 rm, 1 rmSync', 'its own temporary folder'],
   'member/system/logs/audit-file.ts': ['1 rename', 'log rotation'],

@@ -13,7 +13,13 @@ const belowArchive = [
   'consensus/raft',
   'wire',
 ]
-const archiveReaders = ['archive/replay', 'archive/format', 'archive/target']
+const archive = [
+  'archive/replay',
+  'archive/writer',
+  'archive/snapshots',
+  'archive/format',
+  'archive/target',
+]
 /** What each module or submodule may import, from the lowest layer up. Everything may import `base`. */
 const mayImport: Record<string, readonly string[]> = {
   base: [],
@@ -48,6 +54,7 @@ const mayImport: Record<string, readonly string[]> = {
   'topics/backup': ['topics/controller', 'store/backup', 'store/mvcc', 'wire'],
   'archive/target': [],
   'archive/format': ['archive/target', ...belowArchive],
+  'archive/snapshots': ['archive/format', 'archive/target', ...belowArchive],
   'archive/writer': ['archive/format', 'archive/target', ...belowArchive],
   'archive/replay': ['archive/format', 'archive/target', ...belowArchive],
   'api/activity': ['wire'],
@@ -69,8 +76,7 @@ const mayImport: Record<string, readonly string[]> = {
     'wire',
   ],
   member: [
-    'archive/writer',
-    ...archiveReaders,
+    ...archive,
     'member/migrations',
     'api/grpc',
     'api/http',
@@ -93,7 +99,7 @@ const mayImport: Record<string, readonly string[]> = {
   'embed/testing': ['embed', 'member', 'consensus/driver', 'consensus/raft'],
   cli: [
     'member',
-    ...archiveReaders,
+    ...archive,
     'transfer',
     'transfer/keys',
     'topics/backup',

@@ -45,6 +45,7 @@ export {
   type RecordedHash,
 } from './position.js'
 export { readEntries } from './read-entries.js'
+export { highestRevisionOf, raisedRevision } from './restore-revision.js'
 export { applyRetention } from './retention.js'
 export {
   type ArchivedEntry,

@@ -1,6 +1,7 @@
 export { endNotice, rejectFutureTime, timeAfterEnd } from './archive-end.js'
 export { download } from './download.js'
 export { type Replayed, type ReplayOptions, replayArchive, replayPlan } from './replay.js'
+export { agreeOnPoint, type Choice } from './restore-agreement.js'
 export { describeUncertainty } from './uncertainty.js'
 export { type Verification, verifyArchive } from './verify.js'
 export { type Workspace, withTemporaryWorkspace, withWorkspace } from './workspace.js'

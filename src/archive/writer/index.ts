@@ -1,7 +1,10 @@
+export { NotWriterError } from './archive-writer.js'
+export { backupFiles } from './backup-files.js'
 export {
-  ArchiveWriter,
-  type ArchiveWriterOptions,
-  NotWriterError,
-  type Role,
-} from './archive-writer.js'
+  appliedLogBytes,
+  type BaseArchive,
+  ContinuousBackup,
+  drainTimeoutMs,
+} from './continuous-backup.js'
 export { findOwnTimelines } from './starting-point.js'
+export { writesBackup } from './writer-choice.js'

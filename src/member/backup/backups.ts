@@ -1,11 +1,11 @@
 import { clusterStatus } from '../../api/grpc/index.js'
 import { compressInThreadPool, maxRunSegments } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
+import { ContinuousBackup } from '../../archive/writer/index.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
 import type { OpenedData } from '../open-data.js'
-import { ContinuousBackup } from './continuous-backup.js'
 import { ScheduledBackups } from './scheduled-backups.js'
 
 /** A member's scheduled and continuous backups. Its peers count on it from its creation. */

@@ -1,5 +1,6 @@
 import {
   type Catalogue,
+  highestRevisionOf,
   latestTimelines,
   type Plan,
   type Point,
@@ -7,14 +8,17 @@ import {
   readCatalogue,
   type Timeline,
 } from '../../archive/format/index.js'
-import { rejectFutureTime, timeAfterEnd } from '../../archive/replay/index.js'
+import {
+  agreeOnPoint,
+  type Choice,
+  rejectFutureTime,
+  timeAfterEnd,
+} from '../../archive/replay/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { setTimeout } from '../../base/time/timers.js'
 import type { MemberIdentity } from '../data-directory/data-directory.js'
-import { agreeOnPoint, type Choice } from './restore-agreement.js'
-import { highestRevisionOf } from './restore-revision.js'
 
 export interface PointRequest {
   readonly target: Target

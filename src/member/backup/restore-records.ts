@@ -1,11 +1,11 @@
 import { dirname, join } from 'node:path'
 import { type Catalogue, snapshotDateMs } from '../../archive/format/index.js'
 import { download, type Replayed } from '../../archive/replay/index.js'
+import { listOwnedAlike } from '../../archive/snapshots/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { systemFileSystem as files } from '../../base/disk/file-system.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
-import { listOwnedAlike } from './ownership.js'
 import { nameFile, withSnapshot } from './restore.js'
 import { type FoundRecords, findRecords } from './restore-topics.js'
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { raisedRevision } from '../../archive/format/index.js'
 import { type FileSystem, systemFileSystem } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
@@ -36,7 +37,6 @@ import {
 import { readEtcdLog } from '../data-directory/etcd-log.js'
 import { type CreateDirectories, RestoreTarget } from '../data-directory/restore-target.js'
 import { systemDisk } from '../system/disk.js'
-import { raisedRevision } from './restore-revision.js'
 import {
   type FoundRecords,
   findRecords,

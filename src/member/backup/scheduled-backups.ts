@@ -4,10 +4,18 @@ import {
   encodeBase,
   listBaseSnapshots,
   type Origin,
-  type Position,
 } from '../../archive/format/index.js'
+import {
+  type Backup,
+  type BackupOwner,
+  markSaved,
+  reserveName,
+  type SharedTarget,
+  SnapshotRetention,
+  withStallLimit,
+} from '../../archive/snapshots/index.js'
 import { openObject, type Target } from '../../archive/target/index.js'
-import { NotWriterError } from '../../archive/writer/index.js'
+import { type BaseArchive, NotWriterError, writesBackup } from '../../archive/writer/index.js'
 import { abortable } from '../../base/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
@@ -19,31 +27,9 @@ import { recordsPathOf, type SavedBackup } from '../../topics/backup/index.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { ExportRecordsRequest, GetClusterStatusResponse } from '../../wire/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
-import {
-  type Backup,
-  type BackupOwner,
-  markSaved,
-  reserveName,
-  type SharedTarget,
-} from './ownership.js'
-import { SnapshotRetention } from './snapshot-retention.js'
-import { withStallLimit } from './stall-limit.js'
 import { uploadBackup } from './upload-backup.js'
-import { writesBackup } from './writer-choice.js'
 
 export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
-
-/** The writer of a continuous backup. Each snapshot becomes a base, on which its segments build. */
-export interface BaseArchive {
-  /** In hexadecimal. */
-  readonly clusterId: string
-  /** Undefined unless this member writes the archive. Only that member takes snapshots. */
-  origin(): Origin | undefined
-  /** Awaited between the verification of a snapshot and the upload of its manifest. */
-  beforeManifest(position: Position): Promise<void>
-  onBase(base: BaseManifest): void
-  onFailure?(error: unknown): void
-}
 
 export interface ScheduledBackupsOptions {
   readonly configuration: BackupConfiguration

@@ -1,5 +1,4 @@
 import { basename, dirname } from 'node:path'
-import { replacesSegments } from '../../archive/format/index.js'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
 import {
   type DiskSpace,
@@ -8,6 +7,7 @@ import {
   measureSpace,
 } from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { replacesSegments } from '../format/index.js'
 
 /**
  * A call to a hung file system cannot be canceled, and keeps one of libuv's four threads, which the

@@ -1,5 +1,5 @@
-import { snapshotDateMs, snapshotName } from '../../archive/format/index.js'
-import type { Target, TargetOptions } from '../../archive/target/index.js'
+import { snapshotDateMs, snapshotName } from '../format/index.js'
+import type { Target, TargetOptions } from '../target/index.js'
 
 /** Cluster IDs follow from the flags, so only the random directory IDs tell clusters apart. */
 export interface BackupOwner {

@@ -1,4 +1,4 @@
-import type { Timeline } from '../../archive/format/index.js'
+import type { Timeline } from './catalogue.js'
 
 export function highestRevisionOf(timelines: readonly Timeline[]): number {
   return timelines.reduce((highest, { end }) => Math.max(highest, end.revision), 0)

@@ -1,10 +1,3 @@
-import {
-  applyRetention,
-  type BaseManifest,
-  type MergeTuning,
-  type Origin,
-} from '../../archive/format/index.js'
-import { ArchiveWriter, type ArchiveWriterOptions } from '../../archive/writer/index.js'
 import { BackgroundTask } from '../../base/background-task.js'
 import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
@@ -12,15 +5,33 @@ import { toHexId } from '../../base/ids.js'
 import { pause, withDeadline } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { ArchiveStatus, MemberStatus } from '../../wire/index.js'
-import type { ContinuousBackupConfiguration } from '../configuration/index.js'
+import {
+  applyRetention,
+  type BaseManifest,
+  type MergeTuning,
+  type Origin,
+  type Position,
+} from '../format/index.js'
+import { ArchiveWriter, type ArchiveWriterOptions } from './archive-writer.js'
 import { MergeTask } from './merge-task.js'
-import type { BaseArchive } from './scheduled-backups.js'
 import { currentWriter, gapDelayMs, isPreferred } from './writer-choice.js'
+
+/** The writer of a continuous backup. Each snapshot becomes a base, on which its segments build. */
+export interface BaseArchive {
+  /** In hexadecimal. */
+  readonly clusterId: string
+  /** Undefined unless this member writes the archive. Only that member takes snapshots. */
+  origin(): Origin | undefined
+  /** Awaited between the verification of a snapshot and the upload of its manifest. */
+  beforeManifest(position: Position): Promise<void>
+  onBase(base: BaseManifest): void
+  onFailure?(error: unknown): void
+}
 
 export interface ContinuousBackupOptions
   extends Omit<ArchiveWriterOptions, 'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure'> {
   readonly takeBase: (signal: AbortSignal) => Promise<unknown>
-  readonly configuration: ContinuousBackupConfiguration
+  readonly configuration: { readonly intervalMs: number; readonly retentionMs: number }
   /** The interval between bases. */
   readonly everyMs: number
   readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes' | 'getRaftStatus'>
@@ -66,7 +77,7 @@ export class ContinuousBackup implements BaseArchive {
   #strandedMs: number | undefined
 
   constructor(options: ContinuousBackupOptions) {
-    const logger = options.logger.with({ caller: 'member/backup/continuous-backup.ts' })
+    const logger = options.logger.with({ caller: 'archive/writer/continuous-backup.ts' })
     this.#options = { ...options, logger }
     this.clusterId = toHexId(options.clusterId)
     this.#writer = new ArchiveWriter({

@@ -1,15 +1,15 @@
+import { isNoSpace } from '../../base/disk/io-errors.js'
+import type { Logger } from '../../base/logging/logger.js'
+import { isError } from '../../base/realm.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 import {
   defaultMergeTuning,
   Merger,
   type MergerOptions,
   type MergeTuning,
   type Origin,
-} from '../../archive/format/index.js'
-import type { ArchiveWriter } from '../../archive/writer/index.js'
-import { isNoSpace } from '../../base/disk/io-errors.js'
-import type { Logger } from '../../base/logging/logger.js'
-import { isError } from '../../base/realm.js'
-import { type Clock, pause } from '../../base/time/clock.js'
+} from '../format/index.js'
+import type { ArchiveWriter } from './archive-writer.js'
 
 export interface MergeTaskOptions extends Pick<MergerOptions, 'target' | 'compress'> {
   readonly merge?: MergeTuning | undefined

@@ -1,13 +1,16 @@
-import { deleteSnapshots, listBaseSnapshots } from '../../archive/format/index.js'
-import { openObject } from '../../archive/target/index.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
-import type { BackupConfiguration } from '../configuration/index.js'
+import { deleteSnapshots, listBaseSnapshots } from '../format/index.js'
+import { openObject } from '../target/index.js'
 import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
 import { type Backup, listBackups, type SharedTarget } from './ownership.js'
 
 export interface SnapshotRetentionOptions extends SharedTarget {
-  readonly configuration: BackupConfiguration
+  readonly configuration: {
+    readonly everyMs: number
+    readonly keep: number
+    readonly includesRecords: boolean
+  }
   readonly logger: Logger
 }
 

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import * as v from 'valibot'
-import { countSchema, positionSchema } from '../../archive/format/index.js'
-import type { Target } from '../../archive/target/index.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
 import { isError } from '../../base/realm.js'
+import { countSchema, positionSchema } from '../format/index.js'
+import type { Target } from '../target/index.js'
 
 const folder = 'restores'
 /** A point is followed for this long after a member last chose or finished restoring it. */

@@ -1,0 +1,10 @@
+export {
+  type Backup,
+  type BackupOwner,
+  listOwnedAlike,
+  markSaved,
+  reserveName,
+  type SharedTarget,
+} from './ownership.js'
+export { SnapshotRetention } from './snapshot-retention.js'
+export { withStallLimit } from './stall-limit.js'
