@@ -5,6 +5,7 @@ import { quote } from '../../base/encoding/quoting.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { EtcdSnapshot, type SnapshotMember } from '../../store/backup/index.js'
+import { AlarmType } from '../../wire/index.js'
 import type { ClusterMember } from './data-directory.js'
 import { etcdDatabasePath } from './etcd-files.js'
 import { type EtcdLog, type MembershipChange, readEtcdLog } from './etcd-log.js'
@@ -41,10 +42,17 @@ export async function readEtcdState(files: FileSystem, location: EtcdLocation): 
     const { auth, alarms, appliedIndex } = snapshot
     const mayRejectPuts = auth.isEnabled || alarms.length > 0
     const revision = Math.max(snapshot.revision, snapshot.compactedRevision)
-    return { ...(await snapshot.cluster()), appliedIndex, revision, mayRejectPuts }
+    return { ...(await snapshot.cluster()), appliedIndex, revision, mayRejectPuts, alarms }
   }).catch((cause: unknown) => {
     throw new Error(`${path}: ${messageOf(cause)}`, { cause })
   })
+  // The corrupt copy could be the one that is loaded, and so replace the intact ones.
+  const corrupt = database.alarms.find(({ kind }) => kind === AlarmType.CORRUPT)
+  if (corrupt !== undefined) {
+    throw new Error(
+      `etcd has a CORRUPT alarm for member ${toHexId(corrupt.memberId)}; start etcd again, replace the corrupt member, and disarm the alarm`,
+    )
+  }
   const snapshot = await readRaftSnapshot(files, dirname(path))
   const range = { entriesAfter: database.appliedIndex, changesAfter: snapshot.index }
   const log = await readEtcdLog(files, location.walDirectory, range)

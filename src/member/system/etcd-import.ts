@@ -138,11 +138,15 @@ class EtcdImport {
     return { kind: configuration.migrateFromEtcd ? 'migrate' : 'import', etcd }
   }
 
-  async #identityIn({ wal }: EtcdFiles): Promise<MemberIdentity> {
+  async #identityIn(etcd: EtcdFiles): Promise<MemberIdentity> {
+    const { configuration } = this.#options
     const { readRestoredIdentity } = await import('../data-directory/etcd-wal.js')
-    const identity = wal && readRestoredIdentity(wal)
-    if (identity !== undefined) return { ...identity, engine: this.#options.configuration.engine }
-    throw this.#error(`contains etcd data that is not a fresh snapshot restore; ${migrationAdvice}`)
+    const identity = etcd.wal && readRestoredIdentity(etcd.wal)
+    if (identity !== undefined) return { ...identity, engine: configuration.engine }
+    const { restoreAdvice } = await import('./etcd-migration.js')
+    const restore = await restoreAdvice(configuration, this.#dataDirectory, etcd)
+    const advice = restore === undefined ? migrationAdvice : `${migrationAdvice}; ${restore}`
+    throw this.#error(`contains etcd data that is not a fresh snapshot restore; ${advice}`)
   }
 
   async #migrate(): Promise<void> {

@@ -247,6 +247,7 @@ export interface SeedOffer {
   neededIndex: number
   term: number
   membershipId: bigint
+  revision: number
 }
 
 export const SeedOffer: MessageCodec<SeedOffer> = {
@@ -256,6 +257,7 @@ export const SeedOffer: MessageCodec<SeedOffer> = {
     neededIndex: init.neededIndex ?? 0,
     term: init.term ?? 0,
     membershipId: init.membershipId ?? 0n,
+    revision: init.revision ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -272,6 +274,7 @@ function readSeedOffer(reader: Reader): SeedOffer {
   let neededIndex = 0
   let term = 0
   let membershipId = 0n
+  let revision = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -287,6 +290,9 @@ function readSeedOffer(reader: Reader): SeedOffer {
       case 32:
         membershipId = reader.unsignedId()
         break
+      case 40:
+        revision = reader.uint64()
+        break
       default:
         reader.skip(tag)
     }
@@ -296,10 +302,12 @@ function readSeedOffer(reader: Reader): SeedOffer {
     neededIndex,
     term,
     membershipId,
+    revision,
   }
 }
 
 function writeSeedOffer(message: SeedOffer, writer: Writer): void {
+  if (message.revision !== 0) writer.uint64(40, message.revision)
   if (message.membershipId !== 0n) writer.id(32, message.membershipId)
   if (message.term !== 0) writer.uint64(24, message.term)
   if (message.neededIndex !== 0) writer.uint64(16, message.neededIndex)

@@ -10,6 +10,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { messageOf } from '../../../src/base/errors/errors.js'
 import { clusterIdOf, initialMemberId } from '../../../src/base/ids.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
@@ -158,7 +159,7 @@ test('names the flag for a directory that etcd has run on', async () => {
   // The restore leaves the snapshot's member in the database.
   restore(data)
   await (await startEtcd({ dataDirectory: data })).process.stop()
-  await expect(start(data)).rejects.toThrow(/ and --migrate-from-etcd$/)
+  await expect(start(data)).rejects.toThrow(' and --migrate-from-etcd')
   expect(readdirSync(data)).toEqual(['member'])
   expect(await exchange('first', data, '--migrate-from-etcd')).toBe('saved')
   expect(await exchange('second', data, '--migrate-from-etcd')).toBe('first')
@@ -181,22 +182,29 @@ test('does not migrate a running etcd, or a directory without its data', async (
   expect(readdirSync(data)).toEqual(['member'])
 })
 
-test("a restore of etcd's database continues above its term", async () => {
+test('advises a restore of a single member that was shut down, and continues above its term', async () => {
   const etcd = await startEtcd({ dataDirectory: data })
-  const status = execFileSync('etcdctl', [
-    '--endpoints',
-    etcd.endpoint,
-    'endpoint',
-    'status',
-    '-w',
-    'json',
-  ])
+  const put = ['--endpoints', etcd.endpoint, 'put', 'key', 'last', '-w', 'json']
+  const { header } = JSON.parse(String(execFileSync('etcdctl', put)))
+  const advice = () => start(data).then(String, messageOf)
+  expect(await advice()).toMatch(/--migrate-from-etcd$/)
   await etcd.process.stop()
-  const words = ['snapshot', 'restore', join(data, 'member/snap/db'), '--data-dir', at('restored')]
-  execFileSync(process.execPath, [entryPoint, ...words])
-  await using served = await start(at('restored'))
-  const { raftTerm } = JSON.parse(String(status))[0].Status
-  expect(served.member.store.header().raftTerm).toBeGreaterThan(raftTerm)
+  const [, command = ''] = (await advice()).split('after running: metastore ')
+  execFileSync(process.execPath, [entryPoint, ...command.split(' ')])
+  await using served = await start(`${data}.metastore`)
+  expect(await valueIn(served)).toBe('last')
+  expect(served.member.store.header().raftTerm).toBeGreaterThan(header.raft_term)
+})
+
+test('advises no restore of a database that lacks a write', async () => {
+  const { endpoint, process: etcd } = await startEtcd({ dataDirectory: data })
+  execFileSync('etcdctl', ['--endpoints', endpoint, 'snapshot', 'save', at('old.db')], {
+    stdio: 'pipe',
+  })
+  execFileSync('etcdctl', ['--endpoints', endpoint, 'put', 'key', 'last'])
+  await etcd.stop()
+  writeFileSync(join(data, 'member/snap/db'), readFileSync(at('old.db')).subarray(0, -32))
+  await expect(start(data)).rejects.toThrow(/--migrate-from-etcd$/)
 })
 
 /** The directory of a member without `--data-dir` that starts in the test's folder. */

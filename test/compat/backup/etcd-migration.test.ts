@@ -98,6 +98,8 @@ test('three members take the most advanced copy, with its IDs, history, leases a
   const { raft_term: term } = JSON.parse(etcdctl(b, 'get', 'key', '-w', 'json')).header
   await stop(etcds.slice(1))
   const before = etcdFiles()
+  // A restore of each member's own copy is not advised.
+  await expect(start(b)).rejects.toThrow(/--migrate-from-etcd$/)
 
   for (const flags of [['--migrate-from-etcd'], ['--migrate-from-etcd'], []]) {
     const members = await Promise.all(specs.map((spec) => start(spec, ...flags)))

@@ -59,9 +59,14 @@ function writeSnap(voters: bigint[], learners: bigint[] = []): void {
 }
 
 /** The consistent index is 10. */
-async function writeDatabase(version: string, others: Record<string, object> = {}): Promise<void> {
+async function writeDatabase(
+  version: string,
+  others: Record<string, object> = {},
+  alarms: Uint8Array[] = [],
+): Promise<void> {
   const members = Object.entries({ ...others, [own.toString(16)]: { name: 'own' } })
   const buckets: Record<string, (string | Buffer)[][]> = {
+    alarm: alarms.map((alarm) => [Buffer.from(alarm)]),
     cluster: [['clusterVersion', version]],
     key: [],
     members: members.map(([id, rest]) => [
@@ -259,4 +264,12 @@ test.each([
   await writeDatabase('3.6.0', { 2: member })
   writeWal({ 0: [change(6, type, 2n), state(10)] })
   await expect(read()).rejects.toThrow(problem)
+})
+
+test('rejects a CORRUPT alarm, but not NOSPACE', async () => {
+  writeWal({ 0: [state(10)] })
+  await writeDatabase('3.6.0', {}, [message({ 1: 2, 2: 1 })])
+  expect(await read()).toMatchObject({ appliedIndex: 10 })
+  await writeDatabase('3.6.0', {}, [message({ 1: 2, 2: 2 })])
+  await expect(read()).rejects.toThrow('CORRUPT alarm for member 0000000000000002')
 })

@@ -53,3 +53,11 @@ test.each([
     expect(agreementOf(9n, responses, state.revision).kind).toBe(kind)
   },
 )
+
+test('a database that has lost writes is not loaded', () => {
+  expect(problemWith({ appliedIndex: 9, revision: 4 }, {})).toBeUndefined()
+  expect(problemWith({ revision: 4 }, {})).toContain(
+    'inconsistent: a has revision 4 at index 10, b has revision 5 at index 10',
+  )
+  expect(problemWith({ appliedIndex: 11, revision: 4 }, {})).toContain('inconsistent')
+})
