@@ -36,7 +36,7 @@ export async function openData(
 ): Promise<OpenedData> {
   await given.environment.network.checkAddresses(given.configuration)
   if (!discardsData) await seedIfEmpty(given, backupTarget)
-  const isFromEtcd = await importEtcdData(given, discardsData)
+  const { isFromEtcd, isSeed } = await importEtcdData(given, discardsData)
   const { configuration, found } = await inspect(given, discardsData)
   const startup = { ...given, configuration }
   const { environment, cleanup, fatalErrors } = startup
@@ -94,7 +94,7 @@ export async function openData(
     space: log,
     ...tuning?.storage,
   }
-  const storeOptions = { ...identified, directory, storage, space, peers }
+  const storeOptions = { ...identified, directory, storage, space, peers, isSeed }
   const store = await openMemberStore(storeOptions)
   cleanup.defer(() => store.close())
   rejections.storeOpened(() => peers.members.some(({ id }) => id !== identity.memberId))
@@ -124,14 +124,26 @@ async function seedIfEmpty(given: Startup, backupTarget: Target | undefined): Pr
   await seedFrom(startup, archiveSource(startup, backupTarget))
 }
 
-async function importEtcdData(startup: Startup, discardsData: boolean): Promise<boolean> {
+async function importEtcdData(
+  startup: Startup,
+  discardsData: boolean,
+): Promise<{ isFromEtcd: boolean; isSeed: boolean }> {
   const { configuration, environment } = startup
   const { logger, signal } = environment
   signal?.throwIfAborted()
   const isJoining = discardsData || configuration.initialClusterState === 'existing'
-  const seed = (source: SeedSource) => seedFrom(startup, source)
+  let isSeed = false
+  const seed = (source: SeedSource) =>
+    seedFrom(startup, {
+      ...source,
+      load(offers) {
+        isSeed = true
+        return source.load(offers)
+      },
+    })
   const options = { configuration, isJoining, seed, logger, signal }
-  return (await environment.importEtcdData?.(options)) ?? false
+  const isFromEtcd = (await environment.importEtcdData?.(options)) ?? false
+  return { isFromEtcd, isSeed }
 }
 
 async function seedFrom(startup: Startup, source: SeedSource): Promise<void> {

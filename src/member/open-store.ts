@@ -34,6 +34,8 @@ export interface MemberStoreOptions extends IdentifiedStartup {
   readonly storage: NodeStorage | undefined
   readonly space: MemberSpace
   readonly peers: PeerHost
+  /** Whether this member has just loaded the cluster's only copy of the data. */
+  readonly isSeed: boolean
 }
 
 /** Opens the engine, the log and the store. Closing the store closes all three. */
@@ -148,6 +150,7 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
     requestTimeoutMs: tuning?.requestTimeoutMs ?? requestGraceMs + 2 * electionTimeoutMs,
     catchUpEntries: configuration.snapshotCatchUpEntries,
     initialElectionTickAdvance: configuration.initialElectionTickAdvance,
+    isSeed: options.isSeed,
     transport: peers.transport(identity.clusterId),
     defer: clock.defer,
     onFatal: fatalErrors.report,

@@ -71,6 +71,8 @@ export interface RaftNodeOptions {
    * lowest ID campaigns immediately. Default true.
    */
   readonly initialElectionTickAdvance?: boolean
+  /** Whether all other logs are empty. This member alone can win, so it campaigns immediately. */
+  readonly isSeed?: boolean
   /** Ticks between heartbeats. Default 1. */
   readonly heartbeatTicks?: number
   /** Default timeout for proposals and reads. Default 7,000. */
@@ -150,6 +152,7 @@ export interface NodeSettings {
   readonly electionTicks: number
   readonly heartbeatTicks: number
   readonly initialElectionTickAdvance: boolean
+  readonly isSeed: boolean
   readonly requestTimeoutMs: number
   readonly proposalLimits: ProposalLimits
   readonly snapshotThresholdBytes: number
@@ -172,6 +175,7 @@ export function settingsOf(options: RaftNodeOptions): NodeSettings {
     electionTicks: options.electionTicks ?? 10,
     heartbeatTicks: options.heartbeatTicks ?? 1,
     initialElectionTickAdvance: options.initialElectionTickAdvance ?? true,
+    isSeed: options.isSeed ?? false,
     requestTimeoutMs: options.requestTimeoutMs ?? 7_000,
     proposalLimits: options.proposalLimits ?? { count: 32_768, bytes: 128 * mebibyte },
     snapshotThresholdBytes: options.storage?.snapshotThresholdBytes ?? 64 * mebibyte,

@@ -181,7 +181,7 @@ test('a proposal that waits for a leadership transfer is encoded once', async ()
 
 const voters = [1n, 2n, 3n]
 
-function startOf(memberId: bigint) {
+function startOf(memberId: bigint, isSeed = false) {
   const raft = new Raft(
     raftOptions({ id: memberId, configuration: configurationOf(voters), preVote: true }),
   )
@@ -195,6 +195,7 @@ function startOf(memberId: bigint) {
     electionTicks: 10,
     heartbeatTicks: 1,
     initialElectionTickAdvance: true,
+    isSeed,
     timeoutMs: 1000,
     onWork: () => {},
   })
@@ -211,6 +212,14 @@ function startOf(memberId: bigint) {
   }
   return { raft, elections, asked, tick }
 }
+
+test('a seed campaigns as soon as it reaches a majority, whatever its ID', () => {
+  const { elections, asked, tick } = startOf(3n, true)
+  elections.connected(2n)
+  expect(asked()).toEqual([1n, 2n])
+  tick()
+  expect(asked()).toEqual([1n, 2n])
+})
 
 test('the first voter of a new group resends its vote requests on every tick', () => {
   const { raft, elections, asked, tick } = startOf(1n)

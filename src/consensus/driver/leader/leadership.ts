@@ -24,6 +24,7 @@ interface ElectionsOptions
     | 'electionTicks'
     | 'heartbeatTicks'
     | 'initialElectionTickAdvance'
+    | 'isSeed'
   > {
   readonly conditions: LeaderConditions
   /** Called when Raft has pending work. */
@@ -42,7 +43,7 @@ export class Elections {
   readonly #options: ElectionsOptions
   readonly #reached = new Set<MemberId>()
   #mayAdvanceTicks: boolean
-  /** Whether this is the group's first election and this member is the voter with the lowest ID. */
+  /** Whether this is the group's first election and this member is its seed or has the lowest ID. */
   #campaignsFirst = false
   #failoverTimer: Timer | undefined
 
@@ -63,20 +64,20 @@ export class Elections {
   /**
    * Called when `peer` becomes reachable. Once a newly started member reaches a majority, it should
    * hear from any leader within a heartbeat interval, so it skips most of the election timeout. In
-   * a new group, the voter with the lowest ID campaigns immediately; the others keep their random
-   * timeouts as a fallback.
+   * a new group, the seed or else the voter with the lowest ID campaigns immediately; the others
+   * keep their random timeouts as a fallback.
    */
   connected(peer: MemberId): void {
     if (!this.#mayAdvanceTicks) return
     this.#reached.add(peer)
-    const { memberId, raft, electionTicks, heartbeatTicks, onWork } = this.#options
+    const { memberId, raft, electionTicks, heartbeatTicks, isSeed, onWork } = this.#options
     const { voters, votersOutgoing } = raft.configuration
     if (!this.#reachesMajority(voters) || !this.#reachesMajority(votersOutgoing)) return
     this.#mayAdvanceTicks = false
     const { term, lastIndex, leaderId } = raft.status()
     if (leaderId !== noMember) return
     const isNewGroup = term === 0 && lastIndex === 0
-    this.#campaignsFirst = isNewGroup && voters.every((voter) => voter >= memberId)
+    this.#campaignsFirst = isSeed || (isNewGroup && voters.every((voter) => voter >= memberId))
     if (this.#campaignsFirst) raft.campaign()
     const ticks = electionTicks - 1 - (isNewGroup ? 0 : heartbeatTicks)
     for (let tick = 0; tick < ticks && raft.status().role === 'follower'; tick++) raft.tick()
@@ -89,9 +90,9 @@ export class Elections {
    */
   tick(): void {
     if (!this.#campaignsFirst) return
-    const { raft } = this.#options
+    const { raft, isSeed } = this.#options
     const { term, role } = raft.status()
-    if (term === 0 && role === 'pre-candidate') raft.campaign()
+    if ((isSeed || term === 0) && role === 'pre-candidate') raft.campaign()
     else this.#campaignsFirst = false
   }
 
