@@ -8,8 +8,8 @@ export {
   type Timeline,
 } from './catalogue.js'
 export { findDamagedSegments } from './damaged-segments.js'
-export { deleteSnapshots } from './delete-snapshots.js'
 export type { ArchiveFile } from './envelope.js'
+export { findExpired, recordsName } from './expiry.js'
 export {
   type RestoredStart,
   readLineage,
@@ -52,7 +52,6 @@ export {
   type Compress,
   compressInline,
   compressInThreadPool,
-  decodeSegment,
   encodeSegment,
   maxRunSegments,
   type Segment,

@@ -55,6 +55,10 @@ export function snapshotDateMs(name: string): number | undefined {
   return Number.isNaN(dateMs) ? undefined : dateMs
 }
 
+export function dateOf({ snapshot }: Pick<BaseId, 'snapshot'>): number {
+  return snapshotDateMs(snapshot) ?? 0
+}
+
 export function runFolder({ timeline, writer, afterIndex }: RunId): string {
   return `${archiveFolder}/${timeline}-${writer}-${padded(afterIndex)}`
 }

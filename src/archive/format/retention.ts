@@ -1,18 +1,18 @@
 import { hasCode } from '../../base/errors/errors.js'
 import type { Target } from '../target/index.js'
 import { isOwnSnapshot, verifyBase } from './bases.js'
-import { deleteSnapshots } from './delete-snapshots.js'
+import { findExpired, recordsName } from './expiry.js'
 import { ancestryOf, contentsOf, findHistories, type History, writersOf } from './histories.js'
 import type { BaseManifest } from './manifests.js'
 import {
   baseKey,
+  dateOf,
   type Origin,
   parseSegmentName,
   type RunId,
   runFolder,
   runKey,
   runManifestName,
-  snapshotDateMs,
 } from './names.js'
 import { ArchiveReader, inParallel, type Listing, type Survey } from './survey.js'
 
@@ -44,7 +44,7 @@ type IsOwn = (writer: string, firstIndex: number, lastIndex: number) => boolean
  * members can do this at once.
  */
 export async function applyRetention(options: RetentionOptions): Promise<RetentionResult> {
-  const { target, origin, signal } = options
+  const { target, origin, retentionMs, everyMs, nowMs, signal } = options
   const reader = new ArchiveReader(target, signal)
   const listing = await reader.list()
   const survey = await reader.survey(listing, origin.timeline)
@@ -52,7 +52,23 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
   const history = histories.find((each) => isWhole(each, survey, origin))
   const damaged: string[] = []
   const bases = history === undefined ? [] : contentsOf(survey, history).bases
-  const anchor = await findAnchor(bases, listing, options, damaged)
+  const isIntact = async (base: BaseManifest) => {
+    if (!listing.files.has(base.snapshot)) return false
+    try {
+      await verifyBase(target, base, signal)
+      return true
+    } catch (error) {
+      if (!hasCode(error, 'data-corrupt')) throw error
+      damaged.push(error.message)
+      return false
+    }
+  }
+  const { anchor, expired } = await findExpired(bases, {
+    rule: { retentionMs, everyMs, nowMs, isIntact },
+    files: listing.files,
+    // Segments have no topic records, so the last copy of those stays, as a plain snapshot.
+    keepsLastRecords: true,
+  })
   if (history === undefined || anchor === undefined) return { snapshots: [], segments: 0, damaged }
 
   const forks = histories.filter((each) => each !== history)
@@ -62,10 +78,10 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
     last <= (history.get(writer)?.index ?? -1) &&
     others.every((other) => first > (other.get(writer)?.index ?? -1)) &&
     evidence.every((index) => index < first || index > last)
-  const expired = bases
+  const earlier = bases
     .slice(0, bases.indexOf(anchor))
     .filter(({ writer, position }) => isOwn(writer, position.index, position.index))
-  const snapshots = await deleteBases(expired, listing, options)
+  const snapshots = await deleteBases(earlier, expired, listing, options)
   let segments = 0
   for (const run of survey.runs) {
     // The caller may still be writing to its last run.
@@ -89,35 +105,6 @@ function isWhole(history: History, survey: Survey, { writer }: Origin): boolean 
 }
 
 /**
- * A base must be old by the clock, and also by the snapshots that followed it, each of which counts
- * for at most one interval. A clock that jumps ahead, or a long outage, therefore ages the archive
- * by one interval at most.
- */
-async function findAnchor(
-  bases: readonly BaseManifest[],
-  { files }: Listing,
-  { target, retentionMs, everyMs, nowMs, signal }: RetentionOptions,
-  damaged: string[],
-): Promise<BaseManifest | undefined> {
-  let ageMs = 0
-  let laterMs: number | undefined
-  for (const base of bases.toReversed()) {
-    const dateMs = dateOf(base)
-    ageMs += Math.min(Math.max((laterMs ?? dateMs) - dateMs, 0), everyMs)
-    laterMs = dateMs
-    if (ageMs < retentionMs || nowMs - dateMs < retentionMs || !files.has(base.snapshot)) continue
-    try {
-      await verifyBase(target, base, signal)
-      return base
-    } catch (error) {
-      if (!hasCode(error, 'data-corrupt')) throw error
-      damaged.push(error.message)
-    }
-  }
-  return undefined
-}
-
-/**
  * A clone of the cluster that is far behind in the log looks like an earlier period, except that
  * its files are newer than the anchor.
  */
@@ -132,26 +119,33 @@ function clones(survey: Survey, origin: Origin, anchor: BaseManifest): History[]
     .map(({ writer }) => ancestryOf(survey, writer))
 }
 
-/** Deletes each manifest last, because it is the proof that the other files are ours. */
-function deleteBases(
+/**
+ * Deletes the manifests of `earlier`, each after its snapshot and records if those have expired: it
+ * is the proof that they are ours. Returns the names of the deleted snapshots.
+ */
+async function deleteBases(
+  earlier: readonly BaseManifest[],
   expired: readonly BaseManifest[],
   { files, bases }: Listing,
-  { target, origin, signal }: RetentionOptions,
+  { target, signal }: RetentionOptions,
 ): Promise<string[]> {
-  const expiredKeys = new Set(expired.map(baseKey))
-  const kept = bases.filter((base) => !expiredKeys.has(baseKey(base)))
-  return deleteSnapshots(expired, {
-    target,
-    files,
-    kept: kept.filter(({ timeline }) => timeline === origin.timeline),
-    // Segments have no topic records, so the last copy of those stays, as a plain snapshot.
-    keepsLastRecords: true,
-    mayDelete: async (base) =>
-      !kept.some(({ snapshot }) => snapshot === base.snapshot) &&
-      isOwnSnapshot(target, base, signal),
-    onDone: (base) => target.delete(baseKey(base), { signal }),
-    signal,
-  })
+  const keys = new Set(earlier.map(baseKey))
+  const inUse = new Set(bases.flatMap((base) => (keys.has(baseKey(base)) ? [] : base.snapshot)))
+  const deleted: string[] = []
+  for (const base of earlier) {
+    const { snapshot } = base
+    const isUnused = expired.includes(base) && !inUse.has(snapshot)
+    if (isUnused && (await isOwnSnapshot(target, base, signal))) {
+      await target.delete(snapshot, { signal })
+      deleted.push(snapshot)
+    }
+    const records = recordsName(snapshot)
+    if (files.has(records) && (await target.size(snapshot, { signal })) === undefined) {
+      await target.delete(records, { signal })
+    }
+    await target.delete(baseKey(base), { signal })
+  }
+  return deleted
 }
 
 /**
@@ -183,8 +177,4 @@ async function trimRun(
     await target.delete(folder, { signal })
   }
   return expired.length
-}
-
-function dateOf({ snapshot }: BaseManifest): number {
-  return snapshotDateMs(snapshot) ?? 0
 }

@@ -130,12 +130,10 @@ function encodeEntries(entries: readonly ArchivedEntry[]): Buffer {
   return body
 }
 
-/** @throws `data-corrupt`, or `program-too-old` for a newer version */
-export function decodeSegment(key: string, bytes: Buffer): Segment {
-  return decode(key, bytes).segment
-}
-
-/** Like {@link decodeSegment}, but splits a merged segment into those that it was made from. */
+/**
+ * Returns the segments that a file was merged from, or else its only one.
+ * @throws `data-corrupt`, or `program-too-old` for a newer version
+ */
 export function decodeParts(key: string, bytes: Buffer): Segment[] {
   const { segment, table } = decode(key, bytes)
   if (table === undefined) return [segment]

@@ -1,6 +1,6 @@
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
-import { deleteSnapshots, listBaseSnapshots } from '../format/index.js'
+import { findExpired, listBaseSnapshots, recordsName } from '../format/index.js'
 import { openObject } from '../target/index.js'
 import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
 import { type Backup, listBackups, type SharedTarget } from './ownership.js'
@@ -86,41 +86,46 @@ export class SnapshotRetention {
   }
 
   async #apply(newest: string): Promise<void> {
-    const { target, configuration, signal } = this.#options
+    const { target, signal } = this.#options
     const backups = await this.list()
     const bases = await listBaseSnapshots(target, signal)
     const plain = backups.filter(({ snapshot }) => !bases.has(snapshot))
     this.#reportOthers(plain)
     const saved = plain.filter(({ state }) => state === 'saved')
     const own = await this.#disownUnrelated(saved, newest)
-    const expired = this.#findExpired(own, newest)
-    await deleteSnapshots([...expired], {
-      target,
-      files: new Set(own.flatMap(({ files }) => files)),
-      kept: own.filter((backup) => !expired.has(backup)),
-      keepsLastRecords: configuration.includesRecords,
-      onDone: async ({ markers }, isDeleted) => {
-        if (isDeleted) await this.#delete(markers)
-      },
-      signal,
-    })
+    const hasRecords = backups.some(({ files }) => files.includes(recordsName(newest)))
+    for (const { snapshot, files, markers } of await this.#findExpired(own, newest, hasRecords)) {
+      // The markers go last, because they are the proof that the files are ours.
+      await this.#delete(new Set([snapshot, ...files, ...markers]))
+    }
     await this.#sweep(backups)
   }
 
-  /** Oldest first. Failed bases are counted separately, so that retries cannot displace the rest. */
-  #findExpired(own: readonly Backup[], newest: string): Set<Backup> {
-    const { configuration, dateMs } = this.#options
+  /** Failed bases are counted separately, so that retries cannot displace the rest. */
+  async #findExpired(
+    own: readonly Backup[],
+    newest: string,
+    hasRecords: boolean,
+  ): Promise<Backup[]> {
+    const {
+      configuration: { keep, includesRecords },
+      dateMs,
+    } = this.#options
     const failedBases = this.#failedBases
-    const names = new Set(own.map(({ snapshot }) => snapshot))
-    for (const name of failedBases.keys()) if (!names.has(name)) failedBases.delete(name)
-    const surplus = (isFailed: boolean) =>
-      own
-        .filter(({ snapshot }) => failedBases.has(snapshot) === isFailed)
-        .slice(0, -configuration.keep)
-    const expired = new Set([...surplus(false), ...surplus(true)])
-    const isReplaced = ({ snapshot }: Backup) =>
-      snapshot < newest && dateMs() - (failedBases.get(snapshot) ?? dateMs()) >= lateManifestMs
-    return new Set(own.filter((backup) => expired.has(backup) || isReplaced(backup)))
+    const files = new Set(own.flatMap((backup) => backup.files))
+    for (const name of failedBases.keys()) if (!files.has(name)) failedBases.delete(name)
+    const unreplaced = [...failedBases].filter(
+      ([name, failedMs]) => name >= newest || dateMs() - failedMs < lateManifestMs,
+    )
+    const keepsLastRecords = includesRecords && !hasRecords
+    const surplus = async (isFailed: boolean, count: number) => {
+      const group = own.filter(({ snapshot }) => failedBases.has(snapshot) === isFailed)
+      return (await findExpired(group, { rule: { count }, files, keepsLastRecords })).expired
+    }
+    return [
+      ...(await surplus(false, keep)),
+      ...(await surplus(true, Math.min(keep, unreplaced.length))),
+    ]
   }
 
   /** Deletes temporary files, failed attempts, and markers that are no longer needed. */
@@ -203,7 +208,7 @@ export class SnapshotRetention {
     logger.info('found backups of another cluster; retention keeps them', describe(foreign))
   }
 
-  async #delete(keys: readonly string[]): Promise<void> {
+  async #delete(keys: Iterable<string>): Promise<void> {
     const { target, signal } = this.#options
     for (const key of keys) await target.delete(key, { signal })
   }

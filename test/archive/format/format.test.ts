@@ -5,7 +5,6 @@ import {
   compressInThreadPool,
   decodeBase,
   decodeRun,
-  decodeSegment,
   encodeSegment,
   findTip,
   listBaseSnapshots,
@@ -14,6 +13,7 @@ import {
   snapshotName,
 } from '../../../src/archive/format/index.js'
 import { decodeApplyState } from '../../../src/archive/format/manifests.js'
+import { decodeParts } from '../../../src/archive/format/segment.js'
 import { hourMs, id, position, range, SampleArchive } from './sample-archive.js'
 
 const atHour = (hour: number) => ({ kind: 'time' as const, timeMs: hour * hourMs })
@@ -30,16 +30,16 @@ describe('files', () => {
 
   test('a segment round-trips', async () => {
     const { key, bytes } = await encodeSegment(segment, compressInThreadPool)
-    expect(decodeSegment(key, bytes)).toEqual(segment)
+    expect(decodeParts(key, bytes)).toEqual([segment])
   })
 
   test('a segment cannot inflate beyond its declared size', async () => {
     const { key, bytes } = await encodeSegment(segment, () => brotliCompressSync(Buffer.alloc(1e5)))
-    expect(() => decodeSegment(key, bytes)).toThrow(/damaged.*larger than 23 bytes/)
+    expect(() => decodeParts(key, bytes)).toThrow(/damaged.*larger than 23 bytes/)
   })
 
   test.each([
-    ['.seg', decodeSegment],
+    ['.seg', decodeParts],
     ['/run', decodeRun],
     ['.base', decodeApplyState],
   ])('%s: damage, another name and a newer version are told apart', async (suffix, decode) => {
@@ -338,6 +338,18 @@ describe('retention', () => {
     }
     expect(await retain(archive)).toMatchObject({ snapshots: [], segments: 3 })
     expect(foreign.filter((name) => !archive.files.has(name))).toEqual([])
+  })
+
+  test("keeps the last topic records even if a fork's base has some", async () => {
+    const { archive, snapshots } = await sample()
+    await archive.run('c', [3, 5], { parent: 'a', text: 'x' })
+    const own = [snapshots[2], `${snapshots[2]}.records`]
+    const { snapshot } = archive.base('c', 5)
+    for (const name of [own[1], `${snapshot}.records`]) archive.files.set(name, Buffer.of(1))
+    await archive.run('b', [10, 12], { parent: 'a' })
+    archive.base('b', 12)
+    await retain(archive, { hour: 12 })
+    expect(own.filter((name) => !archive.files.has(name))).toEqual([])
   })
 
   test('leaves a fork, and the history that it shares', async () => {

@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import * as v from 'valibot'
 import { expect, test } from 'vitest'
+import { openHeader } from '../../../src/archive/format/envelope.js'
 import {
   applyRetention,
   compressInline,
-  decodeSegment,
   encodeSegment,
   findDamagedSegments,
   findTip,
@@ -74,8 +75,11 @@ test('a merged file is an ordinary segment with every entry and hash', async () 
   await mergerOf(archive).finish()
   expect(spans(archive)).toBe('2-9')
   const [key = ''] = segmentKeys(archive)
-  const { entries, hashes } = decodeSegment(key, await archive.get(key))
+  const bytes = await archive.get(key)
+  const entries = decodeParts(key, bytes).flatMap((part) => part.entries)
   expect(entries.map(({ data }) => Number(data))).toEqual(range(2, 9))
+  // 0.4.0 ignores the parts, and reads the hashes from the header.
+  const { hashes } = openHeader('archiveSegment', { key, bytes }, v.any())
   expect(hashes.map(({ index }) => index)).toEqual(range(2, 9))
 })
 
@@ -194,7 +198,7 @@ test('damage, holes, large segments and other timelines stay as they are', async
   const { archive, keys } = await sample(12)
   archive.flip(keys[2])
   await archive.delete(keys[5] ?? '')
-  const large = decodeSegment(keys[8] ?? '', await archive.get(keys[8] ?? ''))
+  const [large] = decodeParts(keys[8] ?? '', await archive.get(keys[8] ?? ''))
   const entries = [{ index: 10, term: 1, data: randomBytes(2 ** 20) }]
   const { key, bytes } = await encodeSegment({ ...large, entries }, compressInline)
   await archive.put(key, bytes)
@@ -275,6 +279,6 @@ test('a merged segment of 0.5.0 is split into its originals', async () => {
   const { archive, keys } = await sample(4)
   const key = keys[2]?.replace(/4-(0+4-)/, '2-$1') ?? ''
   const bytes = readFileSync(new URL('fixtures/merged-1.seg', import.meta.url))
-  const originals = keys.map(async (each) => decodeSegment(each, await archive.get(each)))
-  expect(decodeParts(key, bytes)).toEqual(await Promise.all(originals))
+  const originals = keys.map(async (each) => decodeParts(each, await archive.get(each)))
+  expect(decodeParts(key, bytes)).toEqual((await Promise.all(originals)).flat())
 })
