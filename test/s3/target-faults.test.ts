@@ -257,6 +257,7 @@ describe.each(['AWS_SHARED_CREDENTIALS_FILE', 'AWS_CONFIG_FILE'])('a key in %s',
           path,
           `[default]\naws_access_key_id=${key}\naws_secret_access_key=secret\n${more}`,
         ),
+      remove: folder.remove,
       usedKeys: () =>
         requests.map(({ headers }) => /=(\w+)\//.exec(`${headers.authorization}`)?.[1]),
     }
@@ -271,6 +272,21 @@ describe.each(['AWS_SHARED_CREDENTIALS_FILE', 'AWS_CONFIG_FILE'])('a key in %s',
     await target.put('a', Buffer.of(1))
     await target.get('a')
     expect(usedKeys()).toEqual(['FIRST', 'FIRST', 'SECOND', 'SECOND'])
+  })
+
+  test('stays in use if a denial, such as that of a deletion, finds no other', async () => {
+    const { write, remove, usedKeys } = await useFile(
+      succeed(),
+      fail(403, 'AccessDenied'),
+      succeed(),
+    )
+    write('FIRST')
+    const target = await open()
+    await target.get('a')
+    await remove()
+    await expect(target.delete('a')).rejects.toThrow('access denied')
+    await target.put('a', Buffer.of(1))
+    expect(usedKeys()).toEqual(['FIRST', 'FIRST', 'FIRST'])
   })
 
   test('is found after it was missing or revoked, and is not retried while unchanged', async () => {

@@ -9,6 +9,7 @@ export class S3Connection {
   readonly #sdk: S3Sdk
   readonly #config: S3ClientConfig
   #client: S3Client
+  #reloading: Promise<void> | undefined
 
   constructor(sdk: S3Sdk, config: S3ClientConfig, server: string | undefined) {
     this.server = server
@@ -27,8 +28,10 @@ export class S3Connection {
    */
   async reloadCredentials(denied: S3Client): Promise<boolean> {
     if (this.#client === denied) {
-      const { requestHandler } = denied.config
-      this.#client = createQuietly(this.#sdk, { ...this.#config, requestHandler })
+      this.#reloading ??= this.#replaceClient().finally(() => {
+        this.#reloading = undefined
+      })
+      await this.#reloading
     }
     const [before, after] = await Promise.all([denied, this.#client].map(credentialsOf))
     return after !== undefined && after !== before
@@ -39,6 +42,13 @@ export class S3Connection {
     const { requestHandler } = this.#client.config
     requestHandler.handle = () => Promise.reject(new Error('the client is closed'))
     this.#client.destroy()
+  }
+
+  /** A denied deletion must not cost credentials that can still write, if their source is down. */
+  async #replaceClient(): Promise<void> {
+    const { requestHandler } = this.#client.config
+    const client = createQuietly(this.#sdk, { ...this.#config, requestHandler })
+    if ((await credentialsOf(client)) !== undefined) this.#client = client
   }
 }
 
