@@ -1,7 +1,7 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { AuditLog, MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
-import type { Compress, MergeTuning } from '../archive/format/index.js'
+import type { Catalogue, Compress, MergeTuning } from '../archive/format/index.js'
 import type { openTarget, Target } from '../archive/target/index.js'
 import type { FileSystem } from '../base/disk/file-system.js'
 import type { Logger } from '../base/logging/logger.js'
@@ -90,6 +90,7 @@ export interface EtcdImportOptions {
 export interface ArchiveSeedOptions {
   readonly configuration: MemberConfiguration
   readonly target: Target
+  readonly catalogue: Catalogue
   readonly timeline: string | undefined
   readonly signal: AbortSignal | undefined
 }

@@ -73,7 +73,7 @@ async function listUntilStable(
   signal: AbortSignal | undefined,
 ): Promise<Catalogue> {
   const reader = new ArchiveReader(target, signal)
-  const lineageOf = (id: string) => readLineage(target, timelineLineageKey(id), signal)
+  const lineageOf = (key: string) => readLineage(target, key, signal)
   let seen: string[] = []
   for (let listings = 1; ; listings++) {
     const catalogue = await listOnce(reader, lineageOf, unreadable)
@@ -89,7 +89,7 @@ async function listUntilStable(
 
 async function listOnce(
   reader: ArchiveReader,
-  lineageOf: (timeline: string) => Promise<Lineage | undefined>,
+  lineageOf: (key: string) => Promise<Lineage | undefined>,
   failures: Unreadable,
 ): Promise<Catalogue> {
   const listing = await reader.list()
@@ -104,7 +104,10 @@ async function listOnce(
     }
     const empty = { timeline: id, runs: [], manifests: [], stretches: [], bases: [], problems: [] }
     const survey: Survey = (await reader.survey(listing, id).catch(report)) ?? empty
-    const lineage = await lineageOf(id).catch(report)
+    const lineageKey = timelineLineageKey(id)
+    const lineage = listing.keys.has(lineageKey)
+      ? await lineageOf(lineageKey).catch(report)
+      : undefined
     const histories = await findHistories(reader, survey)
     const unreadable = [...failures].find(([key]) => key.startsWith(`${archiveFolder}/${id}-`))?.[1]
     // A timeline that cannot be read at all may still be the latest.

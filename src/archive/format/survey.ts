@@ -49,6 +49,8 @@ export interface Survey {
 export interface Listing {
   readonly runs: readonly RunId[]
   readonly bases: readonly BaseId[]
+  /** The keys of everything directly in the archive's folder. */
+  readonly keys: ReadonlySet<string>
   /** The names at the target's top level. */
   readonly files: ReadonlySet<string>
 }
@@ -71,6 +73,7 @@ export class ArchiveReader {
     return {
       runs: names.flatMap((name) => parseRunName(name) ?? []),
       bases: names.flatMap((name) => parseBaseName(name) ?? []),
+      keys: new Set(names.map((name) => `${archiveFolder}/${name}`)),
       files: new Set(await this.#target.list('', { signal: this.#signal })),
     }
   }

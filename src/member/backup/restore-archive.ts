@@ -122,7 +122,7 @@ async function restoreReplayed(
   try {
     const saved = asInSnapshot(captured)
     const contents = options.raisedBy === 0 ? saved : withoutHistory(saved, state)
-    const topics = await SavedTopics.read(contents)
+    const topics = await SavedTopics.readForRestore(contents)
     const { target, signal } = options
     const onDownload = (done: number, total: number) =>
       options.onProgress('downloading', done, total)

@@ -26,6 +26,8 @@ export interface PointRequest {
   /** The text that `point` was parsed from, if its meaning depends on the current time. */
   readonly relativeText: string | undefined
   readonly timeline: string | undefined
+  /** Default: read from the target. */
+  readonly catalogue?: Catalogue | undefined
   readonly signal: AbortSignal | undefined
 }
 
@@ -51,7 +53,7 @@ export async function planPoint(
   identity: MemberIdentity,
 ): Promise<PlannedPoint> {
   const { target, point, relativeText, timeline, signal } = request
-  const catalogue = await readCatalogue(target, signal)
+  const catalogue = request.catalogue ?? (await readCatalogue(target, signal))
   const ownPlan = () => planWithin(catalogue, request)
   // A member that restores alone has nobody to agree with.
   if (request.isSeed || identity.initialMembers.length < 2) return { catalogue, plan: ownPlan() }

@@ -115,7 +115,7 @@ export function restoreDataDirectory(
   const { path } = options
   const work = async (snapshot: EtcdSnapshot) => {
     const { target, identity } = await checkedTarget(options)
-    const topics = await SavedTopics.read(snapshot).catch(nameFile(path))
+    const topics = await SavedTopics.readForRestore(snapshot).catch(nameFile(path))
     const verify = () => snapshot.checkChecksum().catch(nameFile(path))
     // A damaged snapshot must not be reported as a mismatched records file.
     const records = await findRecords(path, snapshot, topics, files).catch(

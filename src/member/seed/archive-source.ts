@@ -107,6 +107,7 @@ async function restoreLatest(
   const { warnings, ...fields } = await restoreArchive({
     configuration,
     target,
+    catalogue,
     timeline,
     signal,
   })

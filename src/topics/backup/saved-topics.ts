@@ -10,7 +10,7 @@ const offsetsMarker = Buffer.from(offsetsFolder)
 export class SavedTopics {
   /** Keyed by the key's Latin-1 text. */
   readonly keys: ReadonlyMap<string, KeyValue>
-  /** The keys that may hold a consumer's offsets, in any namespace. */
+  /** The keys that may hold a consumer's offsets, in any namespace. Empty unless read for a restore. */
   readonly consumers: ReadonlyMap<string, KeyValue>
 
   constructor(keys: ReadonlyMap<string, KeyValue>, consumers: ReadonlyMap<string, KeyValue>) {
@@ -19,7 +19,16 @@ export class SavedTopics {
   }
 
   /** @throws MetastoreError `data-corrupt` */
-  static async read(snapshot: StateContents): Promise<SavedTopics> {
+  static read(snapshot: StateContents): Promise<SavedTopics> {
+    return SavedTopics.#read(snapshot, false)
+  }
+
+  /** Also finds the {@link consumers}, which searches every key. @throws MetastoreError `data-corrupt` */
+  static readForRestore(snapshot: StateContents): Promise<SavedTopics> {
+    return SavedTopics.#read(snapshot, true)
+  }
+
+  static async #read(snapshot: StateContents, wantsConsumers: boolean): Promise<SavedTopics> {
     const keys = new Map<string, KeyValue>()
     const consumers = new Map<string, KeyValue>()
     if (snapshot.prefixOwner === 'users') return new SavedTopics(keys, consumers)
@@ -27,7 +36,7 @@ export class SavedTopics {
     for await (const changes of snapshot.changes()) {
       for (const { keyValue, isDeletion } of changes) {
         const isReserved = keyValue.key.subarray(0, prefix.length).equals(prefix)
-        if (!isReserved && !keyValue.key.includes(offsetsMarker)) continue
+        if (!isReserved && !(wantsConsumers && keyValue.key.includes(offsetsMarker))) continue
         const kept = isReserved ? keys : consumers
         const key = keyValue.key.toString('latin1')
         if (isDeletion) kept.delete(key)

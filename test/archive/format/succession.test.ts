@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import {
   latestTimelines,
   lineageFrom,
@@ -38,6 +38,16 @@ test('a restore supersedes its parent and earlier restores, but no other cluster
   await add(archive, '5', 40, '2')
   expect(await latest(archive)).toEqual(['4', '5'])
   await expect(archive.restore()).rejects.toThrow('choose one with --timeline')
+})
+
+test('only a listed lineage is requested', async () => {
+  const archive = new SampleArchive()
+  await add(archive, '1', 1)
+  await add(archive, '2', 10, '1')
+  const get = vi.spyOn(archive, 'get')
+  await readCatalogue(archive)
+  const requested = get.mock.calls.map(([key]) => key).filter((key) => key.endsWith('lineage'))
+  expect(requested).toEqual([timelineLineageKey(id('2'))])
 })
 
 test('a copy does not supersede a cluster that goes on', async () => {
