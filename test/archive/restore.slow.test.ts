@@ -1,6 +1,13 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { copyFile, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { encodeRun, readCatalogue } from '../../src/archive/format/index.js'
+import {
+  encodeRun,
+  listRestores,
+  readCatalogue,
+  readLineage,
+  restoreLineageKey,
+  snapshotName,
+} from '../../src/archive/format/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { TopicsService } from '../../src/wire/generated/services.js'
@@ -15,6 +22,13 @@ import { TopicsClient } from '../topics/controller/topics-cluster.js'
 import { ArchivedState, at } from './archived-state.js'
 
 const put = (timeMs: number) => at(timeMs, operation.put('k', `${timeMs}`, 0n))
+
+/** The directory's first letter names the member. */
+function memberFlags([name]: string) {
+  const peers = { a: 'http://127.0.0.1:1', b: 'http://127.0.0.1:2' }
+  const members = `--initial-cluster=a=${peers.a},b=${peers.b}`
+  return [members, `--name=${name}`, `--initial-advertise-peer-urls=${peers[name]}`]
+}
 
 async function setUp() {
   const folder = await temporaryFolder('archive-restore')
@@ -31,18 +45,8 @@ async function setUp() {
       `${folder.path}/${directory}`,
       ...flags,
     )
-  const peers = { a: 'http://127.0.0.1:1', b: 'http://127.0.0.1:2' }
-  const members = `--initial-cluster=a=${peers.a},b=${peers.b}`
-  const restoreMember = (directory: string, ...flags: string[]) => {
-    const name = directory.slice(0, 1)
-    return restore(
-      directory,
-      members,
-      `--name=${name}`,
-      `--initial-advertise-peer-urls=${peers[name]}`,
-      ...flags,
-    )
-  }
+  const restoreMember = (directory: string, ...flags: string[]) =>
+    restore(directory, ...memberFlags(directory), ...flags)
   const clusterIdOf = async (directory: string) =>
     JSON.parse(await readFile(`${folder.path}/${directory}/member.json`, 'utf8')).clusterId
   return { ...folder, archive, cluster, restore, restoreMember, clusterIdOf }
@@ -95,14 +99,65 @@ test('a second restore reuses no revision, and a late member of the first keeps 
   for (const directory of ['a2', 'b2']) {
     expect(await set.restoreMember(directory, ...to(3))).toEqual(raisedTo(2_000_000_003))
   }
-  expect(await set.restore('single', ...to(2))).toEqual(raisedTo(2_000_000_002))
+  expect(await set.restore('single', ...to(2))).toEqual(raisedTo(3_000_000_002))
   expect(await set.restore('kept', ...to(2), '--bump-revision', '0')).toEqual(raisedTo(2))
+})
+
+test('a second restore avoids the revisions of a first that never archived anything', async () => {
+  await using set = await setUp()
+  expect(await set.restore('first')).toEqual(raisedTo(1_000_000_003))
+  expect(await set.restore('second')).toEqual(raisedTo(2_000_000_003))
+  for (const member of ['a', 'b']) {
+    expect(await set.restoreMember(member)).toEqual(raisedTo(3_000_000_003))
+  }
+})
+
+test("a restore from an archive's snapshot records its parent, and sees earlier restores", async () => {
+  await using set = await setUp()
+  const file = `${set.archive}/${await set.cluster.base()}`
+  const restore = (directory: string, ...flags: string[]) =>
+    snapshotCommand('restore', file, `--data-dir=${set.path}/${directory}`, ...flags)
+  const restoreMember = (directory: string, ...flags: string[]) =>
+    restore(directory, ...memberFlags(directory), ...flags)
+  const quietly = (revision: number) => [0, expect.stringMatching(`\nrevision ${revision}\n$`)]
+  for (const member of ['a1', 'b1'])
+    expect(await restoreMember(member)).toEqual(quietly(1_000_000_003))
+  const [first] = await listRestores(set.cluster.target)
+  const lineage = await readLineage(set.cluster.target, restoreLineageKey(first))
+  expect(lineage.parent).toBe('a'.repeat(16))
+
+  expect(await restore('single')).toEqual(quietly(2_000_000_003))
+  const [, printed] = await restoreMember('a2')
+  expect(printed).toMatch(/\nrevision 1000000003\n.*every member with --bump-revision 3000000000\n/)
+  expect(await restoreMember('a3', '--bump-revision=3000000000')).toEqual(quietly(3_000_000_003))
+})
+
+test('a restore from a scheduled snapshot avoids the revisions of newer ones, or says that it cannot', async () => {
+  await using set = await setUp()
+  const file = `${set.archive}/${await set.cluster.base()}`
+  await rm(`${set.archive}/continuous`, { recursive: true })
+  const restore = (path: string, directory: string) =>
+    snapshotCommand('restore', path, `--data-dir=${set.path}/${directory}`)
+  await restore(file, 'first')
+  {
+    await using server = await createMetastore({ dataDirectory: `${set.path}/first` })
+    const newer = `${set.archive}/${snapshotName(5000)}`
+    await snapshotCommand('save', newer, `--endpoints=${server.endpoints[0]}`)
+  }
+  await writeFile(`${set.archive}/${snapshotName(6000)}`, 'damaged')
+  expect(await restore(file, 'second')).toEqual(raisedTo(2_000_000_003))
+
+  await copyFile(file, `${set.path}/copy.db`)
+  const [, printed] = await restore(`${set.path}/copy.db`, 'third')
+  expect(printed).toMatch(/\nrevision 1000000003\n.*--bump-revision 2000000000,/)
 })
 
 test('with read-only access, the token tells a late member from a second restore', async () => {
   await using set = await setUp()
   await writeFile(`${set.archive}/restores`, '')
-  expect((await set.restoreMember('a1', ...to(3)))[1]).toContain('cannot record the parent')
+  expect((await set.restoreMember('a1', ...to(3)))[1]).toMatch(
+    /cannot record the parent.* --bump-revision 2000000000 /,
+  )
   await addTimeline(set, await set.clusterIdOf('a1'), 1_000_000_020)
   const late = await set.restoreMember('b1', ...to(3))
   expect(late).toEqual(raisedTo(1_000_000_003))

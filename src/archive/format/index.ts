@@ -11,6 +11,7 @@ export { findDamagedSegments } from './damaged-segments.js'
 export type { ArchiveFile } from './envelope.js'
 export { findExpired, recordsName } from './expiry.js'
 export {
+  listRestores,
   type RestoredStart,
   readLineage,
   restoreLineageKey,

@@ -1,7 +1,14 @@
 import type { Timeline } from './catalogue.js'
+import type { RestoredStart } from './lineage.js'
 
-export function highestRevisionOf(timelines: readonly Timeline[]): number {
-  return timelines.reduce((highest, { end }) => Math.max(highest, end.revision), 0)
+export function highestRevisionOf(
+  timelines: readonly Timeline[],
+  restores: readonly RestoredStart[],
+): number {
+  return [...timelines.map(({ end }) => end), ...restores].reduce(
+    (highest, { revision }) => Math.max(highest, revision),
+    0,
+  )
 }
 
 /**

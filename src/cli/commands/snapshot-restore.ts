@@ -1,7 +1,8 @@
 import { isS3Url } from '../../archive/target/index.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
-import { checkedTarget, defaultRaise, restoreDataDirectory } from '../../member/backup/restore.js'
+import { checkedTarget, defaultRaise } from '../../member/backup/restore.js'
+import { restoreFromFile } from '../../member/backup/restore-file.js'
 import {
   checkInitialCluster,
   readConfigText,
@@ -103,7 +104,7 @@ async function restoreFile(path: string, request: RestoreRequest): Promise<Resto
   // Fails before a long download.
   if (isS3Url(path)) await checkedTarget(request)
   const restored = await withSnapshotFiles(path, request.progress, (files) =>
-    restoreDataDirectory({ ...request, path, onRestored }, files),
+    restoreFromFile({ ...request, path, onRestored }, files),
   )
   return { ...restored, recordsPath: recordsPathOf(path) }
 }

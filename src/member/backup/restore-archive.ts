@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto'
-import { lineageFrom, restoreLineageKey, writeLineage } from '../../archive/format/index.js'
 import {
   describeUncertainty,
   type Replayed,
@@ -7,13 +6,13 @@ import {
   replayPlan,
   withWorkspace,
 } from '../../archive/replay/index.js'
-import { messageOf } from '../../base/errors/errors.js'
 import type { CapturedContents, Change, KeyValueState } from '../../store/mvcc/index.js'
 import { SavedTopics } from '../../topics/backup/index.js'
 import { Alarm } from '../../wire/index.js'
 import type { MemberIdentity } from '../data-directory/data-directory.js'
 import type { CreateDirectories } from '../data-directory/restore-target.js'
 import { checkedTarget, type Restored, type RestoreOptions, restore } from './restore.js'
+import { recordParent } from './restore-parent.js'
 import {
   joinedTimeline,
   type PlannedPoint,
@@ -59,7 +58,7 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
       const replayed = await replayPlan({ target, workspace, plan, signal, ...progress })
       const uncertain = await describeUncertainty(target, replayed, signal)
       const restored = await restoreReplayed({ planned, replayed }, identity, create, options)
-      const unrecorded = await recordParent(planned, restored, options)
+      const unrecorded = await recordOrigin(planned, restored, options)
       const warnings = [
         ...uncertain,
         ...restored.warnings,
@@ -83,27 +82,19 @@ function unreadableWarnings({ catalogue }: PlannedPoint): string[] {
   )
 }
 
-/** Returns warnings. The restore does not depend on the record, so the archive may be read-only. */
-async function recordParent(
+/** Returns warnings. */
+async function recordOrigin(
   planned: PlannedPoint,
   restored: Restored,
-  { target, signal }: ArchiveRestoreOptions,
+  options: ArchiveRestoreOptions,
 ): Promise<string[]> {
   const joined = joinedTimeline(planned, restored.clusterId)
-  if (joined !== undefined) {
-    return [
-      `this member joins the cluster that writes timeline ${joined.id}; to restore that cluster again without reusing its revisions, give every member a new --initial-cluster-token`,
-    ]
+  if (joined === undefined) {
+    return recordParent(options, planned.catalogue, planned.plan.timeline, restored)
   }
-  const lineage = lineageFrom(planned.catalogue, planned.plan.timeline)
-  try {
-    await writeLineage(target, restoreLineageKey(restored), lineage, signal)
-    return []
-  } catch (error) {
-    return [
-      `cannot record the parent of the new timeline (${messageOf(error)}); if the new cluster backs up to this archive, its next restore needs --timeline`,
-    ]
-  }
+  return [
+    `this member joins the cluster that writes timeline ${joined.id}; to restore that cluster again without reusing its revisions, give every member a new --initial-cluster-token`,
+  ]
 }
 
 async function restoreReplayed(

@@ -2,9 +2,11 @@ import {
   type Catalogue,
   highestRevisionOf,
   latestTimelines,
+  listRestores,
   type Plan,
   type Point,
   planRestore,
+  type RestoredStart,
   readCatalogue,
   type Timeline,
 } from '../../archive/format/index.js'
@@ -33,6 +35,7 @@ export interface PointRequest {
 
 export interface PlannedPoint {
   readonly catalogue: Catalogue
+  readonly restores: readonly RestoredStart[]
   readonly plan: Plan
   /** Set if the members of the new cluster have agreed on the point. */
   readonly choice?: Choice
@@ -54,9 +57,11 @@ export async function planPoint(
 ): Promise<PlannedPoint> {
   const { target, point, relativeText, timeline, signal } = request
   const catalogue = request.catalogue ?? (await readCatalogue(target, signal))
+  const restores = await listRestores(target, signal)
   const ownPlan = () => planWithin(catalogue, request)
   // A member that restores alone has nobody to agree with.
-  if (request.isSeed || identity.initialMembers.length < 2) return { catalogue, plan: ownPlan() }
+  if (request.isSeed || identity.initialMembers.length < 2)
+    return { catalogue, restores, plan: ownPlan() }
   let own: Choice | undefined
   const agreement = await agreeOnPoint({
     target,
@@ -65,7 +70,7 @@ export async function planPoint(
     choose: () => {
       own = {
         ...choiceOf(ownPlan(), identity.name),
-        usedRevision: highestRevisionOf(catalogue.timelines),
+        usedRevision: highestRevisionOf(catalogue.timelines, restores),
       }
       return own
     },
@@ -80,20 +85,24 @@ export async function planPoint(
     if (isFixed && timeAfterEnd(plan) === undefined) return undefined
     throw readOnlyError(error, plan)
   })
-  if (agreement === undefined) return { catalogue, plan: ownPlan(), isUnrecorded: true }
+  if (agreement === undefined) return { catalogue, restores, plan: ownPlan(), isUnrecorded: true }
   const { choice, finish } = agreement
-  if (choice === own) return { catalogue, plan: ownPlan(), choice, finish }
+  if (choice === own) return { catalogue, restores, plan: ownPlan(), choice, finish }
   // The other member may have seen more of the archive.
   const current = await readCatalogue(target, signal)
   const plan = planOf(choice, current, point)
-  return { catalogue: current, plan, choice, isFollowed: true, finish }
+  return { catalogue: current, restores, plan, choice, isFollowed: true, finish }
 }
 
 /** The highest revision that clients may have seen before the restore of the cluster `clusterId`. */
 export function usedRevisionOf(planned: PlannedPoint, clusterId: bigint): number {
   if (planned.choice !== undefined) return planned.choice.usedRevision ?? 0
   const joined = joinedTimeline(planned, clusterId)
-  return highestRevisionOf(planned.catalogue.timelines.filter((each) => each !== joined))
+  return highestRevisionOf(
+    planned.catalogue.timelines.filter((each) => each !== joined),
+    // Another member of this cluster may have had write access.
+    planned.restores.filter((each) => !planned.isUnrecorded || each.clusterId !== clusterId),
+  )
 }
 
 /**

@@ -92,6 +92,8 @@ export interface RestoreOptions {
 export interface Restored {
   readonly clusterId: bigint
   readonly revision: number
+  /** How far `revision` was raised. */
+  readonly addedRevisions: number
   readonly changes: number
   readonly leases: number
   readonly topics: number
@@ -109,10 +111,10 @@ export interface Restored {
  * the file; `no-space`, `disk-failed`
  */
 export function restoreDataDirectory(
-  options: RestoreOptions & { readonly path: string },
+  options: RestoreOptions & Pick<RestoreSource, 'usedRevision'> & { readonly path: string },
   files: Pick<FileSystem, 'open'> = systemFileSystem,
 ): Promise<Restored> {
-  const { path } = options
+  const { path, usedRevision } = options
   const work = async (snapshot: EtcdSnapshot) => {
     const { target, identity } = await checkedTarget(options)
     const topics = await SavedTopics.readForRestore(snapshot).catch(nameFile(path))
@@ -124,7 +126,14 @@ export function restoreDataDirectory(
         throw error
       },
     )
-    const source = { contents: snapshot, topics, records, verify, rethrow: nameFile(path) }
+    const source = {
+      contents: snapshot,
+      topics,
+      records,
+      usedRevision,
+      verify,
+      rethrow: nameFile(path),
+    }
     const term = options.term ?? (await etcdTerm(snapshot, path))
     return target.build((create) => restore(source, identity, create, { ...options, term }))
   }
@@ -168,7 +177,7 @@ interface RestoreSource {
   readonly topics: SavedTopics
   readonly records: FoundRecords | undefined
   /** The highest revision that clients may have seen, given the new cluster's ID. */
-  readonly usedRevision?: (clusterId: bigint) => number
+  readonly usedRevision?: ((clusterId: bigint) => number) | undefined
   /** Runs once all contents are read. */
   readonly verify?: () => Promise<void>
   /** Explains an error in reading the contents. */
@@ -221,6 +230,7 @@ export async function restore(
   return {
     clusterId,
     revision,
+    addedRevisions: revision - lastRevision,
     changes,
     leases,
     topics: topics.count,
