@@ -1,4 +1,4 @@
-import { readCatalogue, snapshotDateMs } from '../../archive/format/index.js'
+import { readCatalogue } from '../../archive/format/index.js'
 import { endNotice, timeAfterEnd } from '../../archive/replay/index.js'
 import { openTarget, type Target } from '../../archive/target/index.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
@@ -6,6 +6,7 @@ import { messageOf } from '../../base/errors/errors.js'
 import { parsePointInTime } from '../../base/time/point-in-time.js'
 import {
   damagedBaseWarnings,
+  newerSnapshotWarnings,
   type RestoredArchive,
   restoreFromArchive,
 } from '../../member/backup/restore-archive.js'
@@ -98,9 +99,8 @@ function describe({ replayed, planned }: RestoredArchive, target: Target) {
 
 function warningsOf(restored: RestoredArchive, target: Target): string[] {
   const { replayed, planned, recordsMs } = restored
-  const { revision, timeMs, base, plan } = replayed
+  const { revision, plan } = replayed
   const warnings = damagedBaseWarnings(restored)
-  const savedMs = snapshotDateMs(base.snapshot) ?? 0
   if (recordsMs !== undefined) {
     warnings.push(
       `topic records are as of the snapshot of ${dateOf(recordsMs)}; later ones are not in the archive`,
@@ -109,20 +109,11 @@ function warningsOf(restored: RestoredArchive, target: Target): string[] {
   const notice = endNotice(plan)
   if (notice !== undefined) warnings.push(notice)
   else if (plan.point.kind !== 'latest') return warnings
-  const untilMs = timeAfterEnd(plan) ?? Number.POSITIVE_INFINITY
   const { end } = plan.timeline
   if (planned.isFollowed && end.revision > revision) {
     warnings.push(
       `the archive has grown to revision ${end.revision} since; to include that, restore every member with a new --initial-cluster-token`,
     )
   }
-  const newest = planned.catalogue.snapshots.findLast(
-    ({ dateMs }) => dateMs > Math.max(timeMs, savedMs) && dateMs <= untilMs,
-  )
-  if (newest !== undefined) {
-    warnings.push(
-      `${target.locate(newest.name)} is newer, but is not part of the continuous backup`,
-    )
-  }
-  return warnings
+  return [...warnings, ...newerSnapshotWarnings(restored, target, timeAfterEnd(plan))]
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { snapshotDateMs } from '../../archive/format/index.js'
 import {
   describeUncertainty,
   type Replayed,
@@ -6,6 +7,7 @@ import {
   replayPlan,
   withWorkspace,
 } from '../../archive/replay/index.js'
+import type { Target } from '../../archive/target/index.js'
 import type { CapturedContents, Change, KeyValueState } from '../../store/mvcc/index.js'
 import { SavedTopics } from '../../topics/backup/index.js'
 import { Alarm } from '../../wire/index.js'
@@ -23,6 +25,8 @@ import {
 import { type ArchivedRecords, fetchRecords } from './restore-records.js'
 
 export interface ArchiveRestoreOptions extends Omit<RestoreOptions, 'onRestored'>, PointRequest {
+  /** Runs before the data directory is filled, and rejects to prevent that. */
+  readonly check?: (replayed: Replayed, identity: MemberIdentity) => Promise<void>
   readonly onProgress: (
     step: 'downloading' | 'replaying' | 'restoring',
     done: number,
@@ -56,6 +60,7 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
   return directories.build((create, scratch) =>
     withWorkspace(scratch, async (workspace) => {
       const replayed = await replayPlan({ target, workspace, plan, signal, ...progress })
+      await options.check?.(replayed, identity)
       const uncertain = await describeUncertainty(target, replayed, signal)
       const restored = await restoreReplayed({ planned, replayed }, identity, create, options)
       const unrecorded = await recordOrigin(planned, restored, options)
@@ -72,6 +77,20 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
 
 export function damagedBaseWarnings({ replayed }: RestoredArchive): string[] {
   return replayed.damagedBases.map((problem) => `used an older snapshot instead of ${problem}`)
+}
+
+/** Warns of a plain snapshot that was saved after the restored state, and not after `untilMs`. */
+export function newerSnapshotWarnings(
+  { replayed, planned }: RestoredArchive,
+  target: Target,
+  untilMs = Number.POSITIVE_INFINITY,
+): string[] {
+  const restoredMs = Math.max(replayed.timeMs, snapshotDateMs(replayed.base.snapshot) ?? 0)
+  const newest = planned.catalogue.snapshots.findLast(
+    ({ dateMs }) => dateMs > restoredMs && dateMs <= untilMs,
+  )
+  if (newest === undefined) return []
+  return [`${target.locate(newest.name)} is newer, but is not part of the continuous backup`]
 }
 
 function unreadableWarnings({ catalogue }: PlannedPoint): string[] {

@@ -1,6 +1,15 @@
+import type { Replayed } from '../../archive/replay/index.js'
+import { configurationError } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { MemberIdentity } from '../data-directory/data-directory.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../environment.js'
-import { defaultRaise } from './restore.js'
-import { damagedBaseWarnings, restoreFromArchive } from './restore-archive.js'
+import { unlistedQuorumProblem } from '../seed/unlisted-members.js'
+import { defaultRaise, withSnapshot } from './restore.js'
+import {
+  damagedBaseWarnings,
+  newerSnapshotWarnings,
+  restoreFromArchive,
+} from './restore-archive.js'
 
 /** Restores an archive's latest state on the one member that seeds a cluster. */
 export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveSeed> {
@@ -10,11 +19,16 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
     raisedBy: defaultRaise,
     point: { kind: 'latest' },
     relativeText: undefined,
+    check: requireListedMembers,
     onProgress: () => {},
   })
   const { replayed, topics, records, recordsMs } = restored
   const { timeline, revision, timeMs } = replayed
-  const warnings = [...damagedBaseWarnings(restored), ...restored.warnings]
+  const warnings = [
+    ...damagedBaseWarnings(restored),
+    ...newerSnapshotWarnings(restored, options.target),
+    ...restored.warnings,
+  ]
   if (topics > 0 && records === undefined) {
     warnings.push('the backup has no topic records, so partitions start empty')
   }
@@ -22,4 +36,14 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
     ms ? new Date(ms).toISOString() : undefined,
   )
   return { timeline, restoredRevision: revision, restoredTime, recordsTime, warnings }
+}
+
+async function requireListedMembers(
+  { snapshotPath, base }: Replayed,
+  { clusterId, initialMembers }: MemberIdentity,
+): Promise<void> {
+  const { members } = await withSnapshot(snapshotPath, (snapshot) => snapshot.cluster())
+  const isSameId = base.clusterId === toHexId(clusterId)
+  const problem = unlistedQuorumProblem(members, initialMembers, isSameId)
+  if (problem !== undefined) throw configurationError(problem)
 }

@@ -9,6 +9,7 @@ import { configuredIdentity } from '../bootstrap/bootstrap.js'
 import type { MemberIdentity } from '../data-directory/data-directory.js'
 import { removeLossMarkers } from '../data-directory/loss-marker.js'
 import { RestoreTarget } from '../data-directory/restore-target.js'
+import type { MemberDisk } from '../environment.js'
 import type { PeerHostOptions } from '../peer-host.js'
 import type { Startup } from '../startup.js'
 import { lowestId } from './agreement.js'
@@ -75,7 +76,7 @@ async function restoreWhenReachable(
       signal?.throwIfAborted()
       if (!(error instanceof MetastoreError)) throw error
       if (error.code !== 'backup-unreachable') {
-        const message = `--restore-if-empty: ${messageOf(error)}; to choose another point, use metastore snapshot restore`
+        const message = `--restore-if-empty: ${messageOf(error)}; to choose what to restore, use metastore snapshot restore --from`
         throw new MetastoreError(error.code, message, { cause: error })
       }
       warnings.warn('cannot reach the backup to restore; retrying', { error })
@@ -90,15 +91,15 @@ async function restoreLatest(
 ): Promise<void> {
   const { disk, logger, signal, restoreArchive } = environment
   const location = target.locate()
-  // A target lists a missing directory as empty.
-  if (!isS3Url(location) && !(await disk.fileSystem.exists(location))) {
-    const message = `${location} does not exist; mount it, or create it if the cluster is new`
-    throw new MetastoreError('backup-unreachable', message)
-  }
+  // Checked first, in case it is mounted during the listing.
+  const unusable = isS3Url(location) ? undefined : await mountProblem(disk, location)
   const catalogue = await readCatalogue(target, signal)
   const timelines = candidatesFor(toHexId(identity.clusterId), catalogue.timelines)
   if (timelines.length + catalogue.problems.length + catalogue.snapshots.length === 0) {
-    logger.info('the backup is empty; starting a new cluster', { location })
+    if (unusable !== undefined) throw unusable
+    const hint =
+      'if it should hold a backup, stop all members, mount it or correct its URL, and start them empty again'
+    logger.warn('the backup is empty; starting a new cluster', { location, hint })
     return
   }
   if (restoreArchive === undefined) throw new MetastoreError('unimplemented')
@@ -113,4 +114,21 @@ async function restoreLatest(
   })
   logger.warn('restored the cluster from its backup', { location, ...fields })
   for (const warning of warnings) logger.warn('the restore is incomplete', { warning })
+}
+
+/** A missing directory lists as empty. So does a bare mount point, which usually only root can write to. */
+async function mountProblem(
+  disk: MemberDisk,
+  directory: string,
+): Promise<MetastoreError | undefined> {
+  const problem = (state: string, remedy: string) =>
+    new MetastoreError(
+      'backup-unreachable',
+      `${directory} ${state}; mount it, or ${remedy} if the cluster is new`,
+    )
+  if (!(await disk.fileSystem.exists(directory))) return problem('does not exist', 'create it')
+  return disk.checkWritable(directory).then(
+    () => undefined,
+    () => problem('is empty and not writable', 'make it writable'),
+  )
 }

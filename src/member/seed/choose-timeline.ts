@@ -7,7 +7,7 @@ export function hasWrites({ end, unreadable }: Timeline): boolean {
 
 /**
  * Returns the timelines that could hold a cluster's latest state. Other cluster IDs count too, because
- * a restore changes the ID, and so do new addresses.
+ * a restore changes the ID, and so does another --initial-cluster.
  */
 export function candidatesFor(clusterId: string, all: readonly Timeline[]): readonly Timeline[] {
   const latest = latestTimelines({ timelines: all.filter(hasWrites) })

@@ -75,7 +75,8 @@ async function agreeAndLoad(
           ? `started without ${description}`
           : (errors.get(id) ?? 'cluster ID mismatch')
       const missing = agreement.missing.map((id) => `${nameOf(id)}: ${reasonOf(id)}`)
-      const hint = 'start them with the same flags; one of them may still have newer data'
+      const hint =
+        'start them with the same flags, and without --initial-cluster-state existing or --replace; one of them may still have newer data'
       warnings.warn(`waiting for all members before loading ${description}`, { missing, hint })
     }
   }
