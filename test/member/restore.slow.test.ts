@@ -46,7 +46,7 @@ test('three members restored from one snapshot form a new cluster with its data'
     )
     expect([code, printed]).toEqual([0, expect.stringContaining('revision 1000000302')])
     expect(printed).toContain('\rrestoring: 301 changes')
-    expect(printed).not.toContain('watchers miss events')
+    expect(printed).not.toContain('a lease that expires')
   }
   const servers = await Promise.all(
     names.map((name) =>
