@@ -197,6 +197,8 @@ async function openEngine(options: MemberStoreOptions): Promise<ReplaceableEngin
   const engine = await disk.openEngine({
     folder: directory.levelFolder,
     writeBufferSizeBytes: space.writeBufferSizeBytes,
+    // A seed's tables were just written, and the cluster is waiting for it.
+    ...(options.isSeed && { verifiedAtOpenBytes: 0 }),
     onBatchWritten: (durationMs) => work.engineCommits.add(durationMs / 1000),
   })
   engine.onFailure((error) => {
