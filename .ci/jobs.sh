@@ -93,7 +93,8 @@ run_job() {
   local start=$SECONDS result=ok niceness=0
   [[ -z ${in_background[$1]-} ]] || niceness=10
   echo "=== $1: ${commands[$1]}"
-  nice -n "$niceness" bash -euo pipefail -c "${commands[$1]}" </dev/null || result=FAILED
+  # A pipeline would wait for any process that the job leaves behind.
+  nice -n "$niceness" bash -euo pipefail -c "${commands[$1]}" </dev/null &> >(tee "$results/$1.output") || result=FAILED
   report "$1" "$result" "$start" | tee "$results/$1" | sed 's/^/=== /'
   [[ $result != ok ]] || touch "$results/$1.passed"
 }
@@ -142,6 +143,13 @@ run_jobs() {
   done
   wait
   for name in "${overlapping[@]}"; do cat "$results/$name.log"; done
+
+  # CI services often keep only the end of a long log.
+  for name in "${selected[@]}"; do
+    [[ ! -e $results/$name.passed && -e $results/$name.output ]] || continue
+    echo "=== End of the output of $name, which failed"
+    tail -n 80 "$results/$name.output" | cut -c 1-240
+  done
 
   echo '=== Summary'
   cat "$results/.setup"
