@@ -187,7 +187,8 @@ test('a base outlives --backup-keep', async () => {
 test("archives that share a directory leave each other's unfinished bases alone", async () => {
   await using folder = await temporaryFolder('bucket')
   await using server = await openStore()
-  const part = 'metastore-1970-01-01T00-00-00.000Z.db.1234.part'
+  // Neither writer reserves this name, which would make the file its own.
+  const part = `${snapshotName(1)}.1234.part`
   await writeFile(`${folder.path}/${part}`, 'being written')
   const names = new Set()
   const start = (digit: string) => {
