@@ -162,8 +162,9 @@ export class Site {
     this.cluster.kill(name, this.pick(['process', 'power']))
     const failedMs = this.cluster.clock.nowMs()
     const restart = () => {
-      // If the others can serve, they must do so without it.
-      if (this.hasQuorum && this.servedMs <= failedMs) this.cluster.clock.schedule(stepMs, restart)
+      // If the others can serve, they must do so without it, once the workload has started.
+      const awaitsWrite = this.hasQuorum && this.servedMs > 0 && this.servedMs <= failedMs
+      if (awaitsWrite) this.cluster.clock.schedule(stepMs, restart)
       else if (this.down.delete(name)) this.note(`${name} returns`)
     }
     this.cluster.clock.schedule(this.below(2) * this.below(15_000), restart)
