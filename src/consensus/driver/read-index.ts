@@ -141,10 +141,10 @@ export class LinearizableReads {
   /** Asks the leader to run a round. Returns false if no leader is known. */
   #askLeader(raft: Raft, requestId: number): boolean {
     const { memberId, run, transport } = this.#options
-    const { role, leaderId } = raft.status()
+    const { role, leaderId, term } = raft.status()
     if (role === 'leader' || leaderId === noMember || transport === undefined) return false
     const address = { from: memberId, to: leaderId }
-    transport.send([{ ...address, type: 'read-index-request', run, requestId }])
+    transport.send([{ ...address, type: 'read-index-request', term, run, requestId }])
     return true
   }
 }
@@ -170,7 +170,7 @@ export class ForwardedReads {
   start(request: ReadIndexRequest): void {
     const { raft, nextId } = this.#options
     const id = nextId()
-    if (raft.readIndex(id)) this.#rounds.set(id, request)
+    if (raft.readIndex(id, request)) this.#rounds.set(id, request)
   }
 
   /**

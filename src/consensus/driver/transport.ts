@@ -40,6 +40,8 @@ export type NodeMessage =
    */
   | (NodeMessageBase & {
       readonly type: 'read-index-request'
+      /** The sender's term, or 0 from a release before 0.5.0. */
+      readonly term: number
       readonly run: number
       readonly requestId: number
     })

@@ -178,7 +178,7 @@ function nodeMessageFromWire(
   if (wire.readIndexRequest !== undefined) {
     const { run, requestId } = wire.readIndexRequest
     if (!isSafe(requestId)) return undefined
-    return { type: 'read-index-request', ...route, run, requestId }
+    return { type: 'read-index-request', ...route, term, run, requestId }
   }
   if (wire.readIndexResponse !== undefined) {
     const { run, requestId, readIndex: index } = wire.readIndexResponse

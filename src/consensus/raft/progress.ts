@@ -36,6 +36,8 @@ export class Progress {
   /** Index range that contains the member's forwarded proposals whose commit was not sent yet. */
   #firstForwarded = 0
   #lastForwarded = 0
+  /** The commit index that the member's latest read waits for. */
+  #readIndex = 0
 
   constructor(next: number, limits: InflightLimits) {
     this.next = next
@@ -56,8 +58,14 @@ export class Progress {
     this.#lastForwarded = last
   }
 
+  /** Records that a read on the member waits until `index` is committed there. */
+  readsAt(index: number): void {
+    this.#readIndex = index
+  }
+
   /** Whether a request on the member may be waiting to learn of `commit`. */
   awaitsCommit(commit: number): boolean {
+    if (this.sentCommit < this.#readIndex) return true
     return commit >= this.#firstForwarded && this.sentCommit < this.#lastForwarded
   }
 

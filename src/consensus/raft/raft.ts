@@ -8,7 +8,7 @@ import {
 import { campaign, reportDown, tickTransfer, transferLeadership } from './election.js'
 import type { RaftOptions } from './options.js'
 import { type LeaderState, RaftState } from './raft-state.js'
-import { addRead, beginReadRound, mayBeginReadRound } from './read-index.js'
+import { addRead, beginReadRound, confirmByRequest, mayBeginReadRound } from './read-index.js'
 import {
   advanceCommit,
   hasAppendsToSend,
@@ -34,6 +34,7 @@ import {
   noMember,
   type Proposal,
   type ProposeResult,
+  type ReadRequester,
   type Ready,
   type SnapshotMetadata,
   type SoftState,
@@ -115,10 +116,15 @@ export class Raft {
    * Requests the index that must be applied before serving a linearizable read. If this returns
    * true, a later Ready contains a {@link ReadState} with `requestId`, unless leadership is lost
    * first. Returns false if this member is not the leader or too many reads are pending.
+   *
+   * With a `requester`, the result is valid only for reads that reached it before it asked.
    */
-  readIndex(requestId: number): boolean {
-    const { leaderState } = this.#member
-    return leaderState !== undefined && addRead(this.#member, leaderState, requestId)
+  readIndex(requestId: number, requester?: ReadRequester): boolean {
+    const member = this.#member
+    const { leaderState } = member
+    if (leaderState === undefined) return false
+    if (requester && confirmByRequest(member, leaderState, requestId, requester)) return true
+    return addRead(member, leaderState, requestId)
   }
 
   /**

@@ -1,5 +1,7 @@
+import { reachedByQuorum } from './quorum.js'
 import type { LeaderState, RaftState } from './raft-state.js'
 import { sendHeartbeats } from './replication.js'
+import type { MemberId, ReadRequester } from './types.js'
 
 /**
  * ReadIndex (Raft thesis 6.4) makes reads linearizable without a log entry. The leader records its
@@ -13,6 +15,26 @@ export function addRead(member: RaftState, leaderState: LeaderState, requestId: 
   if (leaderState.waitingReadCount >= member.limits.maxWaitingReads) return false
   leaderState.newReads.push(requestId)
   leaderState.waitingReadCount += 1
+  return true
+}
+
+/**
+ * A follower's request proves what its heartbeat response would: that it was still in this term
+ * after the read arrived. If it forms a quorum with the leader, as in a cluster of three, no round
+ * is needed. Returns false if one is.
+ */
+export function confirmByRequest(
+  member: RaftState,
+  leaderState: LeaderState,
+  requestId: number,
+  { from, term }: ReadRequester,
+): boolean {
+  const { commit } = member.log
+  if (term !== member.term || commit < leaderState.termStartIndex) return false
+  const confirms = (id: MemberId) => (id === from || id === member.id ? 1 : 0)
+  if (reachedByQuorum(member.configuration, confirms) === 0) return false
+  leaderState.tracker.get(from)?.readsAt(commit)
+  member.outbox.addReadState({ requestId, index: commit })
   return true
 }
 

@@ -58,6 +58,12 @@ export interface SnapshotMetadata {
   readonly configuration: Configuration
 }
 
+/** A follower that asks for a read index, and its term when it asked. */
+export interface ReadRequester {
+  readonly from: MemberId
+  readonly term: number
+}
+
 /**
  * The result of `Raft.readIndex`: the read is linearizable once this member has applied `index`.
  */

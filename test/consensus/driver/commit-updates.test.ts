@@ -12,7 +12,7 @@ function isCommitUpdate(message: PeerMessage): boolean {
 }
 
 /** Starts three members. `updates` returns how many commit updates they have sent. */
-async function startCounting(): Promise<{ group: RaftGroup; updates: () => number }> {
+async function startCounting() {
   const group = await RaftGroup.start({}, 1, 3, [])
   const sent: PeerMessage[] = []
   for (const id of [1n, 2n, 3n]) {
@@ -20,7 +20,7 @@ async function startCounting(): Promise<{ group: RaftGroup; updates: () => numbe
   }
   await group.leader()
   await group.settled()
-  return { group, updates: () => sent.filter(isCommitUpdate).length }
+  return { group, sent, updates: () => sent.filter(isCommitUpdate).length }
 }
 
 test("followers learn of a single write's commit immediately", async () => {
@@ -69,9 +69,39 @@ test('a forwarded write is applied on the follower immediately', async () => {
   await group.close()
 })
 
+test('at 200 writes per second, no commit update is deferred', async () => {
+  const { group, updates } = await startCounting()
+  const { node } = await group.leader()
+  for (let write = 0; write < 20; write++) {
+    await group.clock.advance(3)
+    const before = updates()
+    await group.clock.complete(node.propose(envelopeOf(Buffer.from(`${write}`)), undefined))
+    await group.clock.advance(0)
+    expect(updates() - before).toBeGreaterThanOrEqual(2)
+  }
+  await group.close()
+})
+
+test('a read on a follower takes one round trip, also while the commit update is deferred', async () => {
+  const { group, sent } = await startCounting()
+  const { node } = await group.leader()
+  const [reader] = group.followers()
+  for (const text of ['a', 'b', 'c']) {
+    await group.clock.complete(node.propose(envelopeOf(Buffer.from(text)), undefined))
+  }
+  sent.length = 0
+  await group.clock.complete(reader.node.readIndex())
+  expect(reader.machine.texts).toEqual(['a', 'b', 'c'])
+  expect(sent.filter(({ from }) => from !== reader.id)).toMatchObject([
+    { type: 'append-request', to: reader.id, entries: [] },
+    { type: 'read-index-response', to: reader.id },
+  ])
+  await group.close()
+})
+
 test('a stopped timer schedules nothing', () => {
   const clock = new FakeClock()
-  const raft = { commitUpdateDeferred: true, sendCommitUpdate: () => {} }
+  const raft = { commitUpdateDeferred: true, sendCommitUpdate: () => {}, logStatus: { commit: 0 } }
   const announcer = new CommitUpdateTimer(raft, clock, () => {})
   announcer.readyProcessed(true)
   announcer.readyProcessed(true)

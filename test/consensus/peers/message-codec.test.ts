@@ -68,7 +68,7 @@ const samples: Record<Exclude<PeerMessage['type'], 'snapshot-request'>, PeerMess
     },
     { type: 'proposals-refused', ...ends, run: 0, counters: [], reason: 'no-leader' },
   ],
-  'read-index-request': [{ type: 'read-index-request', ...ends, run: 9, requestId: far }],
+  'read-index-request': [{ type: 'read-index-request', ...ends, term: 3, run: 9, requestId: far }],
   'read-index-response': [{ type: 'read-index-response', ...ends, run: 9, requestId: 1, index: 2 }],
 }
 

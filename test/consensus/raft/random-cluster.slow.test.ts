@@ -308,7 +308,8 @@ class RandomCluster {
     for (const each of [member, ...this.#members]) {
       this.#reads += 1
       this.#cluster.safety.readRequested(this.#reads)
-      if (each.raft.readIndex(this.#reads)) return
+      const requester = each === member ? undefined : { from: member.id, term: member.raft.term }
+      if (each.raft.readIndex(this.#reads, requester)) return
     }
   }
 

@@ -51,6 +51,35 @@ describe('a leader with deferred commit updates', () => {
     expect(raft.commitUpdateDeferred).toBe(false)
   })
 
+  it("confirms a follower's read without a round, and sends it the commit index", () => {
+    const raft = leaderOfThree()
+    commitOne(raft)
+    raft.readIndex(7, { from: 3n, term: 1 })
+    expect(raft.ready()).toMatchObject({
+      readStates: [{ requestId: 7, index: 2 }],
+      messages: [{ type: 'append-request', to: 3n, commit: 2 }],
+    })
+  })
+
+  it.each([
+    ['has no term', { from: 3n, term: 0 }],
+    ['is of a later term', { from: 3n, term: 2 }],
+    ['is not from a voter', { from: 4n, term: 1 }],
+  ])('runs a round for a read request that %s', (_, requester) => {
+    const raft = leaderOfThree()
+    raft.readIndex(7, requester)
+    const heartbeat = { type: 'heartbeat-request', readRound: 1 }
+    expect(raft.ready()).toMatchObject({ readStates: [], messages: [heartbeat, heartbeat] })
+  })
+
+  it('confirms no read before it has committed an entry', () => {
+    const raft = leader({ configuration: configurationOf([1n, 2n, 3n]), deferCommitUpdates: true })
+    raft.step({ type: 'vote-response', from: 2n, to: 1n, term: 1, reject: false })
+    work(raft)
+    expect(raft.readIndex(7, { from: 2n, term: 1 })).toBe(true)
+    expect(raft.ready().readStates).toEqual([])
+  })
+
   it('sends the commit index on request, and defers the next update', () => {
     const raft = leaderOfThree()
     commitOne(raft)

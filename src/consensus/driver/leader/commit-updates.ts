@@ -2,28 +2,30 @@ import type { Clock, Timer } from '../../../base/time/clock.js'
 import type { Raft } from '../../raft/index.js'
 
 /** Maximum time to wait for new entries to carry the commit index. */
-const maxDelayMs = 5
+const maxDelayMs = 2
+/** More entries are expected if the last ones came this soon after an append or a commit. */
+const burstGapMs = 1
+
+type CommitSource = Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate' | 'logStatus'>
 
 /**
- * Followers normally learn the commit index with the next entries. If none follow soon, this timer
- * sends it separately. Always sending it separately cost 20% of CPU time with one sequential
- * writer.
+ * Sends followers the commit index, which their watchers wait for. In a burst of writes, it waits
+ * briefly for the next entries to carry it: separate updates cost 20% of the CPU time with one
+ * sequential writer.
  */
 export class CommitUpdateTimer {
-  readonly #raft: Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate'>
+  readonly #raft: CommitSource
   readonly #clock: Clock
   readonly #onDue: () => void
   #timer: Timer | undefined
-  #lastAppendMs = Number.NEGATIVE_INFINITY
+  #commit = 0
+  /** The time of the last append or commit. */
+  #lastProgressMs = Number.NEGATIVE_INFINITY
   #expectsEntries = false
   #stopped = false
 
   /** `onDue` is called when Raft has messages to send. */
-  constructor(
-    raft: Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate'>,
-    clock: Clock,
-    onDue: () => void,
-  ) {
+  constructor(raft: CommitSource, clock: Clock, onDue: () => void) {
     this.#raft = raft
     this.#clock = clock
     this.#onDue = onDue
@@ -32,10 +34,12 @@ export class CommitUpdateTimer {
   /** Called after every Ready. */
   readyProcessed(hadEntries: boolean): void {
     if (this.#stopped) return
-    if (hadEntries) {
+    const { commit } = this.#raft.logStatus
+    if (hadEntries || commit > this.#commit) {
       const nowMs = this.#clock.nowMs()
-      this.#expectsEntries = nowMs - this.#lastAppendMs < maxDelayMs
-      this.#lastAppendMs = nowMs
+      if (hadEntries) this.#expectsEntries = nowMs - this.#lastProgressMs < burstGapMs
+      this.#lastProgressMs = nowMs
+      this.#commit = commit
     }
     if (this.#timer === undefined && this.#raft.commitUpdateDeferred) this.#sendOrWait()
   }
@@ -49,7 +53,7 @@ export class CommitUpdateTimer {
 
   /** Waits for more entries only if recent ones arrived in quick succession. */
   #sendOrWait(): void {
-    const leftMs = this.#lastAppendMs + maxDelayMs - this.#clock.nowMs()
+    const leftMs = this.#lastProgressMs + maxDelayMs - this.#clock.nowMs()
     if (!this.#expectsEntries || leftMs <= 0) this.#raft.sendCommitUpdate()
     else this.#timer = this.#clock.schedule(leftMs, () => this.#due())
   }
