@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { DiskGuard } from '../../src/base/disk/disk-guard.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { SimulatedDisk } from '../sim/simulated-disk.js'
@@ -81,4 +81,19 @@ test('a disk without a limit has no reserves', async () => {
   const { guard, files } = await startGuard(Number.POSITIVE_INFINITY)
   expect(guard.admit('records', 2 ** 40)).toBe(true)
   expect(await files()).toEqual([])
+})
+
+test.each([
+  [capacityBytes, 10],
+  [8 * 1024 ** 3, 1],
+])('ten writes in a second to a disk of %i bytes take %i measurements', async (capacity, count) => {
+  const { clock, disk, guard } = await startGuard(capacity)
+  await clock.advance(5000)
+  const space = vi.spyOn(disk, 'space')
+  for (let write = 0; write < 10; write++) {
+    guard.admit('keys', 1)
+    await clock.advance(100)
+  }
+  expect(space.mock.calls.length).toBeGreaterThanOrEqual(count)
+  expect(space.mock.calls.length).toBeLessThanOrEqual(count + 1)
 })

@@ -6,8 +6,10 @@ import { type DiskSpace, type FileSystem, measureSpace, unlimitedSpace } from '.
 
 const mebibyte = 1024 * 1024
 const pollMs = 1000
-/** A write triggers a new measurement if the last one is older than this. */
+/** A write triggers a new measurement if the last one is older than this, unless space is ample. */
 const freshMs = 50
+/** More than another program can fill between two polls. */
+const ampleBytes = 4096 * mebibyte
 const minReserveBytes = 256 * 1024
 const maxReserveBytes = 32 * mebibyte
 const maxMarginBytes = 128 * mebibyte
@@ -123,8 +125,9 @@ export class DiskGuard implements SpaceGuard {
   }
 
   admit(growth: Growth, bytes: number): boolean {
-    if (this.#options.clock.nowMs() - this.#measuredMs >= freshMs) void this.#measure()
     const spareBytes = this.freeBytes - margins[growth] * this.#marginBytes
+    const maxAgeMs = spareBytes < ampleBytes || this.#polling === undefined ? freshMs : 2 * pollMs
+    if (this.#options.clock.nowMs() - this.#measuredMs >= maxAgeMs) void this.#measure()
     if (spareBytes < 0 || this.#space.freeBytes < copies * bytes + this.#marginBytes / 2) {
       return false
     }
