@@ -58,25 +58,37 @@ describe('a batch writer', () => {
     await engine.close()
   })
 
-  test('batches commits across event loop turns unless a flush is pending', async () => {
-    let batches = 0
-    const createDatabase = databaseWith(async (proceed) => {
-      batches++
-      await proceed()
-    })
+  test.each([
+    ['after 200 ms without commits', 1, 'x', 200],
+    ['once the commits have stopped', 20, 'x', 1200],
+    ['after 5 s of steady commits', 1000, 'x', 5000],
+    ['at 1 MiB', 1000, 'x'.repeat(100_000), 550],
+  ])('starts a batch %s', async (_name, commits, text, expectedMs) => {
     const clock = new SimulatedClock()
-    const folder = await folders.make()
-    const engine = await LevelEngine.open({ folder, createDatabase, clock })
-    batches = 0
-    for (let position = 1; position <= 20; position++) {
-      engine.commit(rows({ counter: `${position}` }), position)
-      await clock.advance(4)
-      await new Promise((resolve) => setImmediate(resolve))
+    const durations: number[] = []
+    const onBatchWritten = (durationMs: number) => durations.push(durationMs)
+    const engine = await LevelEngine.open({ folder: await folders.make(), clock, onBatchWritten })
+    let position = 0
+    for (let step = 0; step < expectedMs / 50; step++) {
+      if (step < commits) engine.commit(rows({ [`row${step}`]: text }), ++position)
+      await clock.advance(50)
     }
-    expect(batches).toBe(0)
-    await clock.advance(20)
-    await waitFor('all commits are durable', () => engine.durablePosition === 20)
-    expect(batches).toBe(1)
+    await waitFor('all commits are durable', () => engine.durablePosition === position)
+    expect(durations).toHaveLength(1)
+    await engine.close()
+  })
+
+  test('yields while filling a batch of a few large rows', async () => {
+    const { engine, gate } = await openGated(folders)
+    const large = Array.from(
+      { length: 16 },
+      (_, row) => [`row${row}`, Buffer.alloc(65_536)] as const,
+    )
+    engine.commit(new Map(large), 1)
+    let turns = 0
+    for (; gate.waiting.length === 0; turns++) await new Promise((resolve) => setImmediate(resolve))
+    expect(turns).toBeGreaterThanOrEqual(7)
+    gate.letAllThrough()
     await engine.close()
   })
 

@@ -22,16 +22,25 @@ interface Waiter {
 }
 
 /**
- * Batching delay. No request waits for it, since the rows are already in the log, and fewer batches
- * leave more disk bandwidth for the log.
+ * A batch starts after an interval of this length without further commits, so that a member at rest
+ * has nothing to replay after a crash.
  */
-const batchDelayMs = 100
+const quietMs = 200
+/**
+ * The longest delay while commits continue. No request waits for it, since the rows are already in
+ * the log, and each batch costs a sync that competes with the log's.
+ */
+const maxDelayMs = 5000
 /** A batch larger than this is written immediately. */
 const fullBatchBytes = 1024 * 1024
 /** A larger batch is not reused, because it would keep its memory. */
 const maxReusedBytes = 8 * 1024 * 1024
 /** Rows added between yields: about 0.5 ms of work. */
 const rowsBetweenPauses = 512
+/** Bytes added between yields: less than 0.5 ms of work. */
+const bytesBetweenPauses = 128 * 1024
+/** A larger batch shows that the writer is behind, and more yields would only add to its backlog. */
+const maxSlicedBytes = 2 * fullBatchBytes
 
 /**
  * Writes rows to LevelDB in synced batches, one at a time, because LevelDB runs concurrent batches
@@ -47,6 +56,8 @@ export class BatchWriter {
   #waiters: Waiter[] = []
   /** Whether rows are waiting for the next batch. */
   #hasRows = false
+  /** Whether no rows were committed since {@link delay} was set. */
+  #isQuiet = false
   #reusable: ReusableBatch | undefined
   /** The position of the newest rows. */
   #position: number
@@ -76,6 +87,7 @@ export class BatchWriter {
   committed(position: number, waitingBytes: number): void {
     if (this.#state === 'failed') return
     this.#hasRows = true
+    this.#isQuiet = false
     this.#position = position
     this.#waitingBytes = waitingBytes
     if (this.#state === 'idle') this.#schedule()
@@ -100,7 +112,15 @@ export class BatchWriter {
     this.#state = 'scheduled'
     const isUrgent = this.#waiters.length > 0 || this.#waitingBytes >= fullBatchBytes
     if (isUrgent) this.#startSoon()
-    else this.#delay = this.#clock.schedule(batchDelayMs, () => this.#start())
+    else this.#startWhenQuiet(maxDelayMs)
+  }
+
+  #startWhenQuiet(leftMs: number): void {
+    this.#isQuiet = true
+    this.#delay = this.#clock.schedule(quietMs, () => {
+      if (this.#isQuiet || leftMs <= quietMs) this.#start()
+      else this.#startWhenQuiet(leftMs - quietMs)
+    })
   }
 
   /** Starts the batch in a microtask, so that the current tick can commit more rows. */
@@ -130,8 +150,12 @@ export class BatchWriter {
     const batch = this.#reusable ?? new ReusableBatch(this.#database)
     this.#reusable = batch
     const rows = changes.cursor('', undefined)
+    let pauseAtBytes = changes.byteCount <= maxSlicedBytes ? bytesBetweenPauses : changes.byteCount
     for (let row = 1; rows.key !== undefined; row++, rows.advance()) {
-      if (row % rowsBetweenPauses === 0) await nextTurn()
+      if (row % rowsBetweenPauses === 0 || batch.sizeBytes > pauseAtBytes) {
+        pauseAtBytes = Math.max(pauseAtBytes, batch.sizeBytes + bytesBetweenPauses)
+        await nextTurn()
+      }
       const { key, value } = rows
       if (value === undefined) batch.del(key)
       else batch.put(key, this.#checksum.encode(key, value))
