@@ -20,6 +20,9 @@ const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 64 * mebibyte
 /** Kept small so that a new member does not wait for a large file to be zero-filled. */
 const firstSegmentBytes = 4 * mebibyte
+/** The next segment is zero-filled while the log advances between these shares of the current one. */
+const fillFrom = 1 / 4
+const fillUntil = 7 / 8
 
 export interface SegmentWriterOptions {
   readonly fileSystem: FileSystem
@@ -170,8 +173,9 @@ export class SegmentWriter {
     invariant(this.#position === position, 'writes do not overlap')
     this.#position += sizeBytes
     this.lastWriteUnconfirmed = true
-    const { segmentBytes } = this.#current.header
-    if (this.#position * 4 > segmentBytes) this.#allocator.preallocate(this.#nextSegmentBytes)
+    const used = this.#position / this.#current.header.segmentBytes
+    const share = (used - fillFrom) / (fillUntil - fillFrom)
+    if (share > 0) this.#allocator.preallocate(this.#nextSegmentBytes, share)
     return sizeBytes
   }
 
@@ -209,11 +213,12 @@ export class SegmentWriter {
   }
 
   /**
-   * Segments grow gradually to the full size, so that early writes do not wait long for allocation.
+   * Segments grow gradually to the full size, so that early writes do not wait long for allocation
+   * and a small log is not mostly zeros.
    */
   get #nextSegmentBytes(): number {
-    const { segmentBytes = defaultSegmentBytes } = this.#options
-    return Math.min(segmentBytes, this.#current.header.segmentBytes * 4)
+    const { segmentBytes = defaultSegmentBytes, isSparse } = this.#options
+    return Math.min(segmentBytes, this.#current.header.segmentBytes * (isSparse ? 4 : 2))
   }
 
   #writeFrame(frame: ByteWriter): Promise<void> {

@@ -141,7 +141,7 @@ const temporaryName = 'next.tmp'
  * and 33 us with this size.
  */
 const zeroingBytes = 64 * 1024
-/** Bytes to zero-fill between syncs. */
+/** Bytes to zero-fill in one step, which ends with a sync. */
 const syncedBytes = 256 * 1024
 /**
  * Those small steps take seconds for a whole segment on a busy member. Once a write waits for the
@@ -165,13 +165,19 @@ function wholeBlocks(bytes: number): number {
 
 /**
  * Creates segments: zero-fills a temporary file, writes the header, syncs, renames, then syncs the
- * directory. Zero-filling can run ahead of time so that rollover does not block writes.
+ * directory. Zero-filling runs ahead of time so that rollover does not block writes, and in small
+ * steps so that it does not delay their syncs.
  */
 export class SegmentAllocator {
   #preallocated: Promise<ZeroedFile> | undefined
   #stopping = false
+  #isDiscarding = false
   /** The file size that a waiting write needs, if there is one. */
   #awaitedBytes: number | undefined
+  /** How much of the next file should be zero-filled by now. */
+  #dueBytes = 0
+  /** Set while zero-filling is ahead of {@link dueBytes}. */
+  #paused: { readonly atBytes: number; readonly resume: () => void } | undefined
   readonly #fileSystem: FileSystem
   readonly #directory: string
   readonly #isSparse: boolean
@@ -182,8 +188,10 @@ export class SegmentAllocator {
     this.#isSparse = isSparse
   }
 
-  /** Starts zero-filling the next file in the background, unless one already exists. */
-  preallocate(sizeBytes: number): void {
+  /** Zero-fills the next file in the background until it has `share` of its size. */
+  preallocate(sizeBytes: number, share: number): void {
+    this.#dueBytes = sizeBytes * share
+    if (this.#paused !== undefined && this.#paused.atBytes < this.#dueBytes) this.#resume()
     if (this.#preallocated !== undefined || this.#stopping) return
     this.#preallocated = this.#zeroedFile(sizeBytes, 0)
     this.#preallocated.catch(() => {})
@@ -198,6 +206,7 @@ export class SegmentAllocator {
     const path = segmentPath(this.#directory, wanted.sequence)
     const minBytes = wholeBlocks(encodeSegmentHeader(wanted).length + neededBytes)
     this.#awaitedBytes = minBytes
+    this.#resume()
     const file = await this.#take(wanted.segmentBytes, minBytes).finally(() => {
       this.#awaitedBytes = undefined
     })
@@ -227,7 +236,10 @@ export class SegmentAllocator {
   }
 
   async discardPreallocated(): Promise<void> {
+    this.#isDiscarding = true
+    this.#resume()
     const file = await this.#preallocated?.catch(() => undefined)
+    this.#isDiscarding = false
     this.#preallocated = undefined
     if (file !== undefined) await this.#discard(file.handle)
   }
@@ -246,9 +258,7 @@ export class SegmentAllocator {
   }
 
   async #zeroedFile(wantedBytes: number, minBytes: number): Promise<ZeroedFile> {
-    const { freeBytes } = await measureSpace(this.#fileSystem, this.#directory)
-    const affordable = Math.max(smallSegmentBytes, wholeBlocks(freeBytes * maxFreeShare))
-    const sizeBytes = Math.max(minBytes, Math.min(wantedBytes, affordable))
+    const sizeBytes = Math.max(minBytes, Math.min(wantedBytes, await this.#affordableBytes(0)))
     let handle: FileHandle | undefined
     try {
       await this.#fileSystem.remove(this.#temporaryPath)
@@ -267,20 +277,39 @@ export class SegmentAllocator {
     }
   }
 
+  /** The size limit for a file that already takes `filledBytes` of the disk. */
+  async #affordableBytes(filledBytes: number): Promise<number> {
+    const { freeBytes } = await measureSpace(this.#fileSystem, this.#directory)
+    return Math.max(smallSegmentBytes, wholeBlocks((freeBytes + filledBytes) * maxFreeShare))
+  }
+
   /** Zero-fills up to `sizeBytes`, and returns the size of the file. */
   async #fill(handle: FileHandle, sizeBytes: number): Promise<number> {
     const zeros = Buffer.alloc(Math.min(zeroingBytes, sizeBytes))
-    for (let at = 0; at < sizeBytes && !this.#stopping; at += zeros.length) {
-      if (this.#awaitedBytes !== undefined && sizeBytes > hurriedSegmentBytes) {
+    for (let at = 0; at < sizeBytes && !this.#isDiscarding; at += zeros.length) {
+      if (this.#awaitedBytes !== undefined && sizeBytes >= hurriedSegmentBytes) {
         const end = Math.min(sizeBytes, Math.max(at, hurriedSegmentBytes, this.#awaitedBytes))
         const large = Buffer.alloc(hurriedZeroingBytes)
         for (; at < end; at += large.length) await handle.write(large.subarray(0, end - at), at)
         return end
       }
       await handle.write(zeros.subarray(0, sizeBytes - at), at)
-      if ((at + zeros.length) % syncedBytes === 0) await handle.sync()
+      const end = at + zeros.length
+      if (end % syncedBytes !== 0 || end >= sizeBytes) continue
+      await handle.sync()
+      if (end < this.#dueBytes || this.#awaitedBytes !== undefined || this.#isDiscarding) continue
+      await new Promise<void>((resume) => {
+        this.#paused = { atBytes: end, resume }
+      })
+      // The disk may have filled up during the pause.
+      if (end >= (await this.#affordableBytes(end))) return end
     }
     return sizeBytes
+  }
+
+  #resume(): void {
+    this.#paused?.resume()
+    this.#paused = undefined
   }
 
   async #discard(handle: FileHandle | undefined): Promise<void> {

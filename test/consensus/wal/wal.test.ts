@@ -344,3 +344,48 @@ test('a write that needs a new segment waits for only 8 MiB of it to be zero-fil
   const { recovered } = await openLog(files)
   expect(recovered.entries.map(({ index }) => index)).toEqual([1, 2])
 })
+
+/** A log of 2 MiB segments that grows in steps of 128 KiB, with time for zero-filling in between. */
+async function slowLog() {
+  const files = new MemoryFiles()
+  const { log } = await openLog(files, { segmentBytes: 2 * 1024 * 1024 })
+  const next = `${directory}/next.tmp`
+  let index = 0
+  /** Returns the KiB of the next segment that are filled after each step. */
+  const grow = async (steps: number) => {
+    const filled: number[] = []
+    for (let step = 0; step < steps; step++) {
+      index++
+      await log.append(write({ entries: entries(index, index, 1, 128 * 1024) }))
+      await new Promise((resolve) => setImmediate(resolve))
+      filled.push(files.paths.includes(next) ? files.bytes(next).length / 1024 : 0)
+    }
+    return filled
+  }
+  return { files, log, grow }
+}
+
+test('zero-filling follows the progress of the log, and finishes before the segment is needed', async () => {
+  const { log, grow } = await slowLog()
+  expect(await grow(15)).toEqual([
+    0, 0, 0, 256, 256, 512, 768, 1024, 1280, 1280, 1536, 1792, 2048, 2048, 2048,
+  ])
+  await log.close()
+})
+
+test('closing the log removes a partly zero-filled segment', async () => {
+  const { files, log, grow } = await slowLog()
+  await grow(6)
+  await log.close()
+  expect(files.paths).toEqual([segmentName(1)])
+})
+
+test('zero-filling stops early if the disk fills up, and the smaller segment is used', async () => {
+  const { files, log, grow } = await slowLog()
+  await grow(6)
+  files.space = async () => ({ totalBytes: 1024 ** 3, freeBytes: 1024 ** 2 })
+  await grow(11)
+  await log.close()
+  expect(files.bytes(segmentName(2))).toHaveLength(512 * 1024)
+  expect((await openLog(files)).recovered.entries).toHaveLength(17)
+})
