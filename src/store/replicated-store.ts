@@ -222,11 +222,13 @@ export class ReplicatedStore implements Store {
   }
 
   compact(init: Partial<CompactionRequest>, options?: CallOptions): Promise<CompactionResponse> {
-    return this.#parts.compactions.compact(init, options)
+    const compacted = this.#parts.compactions.compact(init, options)
+    // Disk space is reclaimed only after the hash has closed its view.
+    return init.physical ? this.#hashes.hurryDuring(compacted) : compacted
   }
 
   defragment(options?: CallOptions): Promise<void> {
-    return this.#parts.compactions.defragment(options)
+    return this.#hashes.hurryDuring(this.#parts.compactions.defragment(options))
   }
 
   leaseGrant(init: Partial<LeaseGrantRequest>, options?: CallOptions): Promise<LeaseGrantResponse> {

@@ -2,13 +2,14 @@ import { FairBudget } from '../../base/budgets/fair-budget.js'
 import { abortable } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { HashKVRequest, HashKVResponse, HashResponse } from '../../wire/index.js'
+import { spreadTurnOf } from '../background-turn.js'
 import type { StoreContext } from '../context.js'
 import type { Compaction, Pause, StateHash } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
 
 type HashesParts = Pick<
   StoreContext,
-  'engine' | 'state' | 'node' | 'headers' | 'nextTurn' | 'backgroundTurn'
+  'engine' | 'state' | 'node' | 'headers' | 'clock' | 'nextTurn' | 'backgroundTurn'
 >
 
 export interface HashOptions extends CallOptions {
@@ -44,6 +45,8 @@ export class Hashes {
    */
   readonly #compactions = new Map<number, Promise<StateHash | undefined>>()
   readonly #listeners: ((hash: IndexedHash) => void)[] = []
+  /** The number of requests that are waiting for compaction hashes. */
+  #waiting = 0
   #closed = false
 
   constructor(parts: HashesParts) {
@@ -86,7 +89,7 @@ export class Hashes {
     compute: (pause: Pause) => Promise<StateHash>,
   ): Promise<HashKVResponse> {
     const compacted = options?.bypassCache === true ? undefined : this.#compactions.get(revision)
-    const known = compacted && (await abortable(compacted, options?.signal))
+    const known = compacted && (await this.hurryDuring(abortable(compacted, options?.signal)))
     const { keyValues } = this.#parts.state
     const found = known ?? (await this.#run(options, compute))
     return HashKVResponse.create({
@@ -115,6 +118,16 @@ export class Hashes {
       return state.keyValues.hashKeyValues(0, () => backgroundTurn().then(pause))
     })
     return indexed('keys', index, found)
+  }
+
+  /** Hashes compactions at full speed until `request` settles, because it may be waiting for them. */
+  async hurryDuring<T>(request: Promise<T>): Promise<T> {
+    this.#waiting++
+    try {
+      return await request
+    } finally {
+      this.#waiting--
+    }
   }
 
   /** Adds a listener that receives the hash of each later compaction, unless that is skipped. */
@@ -151,14 +164,20 @@ export class Hashes {
    * serially.
    */
   #hashCompaction(compaction: Compaction, index: number): void {
-    const { engine, state, backgroundTurn } = this.#parts
+    const { engine, state, clock, backgroundTurn } = this.#parts
     const { revision } = compaction
     // In a request, revision 0 means the current revision.
     if (revision === 0) return
     const before = [...this.#compactions.values()].at(-1)
+    const turn = spreadTurnOf({
+      clock,
+      backgroundTurn,
+      appliedIndex: () => state.appliedIndex,
+      isAwaited: () => this.#waiting > 0 || state.compactedRevision > revision,
+    })
     const pause = async () => {
       await before
-      await backgroundTurn()
+      await turn()
       const isWanted = this.#compactions.has(revision) && !this.#closed
       const isTooLarge = engine.sizes().inUseBytes > maxBytesAtCompaction
       if (!isWanted || isTooLarge) throw new MetastoreError('request-canceled')

@@ -169,11 +169,12 @@ async function eachRow(
   for await (const rows of readRows(view, { ...range, priority: 'background' })) {
     let bytes = 0
     for (const row of rows) {
+      if (bytes >= bytesPerTurn) {
+        bytes = 0
+        await pause()
+      }
       visit(row)
       bytes += row.value.length
-      if (bytes < bytesPerTurn) continue
-      bytes = 0
-      await pause()
     }
     await pause()
   }
