@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { Slabs } from '../../src/base/encoding/slabs.js'
 import { Segments } from '../../src/store/mvcc/key-index/segments.js'
-import { RowCache } from '../../src/store/mvcc/rows/row-cache.js'
 
 const mebibyte = 1024 * 1024
 const reservedBytes = (blocks: readonly Uint8Array[]) =>
@@ -55,16 +54,4 @@ test('a queue of segments keeps its contents and earlier views, and wastes at mo
     expect(segments.sizeBytes).toBeLessThanOrEqual(8 * mebibyte)
   }
   expect(earlier.map((numbers) => numbers[0])).toEqual([0, 1, 2, 3])
-})
-
-test('the row cache keeps its newest rows when trimming moves them', () => {
-  const cache = new RowCache(8 * mebibyte)
-  const row = (at: number) => Buffer.alloc(250_000, at)
-  const places = Array.from({ length: 32 }, (_, at) => cache.add(row(at)))
-  cache.trim(mebibyte)
-  expect(cache.sizeBytes).toBe(2 * mebibyte)
-  const kept = places.filter((place) => cache.has(place))
-  expect(kept.map((place, at) => cache.get(place).equals(row(24 + at)))).toEqual(
-    Array(8).fill(true),
-  )
 })

@@ -106,7 +106,7 @@ export class KeyValueState implements History, SweepTarget {
   readonly alarms = new AlarmTable()
   readonly auth = new AuthTable(() => this.#index.attached)
   readonly #engine: Engine
-  readonly #cache: RowCache
+  readonly #rowCacheBytes: number
   readonly #reads = new OpenReads()
   readonly #stage: Stage
   readonly #pause: Pause | undefined
@@ -115,6 +115,7 @@ export class KeyValueState implements History, SweepTarget {
   readonly #indexFolder: IndexFolder | undefined
   // The constructor sets these through `install`.
   #index!: KeyIndex
+  #cache!: RowCache
   #infos!: InfoTable
   #savedIndex!: SavedIndex
   #reservation!: PrefixReservation
@@ -128,7 +129,7 @@ export class KeyValueState implements History, SweepTarget {
 
   private constructor(engine: Engine, stored: StoredState, options: KeyValueStateOptions) {
     this.#engine = engine
-    this.#cache = new RowCache(options.rowCacheBytes ?? defaultRowCacheBytes)
+    this.#rowCacheBytes = options.rowCacheBytes ?? defaultRowCacheBytes
     this.#stage = new Stage(engine)
     this.#pause = options.pause
     this.#keysPerTurn = options.keysPerTurn ?? defaultKeysPerTurn
@@ -166,6 +167,7 @@ export class KeyValueState implements History, SweepTarget {
   install({ index, progress, requiredVersion, leases, alarms, auth, info }: ReceivedState): void {
     this.#infos = new InfoTable(this.#engine, info)
     this.#index = index
+    this.#cache = new RowCache(this.#rowCacheBytes, index.records)
     this.#savedIndex = new SavedIndex({
       engine: this.#engine,
       index,
@@ -453,8 +455,7 @@ export class KeyValueState implements History, SweepTarget {
     )
     if (changes.size > 0) this.#engine.commit(changes, this.#committed.appliedIndex)
     this.#index.forget(this.#forgettable, limit)
-    // Only current versions are read from the cache, so most of a larger one is dead rows.
-    this.#cache.trim(2 * this.#index.liveBytes)
+    this.#cache.trim()
     return bytes
   }
 

@@ -41,6 +41,8 @@ export interface KeyChange {
  * removed.
  */
 export class KeyRecords {
+  /** Called with a {@link cachedRow} that its record no longer refers to. */
+  onRowDropped: ((place: number) => void) | undefined
   readonly #segments = new Segments()
   /** The first unallocated unit. Unit 0 is reserved to mean none. */
   #end = 1
@@ -133,6 +135,7 @@ export class KeyRecords {
   /** Adds a record to the free list for its size. */
   remove(record: number): void {
     const units = unitsFor(this.keyBytes(record))
+    this.#dropRow(record)
     this.#setNumber(record, mainUnit, 0)
     const segment = record >>> segmentShift
     this.#setNumber(record, createUnit, this.#free.replace(units, segment, record))
@@ -155,7 +158,7 @@ export class KeyRecords {
     const end = start + units * 2
     const offset = (copy & (unitsPerSegment - 1)) * 2 - start
     for (let word = start; word < end; word++) target[word + offset] = source[word] as number
-    this.setCachedRow(copy, 0)
+    this.#setNumber(copy, rowUnit, 0)
     return copy
   }
 
@@ -233,6 +236,7 @@ export class KeyRecords {
   }
 
   setCachedRow(record: number, place: number): void {
+    this.#dropRow(record)
     this.#setNumber(record, rowUnit, place)
   }
 
@@ -243,7 +247,7 @@ export class KeyRecords {
     numbers[start + mainUnit] = change.main
     numbers[start + createUnit] = change.createRevision
     numbers[start + versionUnit] = change.version
-    numbers[start + rowUnit] = 0
+    this.#dropRow(record)
     words[start * 2 + subWord] = change.sub
     words[start * 2 + valueBytesWord] = change.valueBytes
     const { lease } = change
@@ -259,6 +263,13 @@ export class KeyRecords {
     const key = Buffer.allocUnsafe(length)
     for (let at = 0; at < length; at++) key[at] = bytes[from + at] as number
     return key
+  }
+
+  #dropRow(record: number): void {
+    const place = this.cachedRow(record)
+    if (place === 0) return
+    this.#setNumber(record, rowUnit, 0)
+    this.onRowDropped?.(place)
   }
 
   /** Compares bytewise, because word order depends on endianness. */

@@ -86,7 +86,7 @@ export function findVersion(
   if (cache.has(cached)) return KeyValue.fromEncoded(cache.get(cached))
   const row = reader.get(changeRow(index.main(record, version), index.sub(record, version)))
   if (row === undefined) return undefined
-  if (isNewest) index.records.setCachedRow(record, cache.add(row))
+  if (isNewest) cache.add(record, row)
   return KeyValue.fromEncoded(row)
 }
 
@@ -274,6 +274,6 @@ class FoundVersions {
     const { index, cache } = this.#reader
     const { records } = index
     if (!isNewest || records.main(record) !== main || records.sub(record) !== sub) return
-    records.setCachedRow(record, cache.add(row))
+    cache.add(record, row)
   }
 }

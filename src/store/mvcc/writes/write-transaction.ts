@@ -162,7 +162,7 @@ export class WriteTransaction implements KeyReader {
     const createRevision = records.createRevision(record)
     const version = records.version(record)
     const keyValue = KeyValue.of({ key, value, createRevision, modRevision: main, version, lease })
-    records.setCachedRow(record, this.#parts.cache.add(keyValue.encoded))
+    this.#parts.cache.add(record, keyValue.encoded)
     this.#add(keyValue)
     return previous
   }
