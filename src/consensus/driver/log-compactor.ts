@@ -40,6 +40,7 @@ export class LogCompactor {
   /** The state is persisted outside the log up to this index. */
   #durableIndex = 0
   #compactedIndex = 0
+  #tailIndex = 0
   #keptBytes = 0
   #appendedAtSnapshot = 0
   #lastSnapshotBytes: number
@@ -61,10 +62,8 @@ export class LogCompactor {
     const isSingle = isSingleMember(raft.configuration)
     const { index } = applied
     const compactIndex = retention.advance(index, log.appendedBytes, isSingle, oldestNeededIndex())
-    if (compactIndex !== undefined) {
-      raft.compact(compactIndex)
-      this.#compactStorage()
-    }
+    if (compactIndex !== undefined || retention.tailIndex !== this.#tailIndex) this.#compactMemory()
+    if (compactIndex !== undefined) this.#compactStorage()
     if (this.#snapshotIsDue) this.#startSnapshot(applied)
   }
 
@@ -156,6 +155,19 @@ export class LogCompactor {
   }
 
   /**
+   * Where the WAL can serve the retained entries, memory keeps only their tail and what a responsive
+   * follower still needs.
+   */
+  #compactMemory(): void {
+    const { raft, retention, space, catchUpBytes, oldestNeededIndex } = this.#options
+    this.#tailIndex = retention.tailIndex
+    const walServes = catchUpBytes > 0 && !space.isLow('records')
+    let index = walServes ? Math.min(this.#tailIndex, oldestNeededIndex()) : 0
+    for (const { active, match } of raft.progress()) if (active) index = Math.min(index, match)
+    raft.compact(Math.max(index, retention.compactIndex))
+  }
+
+  /**
    * Compacts the on-disk log, retaining entries that followers may need so that they survive a
    * restart.
    */
@@ -177,6 +189,8 @@ export class LogCompactor {
 
 /** Limits the retained entries by size too: 10,000 of the largest would be 15 GB. */
 export const maxRetainedBytes = 64 * 1024 * 1024
+/** The newest retained entries, which stay in memory in case leadership changes. */
+const tailBytes = 4 * 1024 * 1024
 /**
  * The limit while a follower receives a snapshot. Removing the subsequent entries would immediately
  * force another snapshot.
@@ -208,6 +222,7 @@ export class LogRetention {
   readonly #unappliedMarks: Mark[] = []
   readonly #catchUpEntries: number
   readonly #stepEntries: number
+  #tailIndex = 0
 
   /** `stored` is the recovered log, and `applied` is the applied index at startup. */
   constructor(catchUpEntries: number, stored: StoredLog = emptyLog, applied = 0) {
@@ -224,11 +239,17 @@ export class LogRetention {
       if (index <= applied) this.#marks.push(last)
       else this.#unappliedMarks.push(last)
     }
+    this.#findTail()
   }
 
   /** Entries up to this index can be removed. */
   get compactIndex(): number {
     return this.#first.index
+  }
+
+  /** About 4 MiB of applied entries follow this index, or all that are retained. */
+  get tailIndex(): number {
+    return this.#tailIndex
   }
 
   /**
@@ -257,6 +278,7 @@ export class LogRetention {
       begin++
     }
     this.#marks.splice(0, begin)
+    this.#findTail()
     return begin === 0 ? undefined : this.compactIndex
   }
 
@@ -264,6 +286,13 @@ export class LogRetention {
   restart(index: number, appendedBytes: number): void {
     this.#marks.splice(0, this.#marks.length, { index, appendedBytes })
     this.#unappliedMarks.length = 0
+    this.#findTail()
+  }
+
+  #findTail(): void {
+    const start = this.#last.appendedBytes - tailBytes
+    const mark = this.#marks.findLast(({ appendedBytes }) => appendedBytes <= start)
+    this.#tailIndex = (mark ?? this.#first).index
   }
 
   /** Adds the marks that `index` has reached. Returns false if there was none. */

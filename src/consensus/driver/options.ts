@@ -79,7 +79,7 @@ export interface RaftNodeOptions {
   readonly requestTimeoutMs?: number
   readonly proposalLimits?: ProposalLimits
   /**
-   * Number of applied entries retained in memory and on disk for lagging followers, up to 64 MiB. A
+   * Number of applied entries retained for lagging followers, up to 64 MiB. A
    * follower that is further behind is served from {@link NodeStorage.catchUpBytes}, or receives a
    * snapshot. A single-member group retains none. Default 10,000.
    */

@@ -211,7 +211,7 @@ export const settings = {
   'snapshot-catchup-entries': cluster.setting<number>({
     placeholder: '<count>',
     description:
-      'Number of log entries (up to 64 MiB) kept in memory for slow followers. At 5000 or more, up to 256 MiB of WAL is also kept; a follower that is further behind receives a snapshot',
+      'Number of log entries (up to 64 MiB) kept for slow followers. At 5000 or more, up to 256 MiB of WAL is also kept; a follower that is further behind receives a snapshot',
     defaultText: '10000',
     schema: integer(1, 10_000_000),
   }),
