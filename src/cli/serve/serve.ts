@@ -11,6 +11,7 @@ import { replacingItself } from '../../member/self-replacement.js'
 import { chooseDefaultDirectory } from '../../member/system/default-directory.js'
 import { system } from '../../member/system/index.js'
 import { chooseIoThreads } from '../../member/system/io-thread-count.js'
+import { warmUp } from '../../member/system/warm-up.js'
 import { printProblem } from '../output/printing.js'
 import { stopSignals } from '../stop-signals.js'
 import { collectWhenIdle, v8Collector } from './idle-collection.js'
@@ -101,9 +102,10 @@ async function serveUntil(
   try {
     const onFatal = (error: Error) => stopRequest.fail(error)
     const { signal } = stopRequest
+    const prepare = () => warmUp().catch((error) => logger.debug('warm-up failed', { error }))
     member = await Member.start(
       configuration,
-      { ...system, logger, signal, onFatal },
+      { ...system, logger, signal, onFatal, prepare },
       { discardsData },
     )
   } catch (error) {

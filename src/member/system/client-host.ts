@@ -32,6 +32,7 @@ type Served = Pick<
   'routes' | 'interceptors' | 'responseMemory' | 'web' | 'admit' | 'offload'
 >
 type ErrorReporting = Pick<IoThreadOptions, 'errorToStatus' | 'onWrongProtocol' | 'onInternalError'>
+type Tracing = Awaited<ReturnType<typeof loadTracing>>
 type Pages = StatusSources['pages']
 
 /** Maximum message size: the largest request plus overhead. */
@@ -43,7 +44,10 @@ export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): numbe
  * Listens for clients and serves their requests.
  * @throws MetastoreError `address-unusable`
  */
-export async function listenForClients(options: ClientListenerOptions): Promise<ClientListener> {
+export async function listenForClients(
+  options: ClientListenerOptions,
+  openTracing = loadTracing,
+): Promise<ClientListener & Pick<Host, 'accept'>> {
   const { configuration, store, work, audit } = options
   const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = configuration
@@ -52,7 +56,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
       'ignoring --socket-reuse-port: it requires Linux or FreeBSD, and Node.js 22.12 or later',
     )
   }
-  const services = await servicesOf(options, logger)
+  const services = servicesOf(options, logger, await openTracing(systemClock))
   const site = siteSettings(configuration)
   const reporting = errorReporting(logger)
   const threads = await createThreads(configuration)
@@ -114,14 +118,15 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
           })
     const { advertiseClientUrls } = configuration
     const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
-    return { urls, advertisedUrls, metricsUrls, callStarter, close, destroy }
+    const accept = host.accept.bind(host)
+    return { urls, advertisedUrls, metricsUrls, callStarter, accept, close, destroy }
   } catch (error) {
     await close(0)
     throw error
   }
 }
 
-async function servicesOf(options: ClientListenerOptions, logger: Logger): Promise<Served> {
+function servicesOf(options: ClientListenerOptions, logger: Logger, tracing: Tracing): Served {
   const { configuration, store, topics, statuses, audit } = options
   const { electionTimeoutMs } = configuration
   const unaudited = memberServices({
@@ -136,7 +141,6 @@ async function servicesOf(options: ClientListenerOptions, logger: Logger): Promi
   })
   const { routes, interceptors = [] } =
     audit === undefined ? unaudited : withAudit(unaudited, audit)
-  const tracing = await loadTracing(systemClock)
   return {
     routes,
     responseMemory: store.budget.responses,
