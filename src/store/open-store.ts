@@ -14,7 +14,7 @@ import { ReadBudget } from './kv/read-budget.js'
 import { LeaseService } from './lease/lease-service.js'
 import { AppliedLog } from './maintenance/applied-log.js'
 import { type CompactionRetention, Compactions } from './maintenance/compaction.js'
-import { type IndexSaving, startIndexSaver } from './maintenance/index-saver.js'
+import { IndexSaver, type IndexSaving } from './maintenance/index-saver.js'
 import { reportedAlarms } from './maintenance/memory-alarms.js'
 import { MemoryGuard, type MemoryOptions } from './maintenance/memory-guard.js'
 import { ClusterService, encodeRemoval } from './membership/cluster.js'
@@ -267,7 +267,7 @@ function connect(
   })
   const indexSaver =
     indexSaving &&
-    startIndexSaver({ state, clock, backgroundTurn, onBackgroundError, saving: indexSaving })
+    new IndexSaver({ state, clock, backgroundTurn, onBackgroundError, saving: indexSaving })
   const cluster = openCluster(options, context, leases)
   const publisher = new SelfPublisher({
     engine,

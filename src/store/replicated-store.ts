@@ -1,4 +1,3 @@
-import type { BackgroundTask } from '../base/background-task.js'
 import type { ByteShare } from '../base/budgets/byte-budget.js'
 import type { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { anonymous, program } from '../base/caller.js'
@@ -66,6 +65,7 @@ import type { Compactions } from './maintenance/compaction.js'
 import { handleDowngrade } from './maintenance/downgrades.js'
 import { Hashes, type HashOptions } from './maintenance/hashes.js'
 import { HealthProbes } from './maintenance/health-probes.js'
+import type { IndexSaver } from './maintenance/index-saver.js'
 import { reportedAlarms } from './maintenance/memory-alarms.js'
 import type { MemoryGuard } from './maintenance/memory-guard.js'
 import { PrefixSizes } from './maintenance/prefix-sizes.js'
@@ -107,7 +107,7 @@ export interface ReplicatedStoreParts
   readonly hub: WatchHub
   readonly leases: LeaseService
   readonly compactions: Compactions
-  readonly indexSaver: BackgroundTask | undefined
+  readonly indexSaver: IndexSaver | undefined
   readonly appliedLog: AppliedLog | undefined
   readonly wasForced: boolean
   readonly isForcedStart: boolean
@@ -486,7 +486,13 @@ export class ReplicatedStore implements Store {
     this.#parts.node.halt()
   }
 
+  /** The most time that {@link close} would now spend on saving the key index. */
+  get finalSaveMs(): number {
+    return this.#parts.indexSaver?.finalSaveMs ?? 0
+  }
+
   async close(): Promise<void> {
+    const isHalted = this.#parts.node.status().state === 'unknown'
     this.#parts.publisher.close()
     this.#parts.memoryGuard.close()
     this.#parts.leases.close()
@@ -504,6 +510,7 @@ export class ReplicatedStore implements Store {
       this.#parts.compactions.close(),
     ])
     await this.#parts.node.close()
+    if (!isHalted) await this.#parts.indexSaver?.saveFinally(this.#parts.nextTurn)
     await this.#parts.engine.close()
   }
 

@@ -24,8 +24,8 @@ export type CommandProcess = Pick<
 >
 
 /**
- * Shutdown timeout, excluding leadership transfer and the last segments of a continuous backup.
- * Acknowledged writes are already in the log.
+ * Shutdown timeout, excluding leadership transfer, the last segments of a continuous backup and
+ * saving the key index. Acknowledged writes are already in the log.
  */
 const closeTimeoutMs = 1300
 
@@ -198,9 +198,10 @@ async function closeInTime(
 ): Promise<void> {
   const handOverMs = member.hasPeers ? electionTimeoutMs : 0
   const drainMs = backups?.continuous ? drainTimeoutMs : 0
+  const timeoutMs = closeTimeoutMs + handOverMs + drainMs + member.store.finalSaveMs
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<'late'>((resolve) => {
-    timer = setTimeout(resolve, closeTimeoutMs + handOverMs + drainMs, 'late')
+    timer = setTimeout(resolve, timeoutMs, 'late')
   })
   try {
     const outcome = await Promise.race([member.close(), late])

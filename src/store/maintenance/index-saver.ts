@@ -2,7 +2,7 @@ import { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { pause } from '../../base/time/clock.js'
 import type { StoreContext } from '../context.js'
-import type { IndexFolder } from '../mvcc/index.js'
+import type { IndexFolder, Pause } from '../mvcc/index.js'
 
 /** Where and when the key index is saved. */
 export interface IndexSaving extends IndexFolder {
@@ -27,33 +27,70 @@ const defaultLeastChanges = 20_000
  * stores.
  */
 const pausePerSave = 10
+/** Startup replays this many changes in about a second. */
+const slowStartChanges = 250_000
+/** Saving this many keys takes about as long as replaying one change. */
+const keysPerChange = 10
+/** Keeps a shutdown within Docker's default grace period of 10 s. */
+const finalSaveTimeoutMs = 7000
 
-/**
- * Periodically saves the key index to speed up the next startup. Closing the task aborts a save in
- * progress.
- */
-export function startIndexSaver(parts: IndexSaverParts): BackgroundTask {
-  const { state, saving, clock } = parts
-  const { intervalMs = defaultIntervalMs, leastChanges = defaultLeastChanges } = saving
-  return new BackgroundTask(async (closing) => {
-    for (let tookMs = 0; ; ) {
-      await pause(clock, Math.max(intervalMs, tookMs * pausePerSave), closing)
+/** Saves the key index to speed up the next startup: periodically, and at shutdown. */
+export class IndexSaver {
+  readonly #parts: IndexSaverParts
+  readonly #task: BackgroundTask
+
+  constructor(parts: IndexSaverParts) {
+    this.#parts = parts
+    this.#task = new BackgroundTask((closing) => this.#run(closing))
+  }
+
+  /** The time limit that {@link saveFinally} would have now, or 0 if it would not save. */
+  get finalSaveMs(): number {
+    return this.#isFarBehind ? finalSaveTimeoutMs : 0
+  }
+
+  /** Stops the periodic saves, aborting one that is in progress. Idempotent. */
+  close(): Promise<void> {
+    return this.#task.close()
+  }
+
+  /** Saves if that shortens the downtime. Call after {@link close}, once nothing is applied. */
+  async saveFinally(nextTurn: Pause): Promise<void> {
+    if (!this.#isFarBehind) return
+    const { clock } = this.#parts
+    const deadlineMs = clock.nowMs() + finalSaveTimeoutMs
+    await this.#save(nextTurn, () => clock.nowMs() < deadlineMs)
+  }
+
+  /** Whether the next startup would be slow, and a save takes less time than it would spare. */
+  get #isFarBehind(): boolean {
+    const { unsavedChanges, keyCount } = this.#parts.state.keyValues
+    return unsavedChanges >= Math.max(slowStartChanges, keyCount / keysPerChange)
+  }
+
+  async #run(closing: CancelSignal): Promise<void> {
+    const { state, saving, clock, backgroundTurn } = this.#parts
+    const { intervalMs = defaultIntervalMs, leastChanges = defaultLeastChanges } = saving
+    for (let dueMs = clock.nowMs(); ; ) {
+      const before = state.keyValues.unsavedChanges
+      await pause(clock, intervalMs, closing)
       if (closing.aborted) return
-      if (state.keyValues.unsavedChanges < leastChanges) continue
+      const { unsavedChanges } = state.keyValues
+      if (unsavedChanges < leastChanges) continue
+      // Once a bulk load has ended, there is no throughput left to protect.
+      const isUrgent = this.#isFarBehind && unsavedChanges - before < leastChanges
       const startedMs = clock.nowMs()
-      await save(parts, closing)
-      tookMs = clock.nowMs() - startedMs
+      if (startedMs < dueMs && !isUrgent) continue
+      await this.#save(backgroundTurn, () => !closing.aborted)
+      dueMs = clock.nowMs() + (clock.nowMs() - startedMs) * pausePerSave
     }
-  })
-}
+  }
 
-async function save(
-  { state, backgroundTurn, onBackgroundError }: IndexSaverParts,
-  closing: CancelSignal,
-): Promise<void> {
-  try {
-    await state.keyValues.saveIndex(backgroundTurn, () => !closing.aborted)
-  } catch (error) {
-    onBackgroundError('saving the key index', error)
+  async #save(betweenSteps: Pause, shouldContinue: () => boolean): Promise<void> {
+    try {
+      await this.#parts.state.keyValues.saveIndex(betweenSteps, shouldContinue)
+    } catch (error) {
+      this.#parts.onBackgroundError('saving the key index', error)
+    }
   }
 }

@@ -139,7 +139,7 @@ class IndexFiles {
    */
   async write(
     revision: number,
-    pieces: Iterable<Uint8Array>,
+    pieces: Iterator<Uint8Array, void>,
     pause: Pause,
     shouldContinue: () => boolean,
   ): Promise<Buffer | undefined> {
@@ -147,12 +147,19 @@ class IndexFiles {
     try {
       const length = Buffer.alloc(lengthBytes)
       let [bytes, synced, checksum] = [0, 0, 0]
-      for (const piece of pieces) {
+      for (let next = pieces.next(); next.done !== true; ) {
+        const piece = next.value
         length.writeUInt32LE(piece.length)
         await file.write(length, bytes)
-        await file.write(piece, bytes + lengthBytes)
+        const written = file.write(piece, bytes + lengthBytes)
+        // The event loop does its part of the work while the thread pool writes.
+        try {
+          checksum = crc32(piece, crc32(length, checksum))
+          next = pieces.next()
+        } finally {
+          await written
+        }
         bytes += lengthBytes + piece.length
-        checksum = crc32(piece, crc32(length, checksum))
         if (bytes - synced >= unsyncedBytes) {
           await file.sync()
           synced = bytes
