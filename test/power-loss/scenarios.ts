@@ -125,15 +125,20 @@ async function compaction(subject: Subject): Promise<Check> {
   const segments = () =>
     readdirSync(join(dataDirectory, 'log')).filter((name) => name.endsWith('.log'))
   const [oldest] = segments()
+  const putNext = async () => {
+    await putKeys(client, disk.acknowledged, disk.acknowledged + 1)
+    disk.acknowledged++
+  }
   await waitFor(
     'the removal of a WAL segment',
     async () => {
-      await putKeys(client, disk.acknowledged, disk.acknowledged + 1)
-      disk.acknowledged++
+      // The level engine flushes once writes pause. The memory engine needs them for a snapshot.
+      if (subject.engine === 'memory' || segments().at(-1) === oldest) await putNext()
       return !segments().includes(oldest ?? '')
     },
     120_000,
   )
+  await putNext()
   return (count) =>
     subject.run(async (restarted) => {
       await expectKeys(restarted, count)
