@@ -7,12 +7,13 @@ import { type TemporaryFolder, temporaryFolder } from '../support/temporary-fold
 import { waitFor } from '../support/wait-for.js'
 import { runBench } from './bench.js'
 import { type BenchSubject, member, memberColumn } from './bench-subjects.js'
+import { delaysObstacle } from './delays/delays.js'
 import { type Calls, messageAt } from './load/calls.js'
 import { LoadGenerator } from './load/generator.js'
 import { closedLoopOf, durationOf, fillOf } from './load/jobs.js'
 import type { Outcome } from './measurement.js'
 import { allSections } from './sections.js'
-import { renderTable } from './table.js'
+import { renderBriefTable, renderTable } from './table.js'
 
 const time = { warmUpSeconds: 0.1, measureSeconds: 0.2 }
 const program = fileURLToPath(new URL('./main.ts', import.meta.url))
@@ -67,6 +68,26 @@ describe('the table', () => {
     expect(renderTable([{ name: 'put', unit: 'requests/s' }], columns)).toContain(
       '| 100 (100 to 100); CPU 50.0 µs; warm-up limit reached | 200; CPU 200 µs | 0.50; CPU 0.25 |',
     )
+  })
+
+  test('a brief table has one number per cell, and compares the first column with the others', () => {
+    const column = (name: string, ...rounds: Outcome[]) => ({
+      name,
+      outcomes: new Map([['put', rounds]]),
+    })
+    const columns = [
+      column('new', { figure: 1000, cpuMs: 1, stolenPart: 0.5 }, { figure: 2000, unsteady: true }),
+      column('old', { figure: 750 }),
+      column('etcd', { omitted: 'not there' }),
+    ]
+    expect(renderBriefTable([{ name: 'put', unit: 'requests/s' }], columns).split('\n')).toEqual([
+      '| Measurement | new | old | etcd | Ratio to old | Ratio to etcd |',
+      '| --- | ---: | ---: | ---: | ---: | ---: |',
+      '| put (requests/s) | 1,500 | 750 | - | 2.00 | - |',
+      '',
+      '- etcd, put: not there',
+      '',
+    ])
   })
 
   test('row names are unique', () => {
@@ -176,6 +197,7 @@ describe('the benchmark', () => {
   test.each([
     'put, distinct keys, 10 connections',
     'lease keepalive',
+    'list of 500',
     'watch, 1,000 watchers',
     'Node clients, get, 100',
     'config change reaches 10 clients',
@@ -302,6 +324,55 @@ describe('the benchmark', () => {
     longTestMs,
   )
 
+  test.each([
+    { scenario: 'idle', rows: 4 },
+    { scenario: 'light', rows: 10 },
+    { scenario: 'busy', rows: 10 },
+  ])(
+    'fills the rows of the $scenario everyday load',
+    async ({ scenario, rows }) => {
+      const { markdown, failures } = await smallBench('level', `everyday load: ${scenario}`, 0)
+      expect(failures).toEqual([])
+      const cells = figures(markdown)
+      const writes = cells.pop()
+      expect(cells).toEqual(Array(rows - 1).fill(expect.stringMatching(/^[\d,.]+$/)))
+      expect(writes).toMatch(markdown.includes('no block device') ? /^-$/ : /^[\d,.]+$/)
+    },
+    longTestMs,
+  )
+
+  test(
+    'slow I/O delays the disk and the peers, or says what the machine lacks',
+    async () => {
+      const obstacle = await delaysObstacle()
+      const { markdown, failures } = await smallBench('level', 'everyday load: slow I/O', 0)
+      expect(failures).toEqual([])
+      const cells = figures(markdown).map((cell) => Number.parseFloat(cell.replaceAll(',', '')))
+      if (obstacle !== undefined) return expect(markdown).toContain('update p50: needs root')
+      expect(cells.filter(Number.isFinite)).toHaveLength(12)
+      // Only lower bounds, which a busy machine cannot break. The histogram is accurate to 1%.
+      const [updateMs, , getMs] = cells
+      const [writtenKib, writeMicroseconds, roundTripMicroseconds] = cells.slice(-3)
+      expect(updateMs).toBeGreaterThan(2.9)
+      expect(getMs).toBeGreaterThan(0.98)
+      expect(writtenKib).toBeGreaterThan(2)
+      expect(writeMicroseconds).toBeGreaterThan(1960)
+      expect(roundTripMicroseconds).toBeGreaterThan(980)
+    },
+    longTestMs,
+  )
+
+  test(
+    'counts the cost of a request, or says that it needs perf',
+    async () => {
+      const { markdown, failures } = await smallBench('memory', 'request cost: unbatched txn', 0)
+      expect(failures).toEqual([])
+      const cell = markdown.includes('needs perf') ? /^-$/ : /^-?[\d,.]+$/
+      expect(figures(markdown)).toEqual(Array(2).fill(expect.stringMatching(cell)))
+    },
+    longTestMs,
+  )
+
   test('fills the topic creation rows', async () => {
     const { markdown, failures } = await smallBench('level', 'topics: create', 0)
     expect(failures).toEqual([])
@@ -358,6 +429,7 @@ function smallOptions(rows: string, keys: number) {
   return {
     time,
     rounds: 1,
+    everyday: { seconds: 1, objects: 100 },
     keys,
     rows,
     missedPuts: 200,

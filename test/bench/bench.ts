@@ -4,8 +4,9 @@ import { untilIdle } from './cpu-time.js'
 import type { Group, Servers } from './group.js'
 import { LoadGenerator } from './load/generator.js'
 import type { BenchRow, Outcome, RunTime, Step } from './measurement.js'
+import type { EverydaySizes } from './rows/everyday-rows.js'
 import { allSections, type Section } from './sections.js'
-import { outcomeText, renderTable } from './table.js'
+import { outcomeText, renderBriefTable, renderTable } from './table.js'
 import { keepCpusBusy, UndisturbedMeasurements } from './undisturbed-measurements.js'
 
 export interface BenchOptions {
@@ -13,6 +14,9 @@ export interface BenchOptions {
   readonly subjects: readonly BenchSubject[]
   readonly time: RunTime
   readonly rounds: number
+  readonly everyday: EverydaySizes
+  /** Whether the tables have one number per cell. */
+  readonly brief?: boolean
   /** The size of the data set, or 0 for none. */
   readonly keys: number
   /** Selects rows whose `section: name` contains one of these `|`-separated strings. */
@@ -78,14 +82,15 @@ class Bench {
   }
 
   report(): BenchReport {
-    const { subjects } = this.#options
+    const { subjects, brief } = this.#options
+    const render = brief ? renderBriefTable : renderTable
     const columns = subjects.map(({ name }) => ({
       name,
       outcomes: this.#outcomes.get(name) ?? new Map(),
     }))
     const tables = this.#sections.flatMap(({ name: section, groups }) => {
       const chosen = groups.flatMap(rowsOf).filter((row) => this.#chosen(section, row))
-      return chosen.length === 0 ? [] : [`### ${section}\n\n${renderTable(chosen, columns)}`]
+      return chosen.length === 0 ? [] : [`### ${section}\n\n${render(chosen, columns)}`]
     })
     return { markdown: tables.join('\n'), failures: this.#failures }
   }
@@ -96,12 +101,12 @@ class Bench {
 
   async #runGroup(group: Group): Promise<void> {
     const { rounds, time } = this.#options
-    const subjects = this.#options.subjects.filter((subject) => {
-      const omitted = group.obstacle?.(subject)
-      if (omitted !== undefined)
-        for (const row of rowsOf(group)) this.#note(subject, row, { omitted })
-      return omitted === undefined
-    })
+    const subjects: BenchSubject[] = []
+    for (const subject of this.#options.subjects) {
+      const omitted = await group.obstacle?.(subject)
+      if (omitted === undefined) subjects.push(subject)
+      else for (const row of rowsOf(group)) this.#note(subject, row, { omitted })
+    }
     const turns = Array.from({ length: rounds }, () => subjects).flat()
     switch (group.lifetime) {
       case 'group':

@@ -26,7 +26,7 @@ export interface Group<Opened extends Servers = Servers> {
   readonly steps: readonly Step<Opened>[]
   open(setup: Setup): Promise<Opened>
   /** Returns the reason why the steps cannot run, if any. They are then omitted rather than failed. */
-  obstacle?(subject: BenchSubject): string | undefined
+  obstacle?(subject: BenchSubject): string | undefined | Promise<string | undefined>
 }
 
 /** A group of steps that start their own servers, or need none. */

@@ -17,20 +17,23 @@ const usage = `Usage: npm run bench -- [options]
 
   --rounds N          number of rounds; medians are reported (default 3)
   --seconds N         measurement time per row and round (default 5)
+  --everyday N        measurement time in seconds per everyday scenario and round (default 60)
   --max-warm-up N     limit in seconds for warming up until a row's rate is steady, which takes
-                      at least 6; 0 skips it (default 20)
+                      at least 6, and the warm-up of the everyday load; 0 skips it (default 20)
   --warm-up N         seconds of unmeasured load at the start of each measurement (default 0.5)
   --keys N            number of 256-byte values in the data set and in the growing store, which is
                       also measured at 1% and 10% of that; 0 skips both (default 1000000)
-  --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "empty server",
-                      "TLS and users", "I/O threads", "noisy neighbour", "data set", "growing store",
-                      "three members", "Go clients", "topics" and "continuous backup" select a
-                      section; "Go clients" needs etcd's benchmark program on the PATH
+  --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "everyday load",
+                      "empty server", "TLS and users", "I/O threads", "noisy neighbour", "data set",
+                      "growing store", "three members", "request cost", "Go clients", "topics" and
+                      "continuous backup" select a section; "Go clients" needs etcd's benchmark
+                      program on the PATH, and "request cost" needs perf
   --missed N          puts that a member misses in the catch-up benchmark (default 100000)
   --kills N           leader kills per round (default 3)
   --column L: FLAGS   add a column L for metastore started with FLAGS; repeatable
-                      (default "metastore (level): --engine level")
+                      (default "metastore: --engine level")
   --node-flags=FLAGS  start every metastore server with these Node or V8 flags
+  --brief             print one number per cell, without ranges, latencies and CPU times
   --output FILE       also write the tables to FILE, after every measurement
   --memory            add a column for the memory engine
   --baseline COMMIT   add a column for an earlier commit, which is built on first use; repeatable
@@ -48,13 +51,15 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '5' },
+    everyday: { type: 'string', default: '60' },
+    brief: { type: 'boolean', default: false },
     'max-warm-up': { type: 'string', default: '20' },
     'warm-up': { type: 'string', default: '0.5' },
     keys: { type: 'string', default: '1000000' },
     rows: { type: 'string', default: '' },
     missed: { type: 'string', default: '100000' },
     kills: { type: 'string', default: '3' },
-    column: { type: 'string', multiple: true, default: ['metastore (level): --engine level'] },
+    column: { type: 'string', multiple: true, default: ['metastore: --engine level'] },
     'node-flags': { type: 'string', default: '' },
     output: { type: 'string' },
     memory: { type: 'boolean', default: false },
@@ -91,6 +96,8 @@ async function bench(): Promise<void> {
       warmUpSeconds: seconds('warm-up', 0),
       measureSeconds: seconds('seconds', 0.1),
     },
+    everyday: { seconds: seconds('everyday', 1), objects: 20_000 },
+    brief: values.brief,
     rounds: wholeNumber('rounds', 1),
     keys: wholeNumber('keys', 0),
     rows: values.rows,
@@ -117,7 +124,7 @@ async function baseline(commit: string): Promise<BenchSubject> {
   return member(commit, [], { program, nodeFlags })
 }
 
-function seconds(option: 'seconds' | 'warm-up', least: number): number {
+function seconds(option: 'seconds' | 'everyday' | 'warm-up', least: number): number {
   const number = Number(values[option])
   if (Number.isFinite(number) && number >= least) return number
   throw new Error(`--${option} must be a number of at least ${least}`)
@@ -134,14 +141,16 @@ function wholeNumber(
   return number
 }
 
-function conditions({ time, rounds, subjects, processes }: BenchOptions): string {
+function conditions({ time, rounds, subjects, processes, everyday, brief }: BenchOptions): string {
   const cores = cpus()
   const [model = 'unknown'] = cores.map((core) => core.model)
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
+  const details =
+    "; range in parentheses; then p50 / p99 latency in ms; then the servers' CPU time per operation. Ratios: result; p99 latency; CPU time"
   return [
     `Machine: ${cores.length} cores (${model}), ${memory}; Node ${[process.version, ...nodeFlags].join(' ')}.`,
     `Servers: ${subjects.map(({ name }) => name).join(', ')}; ${etcdVersion() ?? 'no etcd on the PATH'}.`,
-    `Results: median of ${rounds} rounds of ${time.measureSeconds} s after warming up for at most ${time.maxWarmUpSeconds} s, alternating servers; range in parentheses; then p50 / p99 latency in ms; then the servers' CPU time per operation. Ratios: result; p99 latency; CPU time.`,
+    `Results: median of ${rounds} rounds of ${time.measureSeconds} s (everyday load: ${everyday.seconds} s) after warming up for at most ${time.maxWarmUpSeconds} s, alternating servers${brief ? '' : details}.`,
     `Load: etcd's benchmark program for Go clients, h2load for identical single-key requests, otherwise ${processes} load generator processes.`,
     '',
     '',

@@ -7,10 +7,12 @@ import { clientGroup } from './rows/client-rows.js'
 import { type ClusterSizes, clusterGroups } from './rows/cluster-rows.js'
 import { configGroup } from './rows/config-rows.js'
 import { dataGroups } from './rows/data-rows.js'
+import { type EverydaySizes, everydayGroups } from './rows/everyday-rows.js'
 import { goClientGroups } from './rows/go-client-rows.js'
 import { growthGroup } from './rows/growth-rows.js'
 import { ioThreadGroup } from './rows/io-thread-rows.js'
 import { neighbourSteps } from './rows/neighbour-rows.js'
+import { requestCostGroup } from './rows/request-cost-rows.js'
 import { topicGroup } from './rows/topic-rows.js'
 
 /** One table of the results. */
@@ -20,19 +22,24 @@ export interface Section {
 }
 
 /** Returns all benchmarks, in the order in which they run. Row names are unique across sections. */
-export function allSections(sizes: ClusterSizes, time: RunTime): readonly Section[] {
+export function allSections(
+  sizes: ClusterSizes & { readonly everyday: EverydaySizes },
+  time: RunTime,
+): readonly Section[] {
   const { keys } = sizes
   const largeStores = [
     { name: `data set of ${keys.toLocaleString('en-US')} keys`, groups: dataGroups(keys) },
     { name: 'growing store', groups: [growthGroup(keys)] },
   ]
   return [
+    { name: 'everyday load', groups: everydayGroups(sizes.everyday) },
     { name: 'empty server', groups: [...callGroups, clientGroup, configGroup] },
     { name: 'TLS and users', groups: accessGroups },
     { name: 'I/O threads', groups: [ioThreadGroup] },
     { name: 'noisy neighbour', groups: [standalone(neighbourSteps)] },
     ...(keys === 0 ? [] : largeStores),
     { name: 'three members', groups: clusterGroups(sizes) },
+    { name: 'request cost', groups: [requestCostGroup] },
     { name: 'Go clients', groups: goClientGroups(time) },
     { name: 'topics', groups: [topicGroup] },
     { name: 'continuous backup', groups: [backupGroup(time)] },

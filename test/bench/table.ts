@@ -40,8 +40,30 @@ export function renderTable(rows: readonly BenchRow[], columns: readonly Column[
     const ratios = compared.map((_column, index) => ratioText(cells[index], etcd))
     lines.push([`${row.name} (${row.unit})`, ...cells.map(cellText), ...ratios])
   }
-  const table = lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n')
-  return [table, '', ...omissions(rows, columns), ''].join('\n')
+  return markdown(lines, omissions(rows, columns))
+}
+
+/** Renders only the median results, and the ratios of the first subject's to each of the others. */
+export function renderBriefTable(rows: readonly BenchRow[], columns: readonly Column[]): string {
+  const names = columns.map(({ name }) => name)
+  const headings = [...names, ...names.slice(1).map((name) => `Ratio to ${name}`)]
+  const lines = [
+    ['Measurement', ...headings],
+    ['---', ...headings.map(() => '---:')],
+  ]
+  for (const row of rows) {
+    const figures = columns.map((column) => median(cellOf(column, row).figures))
+    const ratios = figures.slice(1).map((figure) => (figures[0] as number) / figure)
+    const cells = [...figures, ...ratios].map((each) =>
+      Number.isFinite(each) ? format(each) : '-',
+    )
+    lines.push([`${row.name} (${row.unit})`, ...cells])
+  }
+  return markdown(lines, omissions(rows, columns))
+}
+
+function markdown(lines: readonly (readonly string[])[], notes: readonly string[]): string {
+  return [...lines.map((cells) => `| ${cells.join(' | ')} |`), '', ...notes, ''].join('\n')
 }
 
 /** Formats one outcome as a progress line. */

@@ -1,5 +1,6 @@
 import { LeaseGrantRequest, LeaseKeepAliveRequest, RangeRequest } from '../../../src/wire/index.js'
 import { bulkPutMessage, distinctKey, putMessage } from './messages.js'
+import { createMessage } from './objects.js'
 
 const putPath = '/etcdserverpb.KV/Put'
 const txnPath = '/etcdserverpb.KV/Txn'
@@ -26,6 +27,8 @@ export type Calls =
       readonly size: number
       readonly countOnly: boolean
     }
+  /** Puts of the objects of the everyday load. */
+  | { readonly kind: 'objects' }
   /** Grants of leases with IDs 1, 2 and so on. */
   | { readonly kind: 'lease grants' }
   /** Renewals of lease 1, each on a stream of its own. */
@@ -51,6 +54,8 @@ export function messageAt(calls: Calls, index: number): Buffer {
       return putMessage(scattered(index, calls.keys))
     case 'ranges':
       return rangeOf(scattered(index, calls.keys - calls.size + 1), calls.size, calls.countOnly)
+    case 'objects':
+      return createMessage(index)
     case 'renewals':
       return LeaseKeepAliveRequest.encode(LeaseKeepAliveRequest.create({ id: 1n }))
     case 'lease grants':

@@ -1,5 +1,7 @@
+import { readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import type { CertificateFiles } from '../../support/member-process.js'
 
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 const frameHeaderBytes = 9
@@ -25,6 +27,8 @@ export interface FrameListener {
 export interface CallAccess {
   /** Whether to use TLS. The server certificate is not verified. */
   readonly tls?: boolean
+  /** The client certificate. */
+  readonly identity?: CertificateFiles
   /** An auth token. */
   readonly token?: string
 }
@@ -69,11 +73,15 @@ export class FrameConnection {
   static async open(
     port: number,
     listener: FrameListener,
-    { tls = false, token }: CallAccess = {},
+    { tls = false, identity, token }: CallAccess = {},
   ): Promise<FrameConnection> {
     const address = { host: '127.0.0.1', port, noDelay: true }
+    const client = identity && {
+      cert: readFileSync(identity.cert),
+      key: readFileSync(identity.key),
+    }
     const socket = tls
-      ? connectTls({ ...address, ALPNProtocols: ['h2'], rejectUnauthorized: false })
+      ? connectTls({ ...address, ...client, ALPNProtocols: ['h2'], rejectUnauthorized: false })
       : connect(address)
     await new Promise<void>((resolve, reject) => {
       socket.once(tls ? 'secureConnect' : 'connect', resolve)

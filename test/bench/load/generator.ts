@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { withCpuTime } from '../cpu-time.js'
 import type { Measurement, RunTime } from '../measurement.js'
 import { steadyRate } from '../steady-rate.js'
-import type { Duration, LoadJob } from './job.js'
+import type { Duration, LoadJob, Series } from './job.js'
 import { durationOf } from './jobs.js'
 import { Latencies } from './latencies.js'
 import { LoadProcess, type ProcessResult } from './worker-process.js'
@@ -63,14 +63,15 @@ export class LoadGenerator {
    */
   async during<Result>(
     port: number,
-    job: LoadJob & { readonly kind: 'open loop' | 'flood' },
+    job: LoadJob & { readonly kind: 'open loop' | 'everyday' | 'flood' },
     work: () => Promise<Result>,
-  ): Promise<{ readonly result: Result; readonly load: Measurement }> {
+  ): Promise<{ readonly result: Result; readonly load: Measurement; readonly series: Series }> {
     const running = await LoadProcess.start(port, job)
     try {
       const warm = pause(job.kind === 'flood' ? 0 : job.warmUpMs).then(work)
       const result = await Promise.race([warm, endedEarly(running)])
-      return { result, load: this.#together(job, [await running.stop()]) }
+      const load = await running.stop()
+      return { result, load: this.#together(job, [load]), series: load.series ?? {} }
     } finally {
       running.close()
     }

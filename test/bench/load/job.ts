@@ -1,6 +1,6 @@
 import type { Calls } from './calls.js'
 import type { CallAccess } from './frame-connection.js'
-import type { RecordedLatencies } from './latencies.js'
+import type { LatencySummary, RecordedLatencies } from './latencies.js'
 
 /** The warm-up and measurement times of a row. */
 export interface Duration {
@@ -32,6 +32,7 @@ export type LoadJob =
     } & Rate &
       CallAccess &
       Part)
+  | EverydayJob
   /** Keeps a fixed number of operations in flight until stopped. */
   | { readonly kind: 'flood'; readonly flood: Flood; readonly inFlight: number }
   /** Opens many watches on one key, writes it and counts the events. */
@@ -48,6 +49,17 @@ export type LoadJob =
       readonly connections: number
     } & Duration &
       Partial<Rate>)
+
+/** Sends a mix of requests to a new cluster, which holds `objects` objects, until stopped. */
+export interface EverydayJob extends Duration, CallAccess {
+  readonly kind: 'everyday'
+  readonly ports: readonly number[]
+  readonly objects: number
+  readonly updatesPerSecond: number
+}
+
+/** The latencies of a mixed load, by name. */
+export type Series = Readonly<Record<string, LatencySummary>>
 
 /** What a noisy neighbour repeats. */
 export type Flood =
@@ -75,4 +87,5 @@ export interface LoadResult {
   /** The duration of the measurement. */
   readonly elapsedMs: number
   readonly latencies: RecordedLatencies
+  readonly series?: Series
 }

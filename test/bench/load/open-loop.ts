@@ -1,10 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { waitFor } from '../../support/wait-for.js'
 import { type Calls, messageAt, pathOf } from './calls.js'
 import { type CallAccess, FrameConnection, type FrameListener } from './frame-connection.js'
 import type { LoadResult, Part } from './job.js'
 import { Latencies } from './latencies.js'
+import { pace } from './pacer.js'
 
-const tickMs = 1
 const maxInFlight = 100_000
 const lastAnswerTimeoutMs = 60_000
 
@@ -21,8 +22,8 @@ export interface OpenLoopOptions extends Part, CallAccess {
 
 /**
  * Sends requests round-robin at a fixed rate until `stopped`, without waiting for responses, so
- * that a server stall shows in every delayed request. Then waits up to a minute for outstanding
- * responses and counts the missing ones as failures.
+ * that a server stall shows in every delayed request. Latency counts from when a request was due.
+ * Then waits up to a minute for outstanding responses and counts the missing ones as failures.
  */
 export async function openLoop(
   options: OpenLoopOptions,
@@ -51,19 +52,21 @@ class OpenLoop {
   }
 
   async run(stopped: Promise<void>): Promise<LoadResult> {
-    const starters: (() => void)[] = []
+    const starters: ((dueMs: number) => void)[] = []
     for (let index = 0; index < this.#options.connections; index++)
       starters.push(await this.#open())
-    const from = performance.now()
-    this.#measureFrom = from + this.#options.warmUpMs
-    const timer = setInterval(() => {
-      const due = ((performance.now() - from) / 1000) * this.#options.callsPerSecond
-      while (this.#started < due) starters[this.#started % starters.length]?.()
-    }, tickMs)
+    this.#measureFrom = performance.now() + this.#options.warmUpMs
+    let lastDueMs = 0
+    const run = (dueMs: number) => {
+      lastDueMs = dueMs
+      starters[this.#started % starters.length]?.(dueMs)
+    }
+    const pacer = await pace([{ firstMs: 0, periodMs: 1000 / this.#options.callsPerSecond, run }])
     const { warmUpMs, measureMs } = this.#options
     if (measureMs !== undefined) await pause(warmUpMs + measureMs)
     await stopped
-    clearInterval(timer)
+    await waitFor('a request after the warm-up', () => lastDueMs >= this.#measureFrom)
+    pacer.stop()
     const elapsedMs = performance.now() - this.#measureFrom
     await this.#lastAnswers()
     const failed = this.#failed + this.#inFlight
@@ -84,7 +87,7 @@ class OpenLoop {
   }
 
   /** Opens a connection and returns a function that sends one request on it. */
-  async #open(): Promise<() => void> {
+  async #open(): Promise<(dueMs: number) => void> {
     const { port, calls, index, of } = this.#options
     const path = pathOf(calls)
     const startedAt = new Map<number, number>()
@@ -100,11 +103,11 @@ class OpenLoop {
     }
     const connection = await FrameConnection.open(port, listener, this.#options)
     this.#connections.push(connection)
-    return () => {
+    return (dueMs) => {
       if (this.#inFlight >= maxInFlight)
         throw new Error(`too many outstanding requests (${maxInFlight})`)
       const message = messageAt(calls, index + of * this.#started++)
-      startedAt.set(connection.call(path, message, true), performance.now())
+      startedAt.set(connection.call(path, message, true), dueMs)
     }
   }
 

@@ -1,4 +1,5 @@
 import { closedLoop } from './closed-loop.js'
+import { everyday } from './everyday.js'
 import { fill } from './fill.js'
 import { flood } from './flood.js'
 import type { LoadJob, LoadResult } from './job.js'
@@ -37,6 +38,8 @@ function run(port: number, job: LoadJob): Promise<LoadResult> {
       return fill({ ...job, port })
     case 'open loop':
       return openLoop({ ...job, port }, stopped)
+    case 'everyday':
+      return everyday(job, stopped)
     case 'flood':
       return flood({ ...job, port }, stopped)
     case 'fan out':

@@ -1,8 +1,10 @@
 import { once } from 'node:events'
 import { fdatasyncSync, writeSync } from 'node:fs'
 import { connect } from 'node:net'
+import { freePort } from '../../../src/embed/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
+import type { Delays } from '../delays/delays.js'
 import { type Measurement, repeated, type Step } from '../measurement.js'
 import { fileBytes, preallocatedFile, writeBytes } from './bare-disk-row.js'
 
@@ -28,8 +30,8 @@ export const bareLimitSteps: readonly Step<unknown>[] = [
 ]
 
 /** Blocks, so that the result includes no hand-off to another thread. */
-async function syncedWrite(): Promise<Measurement> {
-  await using folder = await temporaryFolder('bench')
+export async function syncedWrite(parent?: string): Promise<Measurement> {
+  await using folder = await temporaryFolder('bench', parent)
   await using file = await preallocatedFile(folder.path)
   let position = 0
   return await medianMicroseconds(async () => {
@@ -40,13 +42,15 @@ async function syncedWrite(): Promise<Measurement> {
 }
 
 /** A round trip to another Node process over loopback TCP. */
-async function socketEcho(): Promise<Measurement> {
+export async function socketEcho(delays?: Delays): Promise<Measurement> {
   await using server = await StartedProcess.start({
     command: process.execPath,
     args: ['--eval', echoServer],
     readyText: 'is listening',
   })
-  const port = Number(/(\d+) is listening/.exec(server.output)?.[1])
+  const serverPort = Number(/(\d+) is listening/.exec(server.output)?.[1])
+  const port = delays === undefined ? serverPort : await freePort()
+  await delays?.link(port, serverPort)
   const socket = connect({ host: '127.0.0.1', port, noDelay: true })
   try {
     return await medianMicroseconds(async () => {

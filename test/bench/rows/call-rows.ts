@@ -1,6 +1,6 @@
 import { type Group, type Setup, standalone } from '../group.js'
 import { h2load, h2loadJson } from '../load/h2load.js'
-import { closedLoopOf, durationOf, fillOf } from '../load/jobs.js'
+import { bulkFillOf, closedLoopOf, durationOf, fillOf } from '../load/jobs.js'
 import {
   jsonMessage,
   leaseGrantMessage,
@@ -116,6 +116,26 @@ const watchStep: CallStep = {
   ],
 }
 
+const listedKeys = 10_000
+const listStep: CallStep = {
+  rows: [{ name: 'list of 500 out of 10,000 keys, 10 connections', unit: 'requests/s' }],
+  async measure({ port, pids, generator }, time) {
+    const calls = { kind: 'ranges', keys: listedKeys, size: 500, countOnly: false } as const
+    return [await generator.rate({ port, pids }, closedLoopOf(calls, shapes[1], time), time)]
+  },
+}
+
+async function openForLists(setup: Setup): Promise<EmptyServer> {
+  const server = await openEmptyServer(setup)
+  try {
+    await setup.generator.measure(server.port, bulkFillOf(0, listedKeys))
+    return server
+  } catch (error) {
+    await server[Symbol.asyncDispose]()
+    throw error
+  }
+}
+
 const startStep: Step<Setup> = {
   rows: [{ name: 'start to ready, empty', unit: 'ms' }],
   async measure({ subject, folder }) {
@@ -131,6 +151,7 @@ const requestGroups: readonly Group<EmptyServer>[] = [
   { lifetime: 'group', open, steps: gatewaySteps },
   // Leases would pile up on a shared server.
   { lifetime: 'measurement', open, steps: [leaseGrantStep, keepAliveStep] },
+  { lifetime: 'group', open: openForLists, steps: [listStep] },
   { lifetime: 'group', open, steps: [watchStep] },
 ]
 

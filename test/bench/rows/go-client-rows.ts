@@ -1,11 +1,10 @@
-import { Authority, writeIdentity } from '../../support/certificates.js'
-import { allocateMemberSpecs } from '../../support/cluster-processes.js'
 import { withCpuTime } from '../cpu-time.js'
 import { type Group, type Servers, type Setup, standalone } from '../group.js'
 import { etcdBenchmark, hasEtcdBenchmark } from '../load/etcd-benchmark.js'
 import type { Measurement, RunTime, Step } from '../measurement.js'
 import { steadyRate } from '../steady-rate.js'
 import { bareLimitSteps } from './bare-limit-rows.js'
+import { startTlsCluster } from './tls-cluster.js'
 
 interface Workload {
   readonly name: string
@@ -169,38 +168,9 @@ async function openSingleMember({ subject, folder }: Setup): Promise<Target> {
 }
 
 /** Clients and peers use TLS, and the clients are given all three endpoints. */
-async function openTlsCluster({ subject, folder }: Setup): Promise<Target> {
-  const authority = new Authority()
-  const ca = writeIdentity(folder, 'ca', authority.identity).cert
-  const identity = writeIdentity(folder, 'member', authority.issue())
-  const flags = [
-    `--peer-cert-file=${identity.cert}`,
-    `--peer-key-file=${identity.key}`,
-    `--peer-trusted-ca-file=${ca}`,
-  ]
-  const specs = (await allocateMemberSpecs(folder)).map((spec) => ({
-    ...spec,
-    peerUrl: spec.peerUrl.replace('http:', 'https:'),
-  }))
-  const starts = await Promise.allSettled(
-    specs.map((spec) => subject.startOneOf(specs, spec, { identity, flags })),
-  )
-  const started = starts.flatMap((start) =>
-    start.status === 'fulfilled' ? start.value.process : [],
-  )
-  const kill = async () => {
-    for (const member of started) await member.kill()
-  }
-  const failure = starts.find((start) => start.status === 'rejected')
-  if (failure !== undefined) {
-    await kill()
-    throw failure.reason
-  }
-  const endpoints = specs.map(({ endpoint }) => `https://${endpoint}`)
-  return {
-    flags: [`--endpoints=${endpoints.join(',')}`, `--cacert=${ca}`],
-    pids: started.map(({ pid }) => pid),
-    rates: new Map(),
-    [Symbol.asyncDispose]: kill,
-  }
+async function openTlsCluster(setup: Setup): Promise<Target> {
+  const cluster = await startTlsCluster(setup)
+  const endpoints = cluster.ports.map((port) => `https://127.0.0.1:${port}`)
+  const flags = [`--endpoints=${endpoints.join(',')}`, `--cacert=${cluster.ca}`]
+  return { ...cluster, flags, rates: new Map() }
 }

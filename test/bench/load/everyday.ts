@@ -1,0 +1,153 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { CompactionRequest } from '../../../src/wire/index.js'
+import { waitFor } from '../../support/wait-for.js'
+import { type CallAccess, FrameConnection } from './frame-connection.js'
+import type { EverydayJob, LoadResult } from './job.js'
+import { Latencies } from './latencies.js'
+import { MessageReader } from './message-reader.js'
+import { getMessage, listMessage, objectKinds, updateMessage, watchMessage } from './objects.js'
+import { pace, type Schedule } from './pacer.js'
+import { scanWatchResponse } from './watch-messages.js'
+
+const minuteMs = 60_000
+const keptHistorySeconds = 5
+/** Gets drift against updates, so that they meet them in every phase. */
+const getPeriodRatio = 1.03
+const methods = { update: 'Txn', get: 'Range', list: 'Range', compaction: 'Compact' }
+
+type RequestKind = keyof typeof methods
+
+/**
+ * Sends the traffic of one Kubernetes API server per member, at fixed rates, until `stopped`.
+ * Latency counts from when a request was due. The result's own latencies are those of updates.
+ * @throws Error if a response or a watch event is still missing a minute later
+ */
+export async function everyday(job: EverydayJob, stopped: Promise<void>): Promise<LoadResult> {
+  const traffic = new Traffic(job)
+  try {
+    return await traffic.run(stopped)
+  } finally {
+    traffic.close()
+  }
+}
+
+class Traffic {
+  readonly #job: EverydayJob
+  readonly #connections: FrameConnection[] = []
+  readonly #inFlight = new Map<string, { kind: RequestKind; dueMs: number }>()
+  readonly #latencies = {
+    update: new Latencies(),
+    get: new Latencies(),
+    list: new Latencies(),
+    compaction: new Latencies(),
+    watch: new Latencies(),
+    send: new Latencies(),
+  }
+  #measureFrom = Number.POSITIVE_INFINITY
+  #watches = 0
+  #events = 0
+  #updates = 0
+  #failed = 0
+
+  constructor(job: EverydayJob) {
+    this.#job = job
+  }
+
+  async run(stopped: Promise<void>): Promise<LoadResult> {
+    const { ports, warmUpMs, measureMs } = this.#job
+    for (const port of ports) this.#connections.push(await this.#open(port, this.#job))
+    await waitFor('all watches', () => this.#watches === ports.length * objectKinds, minuteMs)
+    const pacer = await pace(this.#schedules())
+    this.#measureFrom = pacer.startMs + warmUpMs
+    await Promise.all([pause(warmUpMs + measureMs), stopped])
+    pacer.stop()
+    const elapsedMs = performance.now() - this.#measureFrom
+    const complete = () => this.#inFlight.size === 0 && this.#events >= this.#updates * ports.length
+    await waitFor('all responses and watch events', complete, minuteMs)
+    const { count: calls, recorded: latencies } = this.#latencies.update
+    const series = Object.fromEntries(
+      Object.entries(this.#latencies).map(([name, each]) => [name, each.summary()]),
+    )
+    const warmUpCalls = this.#updates - calls
+    return { calls, warmUpCalls, failed: this.#failed, elapsedMs, latencies, series }
+  }
+
+  close(): void {
+    for (const connection of this.#connections) connection.close()
+  }
+
+  #schedules(): Schedule[] {
+    const { objects, updatesPerSecond, warmUpMs, measureMs } = this.#job
+    const periodMs = 1000 / updatesPerSecond
+    const anyObject = () => Math.floor(Math.random() * objects)
+    // Each object and each update has made one revision.
+    const compaction = () => {
+      const revision = objects + Math.max(0, this.#updates - keptHistorySeconds * updatesPerSecond)
+      return CompactionRequest.encode(CompactionRequest.create({ revision }))
+    }
+    return [
+      this.#every('update', periodMs, (dueMs) => updateMessage(anyObject(), dueMs)),
+      this.#every('get', periodMs * getPeriodRatio, () => getMessage(anyObject())),
+      this.#every('list', 1000, () => listMessage(anyObject())),
+      {
+        ...this.#every('compaction', minuteMs, compaction),
+        firstMs: warmUpMs + Math.min(measureMs, minuteMs) / 2,
+      },
+    ]
+  }
+
+  /** Sends to the members in turn. */
+  #every(kind: RequestKind, periodMs: number, messageAt: (dueMs: number) => Buffer): Schedule {
+    const path = `/etcdserverpb.KV/${methods[kind]}`
+    let sent = 0
+    const run = (dueMs: number) => {
+      const member = sent++ % this.#connections.length
+      const streamId = this.#connections[member]?.call(path, messageAt(dueMs), true)
+      this.#inFlight.set(`${this.#job.ports[member]}:${streamId}`, { kind, dueMs })
+      this.#record('send', dueMs)
+    }
+    return { firstMs: periodMs / 2, periodMs, run }
+  }
+
+  /** Opens a connection whose first stream watches every kind of object. */
+  async #open(port: number, access: CallAccess): Promise<FrameConnection> {
+    const watcher = {
+      created: () => void this.#watches++,
+      event: (value: Buffer) => {
+        this.#events++
+        this.#record('watch', value.readDoubleLE(0))
+      },
+    }
+    const responses = new MessageReader((bytes) => scanWatchResponse(bytes, watcher))
+    const listener = {
+      ended: (streamId: number, answered: boolean) => {
+        if (streamId === watchStream) throw new Error('a watch stream closed unexpectedly')
+        this.#ended(`${port}:${streamId}`, answered)
+      },
+      data: (streamId: number, bytes: Buffer) => {
+        if (streamId === watchStream) responses.take(bytes)
+      },
+    }
+    const connection = await FrameConnection.open(port, listener, access)
+    const watchStream = connection.call('/etcdserverpb.Watch/Watch', watchMessage(0), false)
+    for (let kind = 1; kind < objectKinds; kind++) {
+      connection.send(watchStream, watchMessage(kind), false)
+    }
+    return connection
+  }
+
+  #ended(id: string, answered: boolean): void {
+    const request = this.#inFlight.get(id)
+    if (request === undefined) return
+    this.#inFlight.delete(id)
+    if (!answered) this.#failed++
+    else {
+      if (request.kind === 'update') this.#updates++
+      this.#record(request.kind, request.dueMs)
+    }
+  }
+
+  #record(name: RequestKind | 'watch' | 'send', dueMs: number): void {
+    if (dueMs >= this.#measureFrom) this.#latencies[name].record(performance.now() - dueMs)
+  }
+}
