@@ -32,8 +32,8 @@ export async function runCommand(process: CommandProcess): Promise<number> {
   // Imported lazily because `--help` and `--version` do not need the server code.
   const { serve } = await import('./serve/serve.js')
   const { tuneV8 } = await import('./serve/v8-tuning.js')
-  tuneV8()
-  return exitCodes[await serve(invocation, process)]
+  const tuning = tuneV8()
+  return exitCodes[await serve(invocation, process).finally(() => tuning?.cancel())]
 }
 
 async function runSubcommand(command: Subcommand, process: CommandProcess): Promise<number> {

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { type Runtime, v8FlagsFor } from '../../src/cli/serve/v8-tuning.js'
+import { type Runtime, scavengeByLoad, v8FlagsFor } from '../../src/cli/serve/v8-tuning.js'
+import { FakeClock } from '../support/fake-clock.js'
 
 const node24: Runtime = {
   versions: { v8: '13.6.233.17-node.49' },
@@ -27,6 +28,33 @@ test('a small heap keeps its default growth', () => {
   expect(v8FlagsFor({ ...node24, heapLimitBytes: 256 * 1024 ** 2 }).join()).not.toContain(
     'heap-growing',
   )
+})
+
+test('a small heap keeps its default scavenges', () => {
+  expect(v8FlagsFor(node24).join()).toContain('minor-gc')
+  expect(v8FlagsFor({ ...node24, heapLimitBytes: 256 * 1024 ** 2 }).join()).not.toContain(
+    'minor-gc',
+  )
+})
+
+test('scavenges are late only while the event loop is saturated', async () => {
+  const clock = new FakeClock()
+  const flags: string[] = []
+  let busyMs = 0
+  const timer = scavengeByLoad(
+    clock,
+    () => busyMs,
+    (flag) => flags.push(flag),
+  )
+  const changes = []
+  for (const workMs of [600, 1900, 2000, 600, 0]) {
+    busyMs += workMs
+    await clock.advance(2000)
+    changes.push(flags.splice(0).join().replace('--minor-gc-task-trigger=', ''))
+  }
+  expect(changes).toEqual(['', '80', '', '25', ''])
+  timer.cancel()
+  expect(clock.timerCount).toBe(0)
 })
 
 test('a flag that was passed to node takes precedence', () => {

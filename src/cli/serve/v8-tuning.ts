@@ -1,4 +1,6 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { type Clock, systemClock, type Timer } from '../../base/time/clock.js'
+import { eventLoopBusyMs } from '../../base/time/timers.js'
 
 /** The parts of the running process that decide which V8 flags apply. */
 export interface Runtime {
@@ -21,6 +23,16 @@ const earlyOptimization = [
  * small heap. Large responses then cause full collections where a scavenge would free them.
  */
 const steadyHeapGrowth = '--heap-growing-percent=200'
+/**
+ * Node 24 lets the young generation grow to 64 MiB and collects it when it is 80% full. At everyday
+ * load that takes seconds, and the dead buffers that pile up meanwhile cause full collections.
+ */
+const earlyScavenges = '--minor-gc-task-trigger=25'
+/** V8's default. Near saturation, more requests are in flight and would survive early scavenges. */
+const lateScavenges = '--minor-gc-task-trigger=80'
+const loadCheckMs = 2000
+/** The share of the time that the event loop is busy near saturation. */
+const saturatedShare = 0.7
 /** From this heap limit, V8 itself lets the heap grow by up to 300%. Below it, V8 saves memory. */
 const largeHeapBytes = 2 * 1024 ** 3
 
@@ -34,7 +46,7 @@ const flagsByV8Version: Readonly<Record<string, readonly string[]>> = {
   // Node 22
   '12.4': [steadyHeapGrowth],
   // Node 24
-  '13.6': [...earlyOptimization, steadyHeapGrowth],
+  '13.6': [...earlyOptimization, steadyHeapGrowth, earlyScavenges],
 }
 
 /** Returns the flags for a server, without those that were passed to `node`. */
@@ -45,17 +57,40 @@ export function v8FlagsFor({ versions, execArgv, heapLimitBytes }: Runtime): str
   const passed = new Set(execArgv.map(nameOf))
   return (flagsByV8Version[version] ?? [])
     .filter((flag) => !passed.has(nameOf(flag)))
-    .filter((flag) => flag !== steadyHeapGrowth || heapLimitBytes >= largeHeapBytes)
+    .filter((flag) => earlyOptimization.includes(flag) || heapLimitBytes >= largeHeapBytes)
 }
 
 /**
  * Only for a process that the server owns: the flags apply to all of its threads. Call it after
  * loading the server's code, because V8 rejects code that was cached under other flags.
  */
-export function tuneV8(): void {
+export function tuneV8(): Timer | undefined {
   const { versions, execArgv } = process
   const heapLimitBytes = getHeapStatistics().heap_size_limit
-  for (const flag of v8FlagsFor({ versions, execArgv, heapLimitBytes })) setFlagsFromString(flag)
+  const flags = v8FlagsFor({ versions, execArgv, heapLimitBytes })
+  for (const flag of flags) setFlagsFromString(flag)
+  if (!flags.includes(earlyScavenges)) return undefined
+  return scavengeByLoad(systemClock, eventLoopBusyMs, setFlagsFromString)
+}
+
+/** Switches to late scavenges while the event loop is saturated, and back afterwards. */
+export function scavengeByLoad(
+  clock: Clock,
+  busyMs: () => number,
+  setFlag: (flag: string) => void,
+): Timer {
+  let current = earlyScavenges
+  let before = busyMs()
+  const check = () => {
+    timer = clock.schedule(loadCheckMs, check)
+    const share = (busyMs() - before) / loadCheckMs
+    before = busyMs()
+    const flag = share >= saturatedShare ? lateScavenges : earlyScavenges
+    if (flag !== current) setFlag(flag)
+    current = flag
+  }
+  let timer = clock.schedule(loadCheckMs, check)
+  return { cancel: () => timer.cancel() }
 }
 
 function nameOf(flag: string): string {
