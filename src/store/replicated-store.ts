@@ -470,6 +470,11 @@ export class ReplicatedStore implements Store {
     return this.#parts.state.compactedRevision
   }
 
+  /** Running count of compacted deletions that have left the key index. A snapshot resets it. */
+  get freedDeletions(): number {
+    return this.#parts.state.keyValues.freedDeletions
+  }
+
   get keyCount(): number {
     return this.#parts.state.keyValues.keyCount
   }

@@ -8,7 +8,7 @@ const longPause = Array<number>(60).fill(10)
 function start(oldBytes: number, failure?: Error) {
   const clock = new FakeClock()
   let [busyMs, collections] = [0, 0]
-  const store = { compactedRevision: 7 }
+  const store = { compactedRevision: 7, freedDeletions: 0 }
   const collector = {
     busyMs: () => busyMs,
     oldBytes: () => oldBytes,
@@ -51,6 +51,16 @@ test('collects in the first pause after a compaction, and only in that one', asy
   expect(await after(4000, 4000)).toBe(0)
   expect(await after(10)).toBe(1)
   expect(await after(4000, 10, 10)).toBe(1)
+})
+
+test('collects again when deleted keys leave the index after the compaction', async () => {
+  const { store, after } = start(80 * mebibyte)
+  store.compactedRevision++
+  expect(await after(4000, 10)).toBe(1)
+  store.freedDeletions += 300_000
+  expect(await after(300, 10, 10)).toBe(2)
+  store.freedDeletions += 1000
+  expect(await after(10)).toBe(2)
 })
 
 test('leaves a large heap alone', async () => {

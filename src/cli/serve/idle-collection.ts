@@ -19,6 +19,8 @@ const idleBusyMs = 100
 const longIdleMs = 5 * 60_000
 /** Work between two collections. This bounds their share of the CPU time. */
 const leastWorkMs = 1000
+/** Deleted keys leave the index only after its next save, which can be long after the compaction. */
+const leastFreedDeletions = 100_000
 /** Collecting a larger heap could block the event loop for long enough to cause an election. */
 const maxOldBytes = 128 * 1024 * 1024
 
@@ -33,12 +35,13 @@ const maxOldBytes = 128 * 1024 * 1024
 export function collectWhenIdle(
   clock: Clock,
   collector: Collector,
-  store?: { readonly compactedRevision: number },
+  store?: { readonly compactedRevision: number; readonly freedDeletions: number },
 ): Timer {
   let busyMs = 0
   let workMs = 0
   let idleMs = 0
   let compactedRevision = store?.compactedRevision
+  let freedDeletions = store?.freedDeletions ?? 0
   const check = () => {
     timer = clock.schedule(checkMs, check)
     const before = busyMs
@@ -51,7 +54,10 @@ export function collectWhenIdle(
     idleMs += checkMs
     const isDue = idleMs >= longIdleMs || store?.compactedRevision !== compactedRevision
     compactedRevision = store?.compactedRevision
-    if (!isDue || workMs < leastWorkMs || collector.oldBytes() > maxOldBytes) return
+    const freed = (store?.freedDeletions ?? 0) - freedDeletions
+    freedDeletions += freed
+    const isWorthwhile = (isDue && workMs >= leastWorkMs) || freed >= leastFreedDeletions
+    if (!isWorthwhile || collector.oldBytes() > maxOldBytes) return
     workMs = 0
     // Node can be built without the inspector.
     collector.collect().catch(() => timer.cancel())

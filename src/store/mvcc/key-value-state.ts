@@ -208,6 +208,11 @@ export class KeyValueState implements History, SweepTarget {
     return this.#index.liveCount
   }
 
+  /** Running count of compacted deletions that have left the key index. A snapshot resets it. */
+  get freedDeletions(): number {
+    return this.#index.tombstones.first - 1
+  }
+
   /** The storage quota and what counts against it (bytes); without a quota both are 0. */
   get quota(): Pick<SetQuota, 'bytes' | 'alarmStays'> & { readonly usedBytes: number } {
     const { quota, compactedRevision } = this.#committed

@@ -35,6 +35,8 @@ const maxDelayMs = 5000
 const fullBatchBytes = 1024 * 1024
 /** A larger batch is not reused, because it would keep its memory. */
 const maxReusedBytes = 8 * 1024 * 1024
+/** A batch that has grown beyond this is replaced once a write uses only a fraction of it. */
+const maxIdleBatchBytes = 2 * 1024 * 1024
 /** Rows added between yields: about 0.5 ms of work. */
 const rowsBetweenPauses = 512
 /** Bytes added between yields: less than 0.5 ms of work. */
@@ -162,7 +164,7 @@ export class BatchWriter {
     }
     addSequenceRows(batch, this.#checksum, id)
     await batch.write()
-    if (batch.sizeBytes <= maxReusedBytes) {
+    if (batch.isWorthKeeping) {
       batch.clear()
       return
     }
@@ -209,6 +211,8 @@ interface NativeBatch {
 export class ReusableBatch {
   readonly #native: NativeBatch
   #sizeBytes = 0
+  /** The largest earlier size. The native buffer never shrinks. */
+  #peakBytes = 0
 
   constructor(database: LevelDatabase) {
     this.#native = database.batch() as unknown as NativeBatch
@@ -217,6 +221,11 @@ export class ReusableBatch {
   /** Total size of keys and values. */
   get sizeBytes(): number {
     return this.#sizeBytes
+  }
+
+  get isWorthKeeping(): boolean {
+    const isOversized = this.#peakBytes > Math.max(maxIdleBatchBytes, 8 * this.#sizeBytes)
+    return this.#sizeBytes <= maxReusedBytes && !isOversized
   }
 
   /** Copies the value. */
@@ -238,6 +247,7 @@ export class ReusableBatch {
   /** Removes all rows but keeps the memory for reuse. */
   clear(): void {
     this.#native._clear()
+    this.#peakBytes = Math.max(this.#peakBytes, this.#sizeBytes)
     this.#sizeBytes = 0
   }
 

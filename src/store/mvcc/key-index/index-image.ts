@@ -1,7 +1,7 @@
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { currentFormat } from '../../../base/formats.js'
 import { deletionAt, type KeyIndex } from './key-index.js'
-import { KeyRecords } from './key-records.js'
+import { KeyRecords, segmentBytes } from './key-records.js'
 
 /**
  * Bump when the memory layout changes. Like all numbers in the image, it is stored in native byte
@@ -16,17 +16,19 @@ const headFields = 7
 
 /**
  * Serializes the index as of `revision` in chunks of about 1 MiB, for {@link restoreImage}. The
- * index may change between chunks, but must not discard history until the last one.
+ * index may change between chunks, but must not discard history until the last one. A chunk is
+ * valid only until the next is requested: a buffer for each would cause full garbage collections.
  */
 export function* imageOf(index: KeyIndex, revision: number): Generator<Uint8Array, void> {
+  const scratch = new Uint8Array(segmentBytes)
   let recordPieces = 0
-  for (const piece of savedRecords(index, revision)) {
+  for (const piece of savedRecords(index, revision, scratch)) {
     recordPieces++
     yield piece
   }
   const { first, end, forgottenBytes, memory } = index.past.savedAt(revision)
   yield* memory
-  yield* savedDeletions(index, revision)
+  yield* savedDeletions(index, revision, scratch)
   const counts = [recordPieces, memory.length]
   const head = Float64Array.of(layout, revision, ...counts, first, end, forgottenBytes)
   yield new Uint8Array(head.buffer)
@@ -56,10 +58,14 @@ export function restoreImage(index: KeyIndex, pieces: readonly Uint8Array[]): bo
   return true
 }
 
-function* savedRecords(index: KeyIndex, revision: number): Generator<Uint8Array, void> {
+function* savedRecords(
+  index: KeyIndex,
+  revision: number,
+  scratch: Uint8Array,
+): Generator<Uint8Array, void> {
   const { records } = index
   for (let next: Buffer | undefined = emptyBuffer; next !== undefined; ) {
-    const copies = new KeyRecords()
+    const copies = new KeyRecords(scratch)
     next = index.visitAll(next, keysPerTurn, (record) => {
       if (!copies.hasCapacityFor(records.keyBytes(record))) return false
       if (records.main(record) <= revision) copies.copy(records, record)
@@ -99,10 +105,14 @@ function copyAsOf(revision: number, index: KeyIndex, record: number, copies: Key
 }
 
 /** The deleted keys, in deletion order. */
-function* savedDeletions(index: KeyIndex, revision: number): Generator<Uint8Array, void> {
+function* savedDeletions(
+  index: KeyIndex,
+  revision: number,
+  scratch: Uint8Array,
+): Generator<Uint8Array, void> {
   const { records, tombstones } = index
   for (let next: number | undefined = tombstones.first; next !== undefined; ) {
-    const copies = new KeyRecords()
+    const copies = new KeyRecords(scratch)
     next = tombstones.visitFrom(next, revision, (record, main, sub) => {
       if (!copies.hasCapacityFor(records.keyBytes(record))) return false
       copies.change(copies.copy(records, record), deletionAt(main, sub))

@@ -5,6 +5,7 @@ import { Segments } from './segments.js'
 /** Segments have 2^17 units of 8 bytes: 1 MiB. */
 const segmentShift = 17
 const unitsPerSegment = 1 << segmentShift
+export const segmentBytes = unitsPerSegment * 8
 /** Record addresses are 32 bits. */
 const maxSegments = 2 ** (32 - segmentShift)
 
@@ -59,6 +60,12 @@ export class KeyRecords {
   #soughtBytes = new Uint8Array(256)
   #soughtWords = new Uint32Array(this.#soughtBytes.buffer)
   #soughtLength = 0
+  readonly #scratch: Uint8Array | undefined
+
+  /** `scratch` has {@link segmentBytes}, and is overwritten instead of allocating the first segment. */
+  constructor(scratch?: Uint8Array) {
+    this.#scratch = scratch
+  }
 
   /** Allocated memory, including removed records in segments that are still in use. */
   get memoryBytes(): number {
@@ -169,7 +176,7 @@ export class KeyRecords {
   /** All records, for {@link adopt}. */
   get memory(): Uint8Array {
     const memory = this.#segments.bytes[0] as Uint8Array
-    return memory.length > unitsPerSegment * 8 ? memory : memory.subarray(0, this.#end * 8)
+    return memory.length > segmentBytes ? memory : memory.subarray(0, this.#end * 8)
   }
 
   /** Adopts another instance's {@link memory} and visits its records in allocation order. */
@@ -299,7 +306,9 @@ export class KeyRecords {
     const previous = this.#filling
     const segment = this.#released.pop() ?? this.#segments.words.length
     invariant(segment < maxSegments, 'the key index must not exceed 32 GiB')
-    this.#segments.add(Math.max(units + 1, unitsPerSegment), segment)
+    const fitsScratch = this.#segments.words.length === 0 && units < unitsPerSegment
+    if (fitsScratch && this.#scratch !== undefined) this.#segments.adopt(this.#scratch)
+    else this.#segments.add(Math.max(units + 1, unitsPerSegment), segment)
     this.#filling = segment
     this.#end = Math.max(segment * unitsPerSegment, 1)
     this.#limit = (segment + 1) * unitsPerSegment

@@ -24,6 +24,7 @@ import type { RowCache } from '../rows/row-cache.js'
 import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
 import type { Pause, Steps } from '../steps.js'
 import type { LeaseTable } from '../tables/lease-table.js'
+import { PackedRows } from './packed-rows.js'
 import type { Stage } from './stage.js'
 
 /** Maximum size of the keys and values in a write's response. */
@@ -34,6 +35,9 @@ export interface KeyWrite {
   readonly key: Buffer
   readonly value: Buffer | undefined
 }
+
+/** A request with this many changes stores further tombstones in {@link PackedRows}. */
+const packedFromChanges = 20_000
 
 export interface WriteParts {
   readonly index: KeyIndex
@@ -66,6 +70,7 @@ export class WriteTransaction implements KeyReader {
   readonly #changes: KeyValue[] = []
   /** Maps the first sub-revision of each run of sorted keys, such as a range deletion, to its last. */
   #runEnds: Map<number, number> | undefined
+  #packed: PackedRows | undefined
 
   /** `isAwaited`: whether a caller on this member waits for the response. */
   constructor(parts: WriteParts, base: number, isAwaited: boolean) {
@@ -295,7 +300,9 @@ export class WriteTransaction implements KeyReader {
 
   #addTombstone(record: number): void {
     const { records } = this.#parts.index
-    this.#add(tombstoneOf(records.key(record)))
+    const tombstone = tombstoneOf(records.key(record))
+    if (this.#changes.length >= packedFromChanges) this.#packed ??= new PackedRows()
+    this.#add(this.#packed ? KeyValue.fromEncoded(this.#packed.copy(tombstone.encoded)) : tombstone)
   }
 
   #add(change: KeyValue): void {

@@ -53,7 +53,12 @@ test('a count agrees with a walk at every revision, also in a restored index', (
     if (main % 3 > 0 || index.delete(name(key), main, 0) === 0) put(index, key, main)
   }
   const restored = new KeyIndex()
-  expect(restoreImage(restored, [...imageOf(index, newest)])).toBe(true)
+  expect(
+    restoreImage(
+      restored,
+      Array.from(imageOf(index, newest), (piece) => new Uint8Array(piece)),
+    ),
+  ).toBe(true)
   for (let revision = newest; revision > 0; revision -= 13) {
     for (const span of [all, { start: name(revision % 700), end: name(revision % 1100) }]) {
       let walked = 0

@@ -219,7 +219,12 @@ class Pair {
   #restore(back: number): void {
     const revision = Math.max(back, this.compacted)
     const restored = new KeyIndex()
-    expect(restoreImage(restored, [...imageOf(this.index, revision)])).toBe(true)
+    expect(
+      restoreImage(
+        restored,
+        Array.from(imageOf(this.index, revision), (piece) => new Uint8Array(piece)),
+      ),
+    ).toBe(true)
     const changes = [...this.plain.changes].flatMap(([key, versions]) =>
       versions.filter(({ main }) => main > revision).map((version) => ({ key, version })),
     )
@@ -314,7 +319,7 @@ describe('the key index', () => {
       for (const [sub, key] of keys.entries())
         index.put(key, { main, sub, lease: 0n, valueBytes: 0 })
       if (kind === 'restored' && main === 2) {
-        const image = [...imageOf(index, main)]
+        const image = Array.from(imageOf(index, main), (piece) => new Uint8Array(piece))
         index = new KeyIndex()
         restoreImage(index, image)
       }
