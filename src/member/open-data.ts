@@ -98,7 +98,7 @@ export async function openData(
   const store = await openMemberStore(storeOptions)
   cleanup.defer(() => store.close())
   rejections.storeOpened(() => peers.members.some(({ id }) => id !== identity.memberId))
-  space.start(() => store.storageStatus().totalBytes)
+  space.start(() => store.storedBytes)
   cleanup.defer(() => space.close())
   await directory?.minVersion.settled()
   const backups = configuration.backups && work

@@ -69,6 +69,8 @@ export interface OpenStoreOptions {
   readonly limits: StoreLimits
   /** Returns false if the disk has no room for this much new data. */
   readonly admitsGrowth?: ((bytes: number) => boolean) | undefined
+  /** Without it, disk space counts as scarce. */
+  readonly freeDiskBytes?: () => number
   /** Without it, memory use raises no warning or alarm. */
   readonly memory?: MemoryOptions | undefined
   /** The memory for requests in flight. Defaults to a budget for unknown available memory. */
@@ -211,7 +213,7 @@ function connect(
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
   const { engine, headers, proposer, members, versions, budget, clock, random } = context
-  const { nextTurn, backgroundTurn, onOwnWrite, onBackgroundError } = context
+  const { nextTurn, backgroundTurn, onBackgroundError } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
   const operations = countOperations(state, clock)
@@ -254,16 +256,10 @@ function connect(
   })
   const leases = openLeases(options, context)
   const compactions = new Compactions({
-    engine,
-    state,
-    node,
-    proposer,
-    clock,
-    backgroundTurn,
-    onOwnWrite,
-    onBackgroundError,
+    ...context,
     autoCompaction,
     wallMs: options.wallClocks.ownMs,
+    freeDiskBytes: options.freeDiskBytes ?? (() => 0),
   })
   const indexSaver =
     indexSaving &&

@@ -403,6 +403,11 @@ export class ReplicatedStore implements Store {
     return this.#parts.memoryGuard.status()
   }
 
+  /** The engine's size on disk. Unlike {@link storageStatus}, it reads no row. */
+  get storedBytes(): number {
+    return this.#parts.engine.sizes().totalBytes
+  }
+
   storageStatus(): StorageStatus {
     const { totalBytes, inUseBytes } = this.#parts.engine.sizes()
     const { quota, alarms, leases } = this.#parts.state.keyValues

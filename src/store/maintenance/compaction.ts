@@ -12,6 +12,8 @@ import { StoredRetention, type StoredTimes } from './stored-retention.js'
 /** A sweep that finds the disk full is repeated at this interval, for a request a few times. */
 const sweepRetryMs = 1000
 const requestedSweepRetries = 3
+/** With this multiple of the engine's size free, there is no hurry to reclaim space. */
+const ampleSpaceRatio = 8
 
 export interface CompactionParts
   extends Pick<
@@ -28,6 +30,7 @@ export interface CompactionParts
   /** Undefined if history is only compacted on request. */
   readonly autoCompaction: CompactionRetention | undefined
   readonly wallMs: () => number
+  readonly freeDiskBytes: () => number
 }
 
 /**
@@ -41,6 +44,7 @@ export class Compactions {
   readonly #stopAutomatic: () => void
   readonly #closing = new CancelSource()
   #sweepTimer: Timer | undefined
+  #physicalRequests = 0
   #defragmenting: Promise<void> | undefined
 
   constructor(parts: CompactionParts) {
@@ -51,6 +55,9 @@ export class Compactions {
       parts.state.keyValues,
       parts.backgroundTurn,
       this.#space,
+      () =>
+        this.#physicalRequests > 0 ||
+        parts.freeDiskBytes() < ampleSpaceRatio * parts.engine.sizes().totalBytes,
     )
     this.#stopAutomatic = this.#startAutomatic()
     parts.state.onCompacted(() => void this.#sweepBehind())
@@ -113,7 +120,8 @@ export class Compactions {
   async #sweep(retries: number): Promise<void> {
     for (let left = retries; ; left--) {
       try {
-        return await this.#sweeper.sweep()
+        this.#physicalRequests++
+        return await this.#sweeper.sweep().finally(() => this.#physicalRequests--)
       } catch (error) {
         if (left === 0 || !hasCode(error, 'no-space')) throw error
         await pause(this.#parts.clock, sweepRetryMs, this.#closing)

@@ -222,7 +222,7 @@ export class ClusterService implements Cluster {
   async #heal(): Promise<void> {
     const { node, proposer, limits, onHealed } = this.#parts
     const { state, term, nodeId } = node.status()
-    if (state !== 'leader') return
+    if (state !== 'leader' || node.configuration.learners.length === 0) return
     const condition = this.#condition()
     const healing = planHealing(condition, nodeId, limits)
     if (healing === undefined) return

@@ -17,6 +17,11 @@ const changesPerTurn = 256
 const turnsPerFlush = 16
 /** Space is reclaimed once removed rows reach this fraction of the total size. */
 const wasteFraction = 0.25
+/**
+ * The same while the space is not needed. Reclaiming rewrites every row, which delays requests for
+ * seconds, and LevelDB frees some of the space by itself.
+ */
+const toleratedFraction = 0.5
 /** Minimum removed bytes worth reclaiming. */
 const minWasteBytes = 8 * 1024 * 1024
 
@@ -29,6 +34,7 @@ export class Sweeper {
   readonly #target: SweepTarget
   readonly #nextTurn: () => Promise<void>
   readonly #reclaimer: Pick<Engine, 'reclaim'>
+  readonly #needsSpace: () => boolean
   #running: Promise<void> | undefined
   readonly #stop = new CancelSource()
   #wasteBytes: number
@@ -39,7 +45,9 @@ export class Sweeper {
     target: SweepTarget,
     nextTurn: () => Promise<void>,
     reclaimer: Pick<Engine, 'reclaim'> = engine,
+    needsSpace: () => boolean = () => true,
   ) {
+    this.#needsSpace = needsSpace
     this.#reclaimer = reclaimer
     this.#engine = engine
     this.#target = target
@@ -81,8 +89,10 @@ export class Sweeper {
   }
 
   async #reclaim(): Promise<void> {
-    const threshold = wasteFraction * this.#engine.sizes().totalBytes
-    if (this.#wasteBytes < Math.max(threshold, minWasteBytes)) return
+    const { totalBytes, inUseBytes } = this.#engine.sizes()
+    if (this.#wasteBytes < Math.max(wasteFraction * totalBytes, minWasteBytes)) return
+    const isTolerable = inUseBytes - this.#target.rowBytes < toleratedFraction * totalBytes
+    if (isTolerable && !this.#needsSpace()) return
     this.#throwIfStopped()
     try {
       await this.#reclaimer.reclaim(this.#stop)

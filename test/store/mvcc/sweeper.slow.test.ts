@@ -170,6 +170,27 @@ describe('reclaiming space', () => {
     expect(driven.engine.reclaims).toBe(times)
   })
 
+  test('waits for half of the rows while the space is not needed', async () => {
+    const driven = await Driven.on(new RecordingEngine())
+    const { engine, state } = driven
+    let needsSpace = false
+    const sweeper = new Sweeper(engine, state, noPause, engine, () => needsSpace)
+    const live = Array.from({ length: 20 }, (_, at) =>
+      operation.put(`${at}`, 'x'.repeat(mebibyte), 0n),
+    )
+    await driven.apply(...live)
+    const sweep = async (removedMib: number, totalMib: number) => {
+      await driven.apply(...live.slice(0, removedMib))
+      await driven.apply(operation.compact(state.revision))
+      engine.totalBytes = totalMib * mebibyte
+      await sweeper.sweep()
+      return engine.reclaims
+    }
+    expect([await sweep(12, 32), await sweep(12, 44), await sweep(12, 32)]).toEqual([0, 1, 1])
+    needsSpace = true
+    expect(await sweep(1, 33)).toBe(2)
+  })
+
   test('waits for the minimum amount of waste', async () => {
     const counts = await givenBack(3, 1)
     expect([counts[1], counts[2]]).toEqual([0, 1])

@@ -32,6 +32,8 @@ interface Chunk {
  * or evict other rows, so do not keep a position across them.
  */
 export class RowCache {
+  /** The position of the row that was superseded last. It stays readable until its chunk is reused. */
+  lastDropped = 0
   readonly #records: KeyRecords
   readonly #chunkBytes: number
   readonly #maxChunks: number
@@ -131,6 +133,7 @@ export class RowCache {
     const offset = this.#offsetIn(chunk, place)
     const size = headerBytes + chunk.bytes.readUInt32LE(offset)
     chunk.bytes.writeUInt32LE(0, offset + recordOffset)
+    this.lastDropped = place
     chunk.liveBytes -= size
     this.#liveBytes -= size
   }

@@ -71,6 +71,8 @@ export class WriteTransaction implements KeyReader {
   /** Maps the first sub-revision of each run of sorted keys, such as a range deletion, to its last. */
   #runEnds: Map<number, number> | undefined
   #packed: PackedRows | undefined
+  /** The cached row that the last change probably superseded. */
+  #superseded = 0
 
   /** `isAwaited`: whether a caller on this member waits for the response. */
   constructor(parts: WriteParts, base: number, isAwaited: boolean) {
@@ -308,12 +310,19 @@ export class WriteTransaction implements KeyReader {
   #add(change: KeyValue): void {
     this.#parts.stage.set(changeRow(this.#base + 1, this.#changes.length), change.encoded)
     this.#changes.push(change)
+    this.#superseded = this.#parts.cache.lastDropped
   }
 
   /** The key's value before this request. Undefined if it did not exist or has been compacted. */
   #before({ key }: KeyValue): KeyValue | undefined {
     const record = this.index.find(key)
     const version = this.index.versionAt(record, this.#base)
-    return version < 0 ? undefined : findVersion(this, record, version)
+    if (version < 0) return undefined
+    // Kubernetes watches with previous values, and a LevelDB read can wait for a file deletion.
+    const { cache } = this
+    const cached = cache.has(this.#superseded) && KeyValue.fromEncoded(cache.get(this.#superseded))
+    const isIt =
+      cached && cached.modRevision === this.index.main(record, version) && cached.key.equals(key)
+    return isIt ? cached : findVersion(this, record, version)
   }
 }
