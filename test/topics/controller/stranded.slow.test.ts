@@ -159,7 +159,11 @@ test('a crash after the loss was accepted does not strand the partition again', 
   const topic = await withMembers(5, 3)
   await lose(topic, [1n, 2n], 5n)
   const request = AcceptDataLossRequest.create({ name: 'orders' })
-  const accepting = topic.at(5n).topics.acceptLoss(request, {})
+  // The request involves member 3, which may crash before it has responded.
+  const accepting = topic
+    .at(5n)
+    .topics.acceptLoss(request, {})
+    .catch((error) => expect(error).toMatchObject({ code: 'no-leader' }))
   while ((await topic.describe(5n))?.partitions[0]?.replicas.length !== 1)
     await topic.clock.advance(1)
   topic.crash(3n, true)
