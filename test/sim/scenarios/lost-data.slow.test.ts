@@ -101,8 +101,10 @@ describe('the Raft checker, when a member starts without its data and reaches no
       vi.spyOn(Admission.prototype, gate).mockReturnValue(true)
     }
     cluster.heal()
+    await cluster.until(() =>
+      violations.some((each) => each.includes('accepted a term or entries')),
+    )
     await cluster.advance(500)
     expect(violations).toContainEqual(expect.stringMatching(/sent a .* after losing its disk/))
-    expect(violations).toContainEqual(expect.stringContaining('accepted a term or entries'))
   })
 })

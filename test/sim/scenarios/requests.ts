@@ -49,14 +49,15 @@ export async function durationMs(
   return clock.nowMs() - startMs
 }
 
-/** Waits until `name` is a voter and the cluster has removed its former ID. */
+/** Waits until `name` is a full voter, as `/readyz` does, and the cluster has removed its former ID. */
 export async function replaced(cluster: SimulatedCluster, name: string, formerId: bigint) {
   const machine = cluster.machine(name)
   await cluster.until(
     () =>
       machine.member !== undefined &&
       cluster.idOf(name) !== formerId &&
-      cluster.store(name).wasRemoved(formerId),
+      cluster.store(name).wasRemoved(formerId) &&
+      !cluster.store(name).health.isJoining(),
   )
   await cluster.converged()
   expect(cluster.store(name).getRaftStatus().state).not.toBe('learner')
