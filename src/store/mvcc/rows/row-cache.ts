@@ -41,6 +41,8 @@ export class RowCache {
   readonly #chunks = new Map<number, Chunk>()
   readonly #slabs = new Slabs()
   #filling: Chunk | undefined
+  /** The chunk of the last lookup. A range looks up each row three times, and often its neighbors. */
+  #found: Chunk | undefined
   #sequence = 0
   #liveBytes = 0
 
@@ -194,11 +196,15 @@ export class RowCache {
 
   #remove(chunk: Chunk): void {
     this.#chunks.delete(chunk.sequence)
+    this.#found = undefined
     this.#liveBytes -= chunk.liveBytes
   }
 
   #find(place: number): Chunk | undefined {
-    return place === 0 ? undefined : this.#chunks.get(Math.floor(place / this.#chunkBytes))
+    if (place === 0) return undefined
+    const sequence = Math.floor(place / this.#chunkBytes)
+    if (this.#found?.sequence !== sequence) this.#found = this.#chunks.get(sequence)
+    return this.#found
   }
 
   #chunkOf(place: number): Chunk {
