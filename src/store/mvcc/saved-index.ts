@@ -139,7 +139,7 @@ class IndexFiles {
    */
   async write(
     revision: number,
-    pieces: Iterator<Uint8Array, void>,
+    pieces: Iterable<Uint8Array>,
     pause: Pause,
     shouldContinue: () => boolean,
   ): Promise<Buffer | undefined> {
@@ -147,19 +147,12 @@ class IndexFiles {
     try {
       const length = Buffer.alloc(lengthBytes)
       let [bytes, synced, checksum] = [0, 0, 0]
-      for (let next = pieces.next(); next.done !== true; ) {
-        const piece = next.value
+      for (const piece of pieces) {
         length.writeUInt32LE(piece.length)
         await file.write(length, bytes)
-        const written = file.write(piece, bytes + lengthBytes)
-        // The event loop does its part of the work while the thread pool writes.
-        try {
-          checksum = crc32(piece, crc32(length, checksum))
-          next = pieces.next()
-        } finally {
-          await written
-        }
+        await file.write(piece, bytes + lengthBytes)
         bytes += lengthBytes + piece.length
+        checksum = crc32(piece, crc32(length, checksum))
         if (bytes - synced >= unsyncedBytes) {
           await file.sync()
           synced = bytes
