@@ -314,15 +314,17 @@ export class WriteTransaction implements KeyReader {
   }
 
   /** The key's value before this request. Undefined if it did not exist or has been compacted. */
-  #before({ key }: KeyValue): KeyValue | undefined {
+  #before(change: KeyValue): KeyValue | undefined {
+    const { key } = change
     const record = this.index.find(key)
     const version = this.index.versionAt(record, this.#base)
     if (version < 0) return undefined
     // Kubernetes watches with previous values, and a LevelDB read can wait for a file deletion.
-    const { cache } = this
-    const cached = cache.has(this.#superseded) && KeyValue.fromEncoded(cache.get(this.#superseded))
-    const isIt =
-      cached && cached.modRevision === this.index.main(record, version) && cached.key.equals(key)
-    return isIt ? cached : findVersion(this, record, version)
+    if (change === this.#changes.at(-1) && this.cache.has(this.#superseded)) {
+      const cached = KeyValue.fromEncoded(this.cache.get(this.#superseded))
+      const isSameRevision = cached.modRevision === this.index.main(record, version)
+      if (isSameRevision && cached.key.equals(key)) return cached
+    }
+    return findVersion(this, record, version)
   }
 }
