@@ -19,7 +19,7 @@ const turnsPerFlush = 16
 const wasteFraction = 0.25
 /**
  * The same while the space is not needed. Reclaiming rewrites every row, which delays requests for
- * seconds, and LevelDB frees some of the space by itself.
+ * seconds, and LevelDB frees some of the space automatically.
  */
 const toleratedFraction = 0.5
 /** Minimum removed bytes worth reclaiming. */

@@ -29,7 +29,7 @@ interface Chunk {
  * has no dead rows to overwrite, and evicts the oldest chunk at its limit.
  *
  * A key's record holds the position of its row; 0 means none. {@link add} and {@link trim} can move
- * or evict other rows, so do not keep a position across them.
+ * or evict other rows, so check a position with {@link has} after them.
  */
 export class RowCache {
   /** The position of the row that was superseded last. It stays readable until its chunk is reused. */
