@@ -31,7 +31,7 @@ test("followers learn of a single write's commit immediately", async () => {
     await group.clock.complete(node.propose(envelopeOf(Buffer.from(`${write}`)), undefined))
     const answeredMs = group.clock.nowMs()
     await group.settled()
-    // A deferred update would take two milliseconds more.
+    // A deferred update would take three milliseconds more.
     expect(group.clock.nowMs() - answeredMs).toBeLessThan(2)
   }
   await group.close()

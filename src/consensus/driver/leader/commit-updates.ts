@@ -2,9 +2,9 @@ import type { Clock, Timer } from '../../../base/time/clock.js'
 import type { Raft } from '../../raft/index.js'
 
 /** Maximum time to wait for new entries to carry the commit index. */
-const maxDelayMs = 2
+const maxDelayMs = 3
 /** More entries are expected if the last ones came this soon after an append or a commit. */
-const burstGapMs = 1
+const burstGapMs = 2
 
 type CommitSource = Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate' | 'logStatus'>
 
