@@ -11,7 +11,7 @@ export class KeyError extends MetastoreError {
     super(
       cause instanceof MetastoreError ? cause.code : 'server-failed',
       key === '' || message.includes(quote(key)) ? message : `${message} (${kind} ${quote(key)})`,
-      { cause },
+      { cause, detail: cause instanceof MetastoreError ? cause.detail : undefined },
     )
     this.key = key
   }

@@ -139,7 +139,7 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
 }
 
 function kindOf(error: unknown): ErrorKind {
-  return error instanceof MetastoreError ? kinds[error.code] : 'final'
+  return error instanceof MetastoreError ? kinds[error.detail ?? error.code] : 'final'
 }
 
 /** Whether a request that is safe to repeat should be sent again within its timeout. */

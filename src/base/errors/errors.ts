@@ -8,11 +8,21 @@ import { type ErrorCode, errorCatalogue, type StatusName } from './error-catalog
 export class MetastoreError extends Error {
   override readonly name = 'MetastoreError'
   readonly code: ErrorCode
+  /**
+   * The specific reason, where `code` covers several: `permission-denied` for `watch-canceled`, for
+   * example. If present, it decides whether the error is temporary.
+   */
+  declare readonly detail?: ErrorCode
 
   /** `message` overrides the catalogue's default message. */
-  constructor(code: ErrorCode, message?: string, options?: { cause?: unknown }) {
+  constructor(
+    code: ErrorCode,
+    message?: string,
+    options?: { cause?: unknown; detail?: ErrorCode | undefined },
+  ) {
     super(message ?? errorCatalogue[code].message, options)
     this.code = code
+    if (options?.detail !== undefined) this.detail = options.detail
   }
 
   get status(): StatusName {
