@@ -416,9 +416,9 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     const source = new CancelSource()
     const { connection, keys } = this.#context
     const first = watchLeaders(connection, keys.encode(name, 'the name'), source)
-    const { processRef } = connection
+    const { clock, processRef } = connection
     const stop = (): void => source.abort(undefined)
-    return new Subscription(this.#valuesOf(first, options), { stop, processRef, signal })
+    return new Subscription(this.#valuesOf(first, options), { stop, clock, processRef, signal })
   }
 
   /**
@@ -445,9 +445,9 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     checkOptions(options, 'from', 'previous', 'onError', 'signal')
     const { from, previous = false, signal } = options
     const watch = new Watch(this.#calls, { ...range, startRevision: from ?? 0, prevKv: previous })
-    const { processRef } = this.#context.connection
+    const { clock, processRef } = this.#context.connection
     const stop = (): void => watch.close()
-    return new Subscription(this.#changesOf(watch, options), { stop, processRef, signal })
+    return new Subscription(this.#changesOf(watch, options), { stop, clock, processRef, signal })
   }
 
   async *#changesOf(watch: Watch, options: WatchOptions): AsyncGenerator<Change<Value>, void> {

@@ -3,6 +3,7 @@ import { hasCode } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
 import type { Clock } from '../base/time/clock.js'
 import type { ProcessRef } from '../base/time/process-ref.js'
+import { turnIfDue } from '../base/time/time-slice.js'
 import type { KeyValue } from '../wire/index.js'
 import type { StoreCalls } from './concurrency/index.js'
 import { KeyCodec } from './keys.js'
@@ -111,6 +112,7 @@ export class ClientContext<Value> {
     } catch (error) {
       if (onError === undefined || !(error instanceof UnreadableValueError)) throw error
       callListener(onError, error)
+      await turnIfDue(this.connection.clock)
       return undefined
     }
   }

@@ -1,5 +1,6 @@
 import { readCanceledError } from '../base/cancel-signal.js'
 import { emptyBuffer } from '../base/encoding/bytes.js'
+import { turnIfDue } from '../base/time/time-slice.js'
 import { HistoryService } from '../wire/generated/services.js'
 import {
   EventType,
@@ -165,6 +166,8 @@ async function* readHistory<Value>(
     const page = await callHistory(context.connection, HistoryService.list, request, { signal })
     const infos = new Map(page.infos.map((info) => [info.revision, info]))
     for (const { type, kv } of page.events) {
+      const turn = turnIfDue(context.connection.clock)
+      if (turn !== undefined) await turn
       if (signal?.aborted) throw readCanceledError(signal.reason)
       const info = infoOf(infos.get(kv.modRevision) as WireInfo)
       const key = context.keys.decode(kv.key)

@@ -2,6 +2,7 @@ import { readCanceledError } from '../base/cancel-signal.js'
 import { keyAfter } from '../base/encoding/bytes.js'
 import { isPromise } from '../base/realm.js'
 import type { PointInTime as ParsedPoint } from '../base/time/point-in-time.js'
+import { turnIfDue } from '../base/time/time-slice.js'
 import type { RangeRequest } from '../wire/index.js'
 import { readPages } from './concurrency/index.js'
 import type { ClientCallOptions, ClientContext, Entry } from './context.js'
@@ -89,6 +90,8 @@ async function* scanRange<Value>(
   const read = (request: Partial<RangeRequest>) => context.calls.range(request, { signal })
   for await (const { kvs } of readPages(read, range, { revision, pageSize })) {
     for (const keyValue of kvs) {
+      const turn = turnIfDue(context.connection.clock)
+      if (turn !== undefined) await turn
       // Returning instead would pass a partial scan off as a complete one.
       if (signal?.aborted) throw readCanceledError(signal.reason)
       yield context.entryOf(keyValue)

@@ -1,6 +1,7 @@
 import type { CancelSource } from '../../base/cancel-signal.js'
 import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
 import { type Clock, pause } from '../../base/time/clock.js'
+import { turnIfDue } from '../../base/time/time-slice.js'
 import { type Event, EventType, type KeyValue, type RangeRequest } from '../../wire/index.js'
 import { readPages, type StoreCalls } from '../concurrency/index.js'
 import type { KeyRange } from '../keys.js'
@@ -147,6 +148,7 @@ export class PrefixesSession {
         await deliver({ revision, fromCache: false, layers })
         this.#delivered = revision
         this.#reportSync()
+        await turnIfDue(clock)
         const keyCount = this.#keyCount()
         if (keyCount < pacing.minKeys) continue
         await pause(clock, Math.min(keyCount / pacing.keysPerMs, pacing.maxMs), source)

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
+import { turnIfDue } from '../../base/time/time-slice.js'
 import { type Event, EventType, type KeyValue } from '../../wire/index.js'
 import type { ClientContext, Entry } from '../context.js'
 import { UnreadableValueError } from '../values.js'
@@ -47,6 +48,8 @@ export class LiveCopy<Value> {
     const updates: Update<Value>[] = []
     const missing = new Set(this.#stored.keys())
     for (const keyValue of keyValues) {
+      const turn = turnIfDue(this.#context.connection.clock)
+      if (turn !== undefined) await turn
       if (isUtf8(keyValue.key)) {
         const key = this.#context.keys.decode(keyValue.key)
         const stored = this.#stored.get(key)

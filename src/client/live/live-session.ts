@@ -1,6 +1,7 @@
 import { abortable, type CancelSource } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
+import { turnIfDue } from '../../base/time/time-slice.js'
 import {
   type Event,
   EventType,
@@ -82,6 +83,8 @@ export class LiveSession {
       const { events, revision } = await feed.next()
       let addedKeys = 0
       for (const [at, group] of byRevision(events)) {
+        const turn = turnIfDue(this.#options.clock)
+        if (turn !== undefined) await turn
         if (at <= loaded || source.aborted) continue
         await this.#options.apply(group, at)
         addedKeys += keysAddedBy(group)

@@ -1,12 +1,15 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { hasCode } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
 import type { ProcessRef } from '../../base/time/process-ref.js'
+import { turnIfDue } from '../../base/time/time-slice.js'
 
 export interface SubscriptionOptions {
   /** Stops the item source. Idempotent. */
   readonly stop: () => void
   /** Keeps the process alive while waiting for the next item. */
   readonly processRef: ProcessRef
+  readonly clock: Clock
   readonly signal: CancelSignal | undefined
 }
 
@@ -49,6 +52,8 @@ export class Subscription<T> implements AsyncIterableIterator<T>, AsyncDisposabl
   async *#untilOver(items: AsyncIterable<T>): AsyncGenerator<T, undefined> {
     try {
       for await (const item of items) {
+        const turn = turnIfDue(this.#options.clock)
+        if (turn !== undefined) await turn
         if (this.#isEnded) break
         yield item
       }

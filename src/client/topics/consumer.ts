@@ -4,6 +4,7 @@ import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { isPromise } from '../../base/realm.js'
 import type { Timer } from '../../base/time/clock.js'
+import { turnIfDue } from '../../base/time/time-slice.js'
 import type { ClientContext } from '../context.js'
 import { andThen, checkOptions } from '../values.js'
 import { checkArgument, checkInteger, checkName, maxPartitions } from './arguments.js'
@@ -138,6 +139,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
           this.#current = position
           if (record !== undefined) yield record
           this.#finishCurrent()
+          const turn = turnIfDue(this.#context.connection.clock)
+          if (turn !== undefined) await turn
         }
       }
     } catch (error) {

@@ -4,6 +4,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { SystemRandom } from '../../base/random.js'
 import { isPromise, isUint8Array } from '../../base/realm.js'
 import { type Timer, withDeadline } from '../../base/time/clock.js'
+import { turnIfDue } from '../../base/time/time-slice.js'
 import type { Topic } from '../../wire/index.js'
 import type { ClientContext } from '../context.js'
 import { checkOptions, textBytes } from '../values.js'
@@ -100,6 +101,8 @@ export class Producer<Value> implements AsyncDisposable {
 
   /** Resolves when the buffer has room for another record. */
   async ready(): Promise<void> {
+    const turn = turnIfDue(this.#context.connection.clock)
+    if (turn !== undefined) await turn
     while (this.#isFull) await new Promise<void>((resolve) => this.#waitingForRoom.push(resolve))
   }
 
