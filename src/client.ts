@@ -19,6 +19,7 @@ export type {
   DiffOptions,
   DiffResult,
   Entry,
+  FenceOptions,
   HistoryEntry,
   HistoryOptions,
   KeyDifference,

@@ -1,4 +1,5 @@
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
+import type { MetastoreError } from '../base/errors/errors.js'
 import { type Event, EventType, type KeyValue } from '../wire/index.js'
 import {
   defaultTtlSeconds,
@@ -20,6 +21,7 @@ import { type CampaignOptions, type CampaignWork, campaign } from './coordinatio
 import { watchLeaders } from './coordination/leaders.js'
 import { Leadership, Lock } from './coordination/lock.js'
 import { Registration } from './coordination/registration.js'
+import { WaitWarnings } from './coordination/wait-warnings.js'
 import {
   type DiffOptions,
   type DiffResult,
@@ -67,10 +69,10 @@ import {
   type DeleteResult,
   deleteKey,
   deletePrefix,
+  type FenceOptions,
   type PutOptions,
   type PutResult,
   putKey,
-  type ReasonOptions,
   type WithPrevious,
   type WriteOptions,
 } from './writes.js'
@@ -113,7 +115,10 @@ export interface LockOptions {
    * 15. The server enforces a minimum of 2.
    */
   readonly ttlSeconds?: number | undefined
-  /** Aborting cancels the wait. The caller has left the queue by the time the call rejects. */
+  /**
+   * Aborting cancels the wait. The caller has left the queue by the time the call rejects, unless no
+   * server responds within 2 s.
+   */
   readonly signal?: CancelSignal | undefined
 }
 
@@ -232,16 +237,16 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   /** Atomically deletes all keys that start with `prefix`, and returns their entries. */
   deletePrefix(
     prefix: string,
-    options: ReasonOptions & WithPrevious,
+    options: FenceOptions & WithPrevious,
   ): Promise<DeletePrefixResult<Value>>
   /**
    * Atomically deletes all keys that start with `prefix`, and returns their number. An empty prefix
    * matches every key.
    */
-  deletePrefix(prefix: string, options?: ReasonOptions): Promise<number>
+  deletePrefix(prefix: string, options?: FenceOptions): Promise<number>
   deletePrefix(
     prefix: string,
-    options: ReasonOptions = {},
+    options: FenceOptions = {},
   ): Promise<number | DeletePrefixResult<Value>> {
     return deletePrefix(this.#context, prefix, options)
   }
@@ -349,7 +354,8 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   /**
    * Acquires the lock `name` and holds it until it is released, for example at the end of an `await
    * using` block. Waiters are served in FIFO order. Compatible with `etcdctl lock`, the Go client
-   * and the Lock service. The wait outlasts outages, once the client has reached a server.
+   * and the Lock service. The wait outlasts outages, once the client has reached a server, and
+   * emits a process warning when one lasts longer than `timeoutMs`.
    */
   async lock(name: string, options?: LockOptions): Promise<Lock> {
     return new Lock(await this.#acquire(name, Buffer.alloc(0), options), this.#context.keys)
@@ -369,7 +375,8 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * Runs `work` whenever this client leads the election `name`. The signal of `work` aborts when
    * leadership may be lost; once `work` has stopped, the client campaigns again. It also does so
    * after a temporary error, including one that `work` throws. If `work` returns or throws anything
-   * else while it leads, the client resigns and the call settles in the same way.
+   * else while it leads, the client resigns and the call settles in the same way. Closing the
+   * client aborts `work` and rejects the call.
    */
   async campaign<Result>(
     name: string,
@@ -388,8 +395,9 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
       })
       return new Leadership(ownership, values)
     }
-    const { clock, processRef } = connection
-    return processRef.during(campaign({ signal: options.signal, onError, clock, elect, work }))
+    const { clock, closed, processRef } = connection
+    const { signal } = options
+    return processRef.during(campaign({ signal, onError, clock, closed, elect, work }))
   }
 
   /** Returns the leader's value, or undefined if the election has no leader. */
@@ -478,13 +486,22 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   ): Promise<Ownership> {
     checkOptions(options, 'ttlSeconds', 'signal')
     const { ttlSeconds = defaultTtlSeconds, signal } = options
-    const { calls, clock, processRef } = this.#context.connection
+    const { calls, clock, processRef, timeoutMs } = this.#context.connection
     const request = {
       name: this.#context.keys.encode(name, 'the name'),
       value,
       ttlSeconds: Math.ceil(ttlSeconds),
     }
-    return processRef.during(Ownership.acquire({ ...request, ...retry, calls, clock, signal }))
+    const { wasReached } = retry
+    const observer = new WaitWarnings({
+      clock,
+      name: request.name,
+      wasReached,
+      timeoutMs: retry.onRetry === undefined ? timeoutMs : undefined,
+    })
+    const onRetry = retry.onRetry ?? ((error: MetastoreError) => observer.needsServer(error))
+    const waiter = { ...request, calls, clock, signal, wasReached, onRetry, observer }
+    return processRef.during(Ownership.acquire(waiter).finally(() => observer.stop()))
   }
 
   async #previousOf({ prevKv }: Event): Promise<Entry<Value> | undefined> {

@@ -1,6 +1,7 @@
 import { type ConnectionOptions, createSecureContext } from 'node:tls'
+import { CancelSource } from '../base/cancel-signal.js'
 import { quote } from '../base/encoding/quoting.js'
-import { configurationError, messageOf } from '../base/errors/errors.js'
+import { configurationError, MetastoreError, messageOf } from '../base/errors/errors.js'
 import { parseSocketUrl, type SocketUrl, serverNameOf } from '../base/socket-url.js'
 import { systemClock } from '../base/time/clock.js'
 import { ProcessRef, withProcessRef } from '../base/time/process-ref.js'
@@ -70,15 +71,22 @@ interface Connector {
  * @throws MetastoreError `configuration-invalid`
  */
 export const connect: Connector['connect'] = (endpoints, options = {}) => {
-  const store = new RemoteStore({ ...remoteStoreOptions(endpoints, options), givesAdvice: true })
+  const storeOptions = remoteStoreOptions(endpoints, options)
+  const store = new RemoteStore({ ...storeOptions, givesAdvice: true })
   const processRef = new ProcessRef()
-  const close = async (): Promise<void> => store.close()
+  const closed = new CancelSource()
+  const close = async (): Promise<void> => {
+    store.close()
+    closed.abort(new MetastoreError('client-closed'))
+  }
   return textClient({
     calls: withProcessRef(processRef, store),
     rpc: rpcWithProcessRef(processRef, store),
     clock: systemClock,
     processRef,
     wasReached: () => store.wasReached,
+    timeoutMs: storeOptions.timeoutMs,
+    closed,
     close,
   })
 }

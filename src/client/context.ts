@@ -44,6 +44,10 @@ export interface ClientConnection {
   readonly processRef: ProcessRef
   /** Whether any server has ever accepted a connection. Absent for an embedded server. */
   readonly wasReached?: (() => boolean) | undefined
+  /** The deadline of a request. Absent for an embedded server. */
+  readonly timeoutMs?: number | undefined
+  /** Aborts when the client or its embedded server closes, with the error of pending calls. */
+  readonly closed?: CancelSignal | undefined
   /** Idempotent. */
   close(): Promise<void>
 }

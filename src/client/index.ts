@@ -59,6 +59,7 @@ export type { UnreadableValueError } from './values.js'
 export type {
   DeletePrefixResult,
   DeleteResult,
+  FenceOptions,
   PutOptions,
   PutResult,
   ReasonOptions,

@@ -7,13 +7,14 @@ import { backoffMs } from '../base/time/backoff.js'
 import { pause } from '../base/time/clock.js'
 import { DeleteRangeRequest, PutRequest, RequestOp } from '../wire/index.js'
 import type { ClientContext, Entry } from './context.js'
+import { fencedTxn, ownershipOf } from './coordination/lock.js'
 import type { KeyRange } from './keys.js'
 import { type Lease, sessionOf } from './lease.js'
 import { ReadSet } from './read-set.js'
 import { andThen, checkOptions, encodeChecked } from './values.js'
-import type { ReasonOptions } from './writes.js'
+import type { FenceOptions } from './writes.js'
 
-export interface TransactOptions extends ReasonOptions {
+export interface TransactOptions extends FenceOptions {
   /** How often the callback may run before the call fails with `revision-mismatch`. Defaults to 100. */
   readonly maxAttempts?: number | undefined
 }
@@ -48,12 +49,13 @@ export async function transact<Value, Result>(
   options: TransactOptions,
 ): Promise<Result> {
   if (typeof work !== 'function') throw new TypeError('transact needs a function')
-  checkOptions(options, 'maxAttempts', 'reason', 'signal')
-  const { maxAttempts = defaultMaxAttempts, signal, reason } = options
+  checkOptions(options, 'maxAttempts', 'ifHeld', 'reason', 'signal')
+  const { maxAttempts = defaultMaxAttempts, ifHeld, signal, reason } = options
   const { clock, processRef } = context.connection
   for (let attempts = 1; ; attempts++) {
     if (signal?.aborted) throw readCanceledError(signal.reason)
-    const outcome = await Attempt.run(context, work, { signal, reason })
+    if (ifHeld !== undefined) ownershipOf(ifHeld).checkHeld()
+    const outcome = await Attempt.run(context, work, { ifHeld, signal, reason })
     if (outcome !== undefined) return outcome.result
     if (attempts === maxAttempts) {
       throw new MetastoreError(
@@ -87,7 +89,7 @@ class Attempt<Value> implements Transaction<Value, unknown> {
   static async run<Value, Result>(
     context: ClientContext<Value>,
     work: (transaction: Transaction<Value, unknown>) => Result | PromiseLike<Result>,
-    options: ReasonOptions,
+    options: FenceOptions,
   ): Promise<{ readonly result: Result } | undefined> {
     const { signal } = options
     const attempt = new Attempt(context, new ReadSet(context.calls, signal))
@@ -169,7 +171,7 @@ class Attempt<Value> implements Transaction<Value, unknown> {
   }
 
   /** Returns false after a conflict. */
-  async #commit(options: ReasonOptions): Promise<boolean> {
+  async #commit(options: FenceOptions): Promise<boolean> {
     // The callback may have caught the error, and drawn the wrong conclusion from it.
     if (this.#reads.isCompacted) return false
     // Reads of one revision are serializable without validation.
@@ -182,13 +184,14 @@ class Attempt<Value> implements Transaction<Value, unknown> {
     await Promise.all(this.#validations)
     const success = await Promise.all(Array.from(this.#writes.values(), operationOf))
     try {
-      return (await this.#context.calls.txn({ compare, success }, options)).succeeded
+      return (await fencedTxn(this.#context.calls, { compare, success }, options)).succeeded
     } catch (error) {
       if (!hasCode(error, 'too-many-operations')) throw error
+      const fence = options.ifHeld === undefined ? '' : ', and ifHeld counts as a read'
       throw new MetastoreError(
         error.code,
         `the transaction reads ${compare.length} keys and prefixes and writes ${success.length} keys, ` +
-          "but the server's --max-txn-ops (128 by default) limits both; nothing was written",
+          `but the server's --max-txn-ops (128 by default) limits both${fence}; nothing was written`,
       )
     }
   }

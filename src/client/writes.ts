@@ -3,12 +3,14 @@ import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
 import {
   DeleteRangeRequest,
+  type DeleteRangeResponse,
   type KeyValue,
   PutRequest,
   RequestOp,
   type TxnResponse,
 } from '../wire/index.js'
 import type { ClientCallOptions, ClientContext, Entry } from './context.js'
+import { fencedTxn, type Leadership, type Lock, ownershipOf } from './coordination/lock.js'
 import { type Lease, sessionOf, writeWithLease } from './lease.js'
 import { isAtRevision } from './read-set.js'
 import { checkOptions, encodeChecked } from './values.js'
@@ -18,7 +20,15 @@ export interface ReasonOptions extends ClientCallOptions {
   readonly reason?: string | undefined
 }
 
-export interface WriteOptions extends ReasonOptions {
+export interface FenceOptions extends ReasonOptions {
+  /**
+   * Write only while this lock or leadership is held, which the server checks atomically with the
+   * write. Otherwise the call fails with `session-expired` and nothing is written.
+   */
+  readonly ifHeld?: Lock | Leadership<never> | undefined
+}
+
+export interface WriteOptions extends FenceOptions {
   /**
    * Write only if the key still has this revision, as returned by `getEntry`. Use 0 to require that
    * the key does not exist. Otherwise the call fails with `revision-mismatch` and nothing is
@@ -66,9 +76,19 @@ export async function putKey<Value>(
   value: unknown,
   options: PutOptions & Partial<WithPrevious>,
 ): Promise<number | PutResult<Value>> {
-  checkOptions(options, 'ttlSeconds', 'lease', 'ifRevision', 'previous', 'reason', 'signal')
-  const { ifRevision, previous = false, signal, reason } = options
-  const call = { signal, reason }
+  checkOptions(
+    options,
+    'ttlSeconds',
+    'lease',
+    'ifRevision',
+    'ifHeld',
+    'previous',
+    'reason',
+    'signal',
+  )
+  const { previous = false, signal, reason } = options
+  // Before a lease is granted for `ttlSeconds`.
+  if (options.ifHeld !== undefined) ownershipOf(options.ifHeld).checkHeld()
   const stored = context.keys.encode(key)
   const bytes = encodeChecked(context.values, value)
   const request = PutRequest.create({
@@ -78,8 +98,8 @@ export async function putKey<Value>(
   })
   const { header, prevKv } = await withLease(context, options, async (lease) => {
     const requestPut = { ...request, lease }
-    if (ifRevision === undefined) return context.calls.put(requestPut, call)
-    const { header, responses } = await writeIf(context, key, ifRevision, { requestPut }, call)
+    if (!isConditional(options)) return context.calls.put(requestPut, { signal, reason })
+    const { header, responses } = await writeIf(context, key, { requestPut }, options)
     return { header, prevKv: responses[0]?.responsePut?.prevKv }
   })
   const revision = header?.revision ?? 0
@@ -93,31 +113,38 @@ export async function deleteKey<Value>(
   key: string,
   options: WriteOptions & Partial<WithPrevious>,
 ): Promise<boolean | DeleteResult<Value>> {
-  checkOptions(options, 'ifRevision', 'previous', 'reason', 'signal')
-  const { ifRevision, previous = false, signal, reason } = options
-  const call = { signal, reason }
+  checkOptions(options, 'ifRevision', 'ifHeld', 'previous', 'reason', 'signal')
+  const { previous = false } = options
   const request = DeleteRangeRequest.create({ key: context.keys.encode(key), prevKv: previous })
-  const response =
-    ifRevision === undefined
-      ? await context.calls.deleteRange(request, call)
-      : (await writeIf(context, key, ifRevision, { requestDeleteRange: request }, call))
-          .responses[0]?.responseDeleteRange
-  const deleted = (response?.deleted ?? 0) > 0
-  const last = response?.prevKvs[0]
+  const response = await deleteRange(context, key, request, options)
+  const deleted = response.deleted > 0
+  const last = response.prevKvs[0]
   return previous ? { deleted, previous: last && (await previousOf(context, [last]))[0] } : deleted
 }
 
 export async function deletePrefix<Value>(
   context: ClientContext<Value>,
   prefix: string,
-  options: ReasonOptions & Partial<WithPrevious>,
+  options: FenceOptions & Partial<WithPrevious>,
 ): Promise<number | DeletePrefixResult<Value>> {
-  checkOptions(options, 'previous', 'reason', 'signal')
-  const { previous = false, signal, reason } = options
-  const request = { ...context.keys.range(prefix), prevKv: previous }
-  const { deleted, prevKvs } = await context.calls.deleteRange(request, { signal, reason })
+  checkOptions(options, 'ifHeld', 'previous', 'reason', 'signal')
+  const { previous = false } = options
+  const request = DeleteRangeRequest.create({ ...context.keys.range(prefix), prevKv: previous })
+  const { deleted, prevKvs } = await deleteRange(context, prefix, request, options)
   if (!previous) return deleted
   return { deleted, previous: await previousOf(context, prevKvs) }
+}
+
+async function deleteRange<Value>(
+  context: ClientContext<Value>,
+  key: string,
+  request: DeleteRangeRequest,
+  options: WriteOptions,
+): Promise<Pick<DeleteRangeResponse, 'deleted' | 'prevKvs'>> {
+  const { signal, reason } = options
+  if (!isConditional(options)) return context.calls.deleteRange(request, { signal, reason })
+  const { responses } = await writeIf(context, key, { requestDeleteRange: request }, options)
+  return responses[0]?.responseDeleteRange ?? { deleted: 0, prevKvs: [] }
 }
 
 /** Calls `write` with the ID of the lease that the options ask for, or 0. */
@@ -136,23 +163,35 @@ async function withLease<Value, Result>(
     return await write(id)
   } catch (error) {
     // After any other error the key may have been written, so keep its lease.
-    if (hasCode(error, 'revision-mismatch', 'key-not-provided', 'request-too-large')) {
+    if (
+      hasCode(
+        error,
+        'revision-mismatch',
+        'session-expired',
+        'key-not-provided',
+        'request-too-large',
+      )
+    ) {
       await calls.leaseRevoke({ id }, { signal })
     }
     throw error
   }
 }
 
-/** @throws MetastoreError `revision-mismatch` */
+function isConditional({ ifRevision, ifHeld }: WriteOptions): boolean {
+  return ifRevision !== undefined || ifHeld !== undefined
+}
+
+/** @throws MetastoreError `revision-mismatch`, `session-expired` */
 async function writeIf<Value>(
   { calls, keys }: ClientContext<Value>,
   key: string,
-  revision: number,
   write: Partial<RequestOp>,
-  options: ReasonOptions,
+  options: WriteOptions,
 ): Promise<TxnResponse> {
-  const compare = [isAtRevision(keys.encode(key), revision)]
-  const response = await calls.txn({ compare, success: [RequestOp.create(write)] }, options)
+  const { ifRevision: revision } = options
+  const compare = revision === undefined ? [] : [isAtRevision(keys.encode(key), revision)]
+  const response = await fencedTxn(calls, { compare, success: [RequestOp.create(write)] }, options)
   if (response.succeeded) return response
   throw new MetastoreError(
     'revision-mismatch',

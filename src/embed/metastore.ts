@@ -2,7 +2,8 @@ import '../base/encoding/text-globals.js'
 import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { endpointOf } from '../base/address.js'
-import { configurationError } from '../base/errors/errors.js'
+import { CancelSource } from '../base/cancel-signal.js'
+import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { isLoggerOption, type LoggerOption, toLogger } from '../base/logging/logger-adapter.js'
 import { systemClock } from '../base/time/clock.js'
 import { ProcessRef, withProcessRef } from '../base/time/process-ref.js'
@@ -289,6 +290,7 @@ export class Metastore implements AsyncDisposable {
   readonly client: Client
   /** In-process access to the same data through etcd's request API. */
   readonly store: EmbeddedStore
+  readonly #closed = new CancelSource()
   readonly #member: Member
   readonly #seedData: SeedData
   readonly #processRef: ProcessRef
@@ -320,6 +322,7 @@ export class Metastore implements AsyncDisposable {
       clock: systemClock,
       wallTimeMs: clock && (() => clock.dateMs()),
       processRef,
+      closed: this.#closed,
       close,
     })
   }
@@ -432,6 +435,7 @@ export class Metastore implements AsyncDisposable {
   close(): Promise<void> {
     this.#leaveClock()
     this.unref()
+    this.#closed.abort(new MetastoreError('server-stopped'))
     return this.#processRef.during(this.#member.close())
   }
 
@@ -442,6 +446,7 @@ export class Metastore implements AsyncDisposable {
   kill(): Promise<void> {
     this.#leaveClock()
     this.unref()
+    this.#closed.abort(new MetastoreError('server-stopped'))
     return this.#processRef.during(this.#member.kill())
   }
 

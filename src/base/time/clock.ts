@@ -1,5 +1,5 @@
 import { type CancelSignal, type CancelSource, withLinkedSource } from '../cancel-signal.js'
-import { clearTimeout, monotonicMs, setTimeout } from './timers.js'
+import { clearTimeout, monotonicMs, setTimeout, wallMs } from './timers.js'
 
 /** A scheduled timer. Canceling it after it has fired or been canceled is a no-op. */
 export interface Timer {
@@ -10,6 +10,8 @@ export interface Timer {
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary origin. */
   nowMs(): number
+  /** Milliseconds that also pass while the machine is suspended, but can jump in both directions. */
+  wallMs?(): number
   /** Calls `callback` once, after at least `delayMs`. The timer does not keep the process alive. */
   schedule(delayMs: number, callback: () => void): Timer
 }
@@ -17,6 +19,7 @@ export interface Clock {
 /** The process's monotonic clock and timers. */
 export const systemClock: Clock = {
   nowMs: monotonicMs,
+  wallMs,
   schedule(delayMs: number, callback: () => void): Timer {
     const timeout = setTimeout(callback, delayMs)
     timeout.unref()
@@ -42,6 +45,16 @@ export function pause(
     })
     signal?.addEventListener('abort', stop, { once: true })
   })
+}
+
+/**
+ * Returns a function that gives an upper bound of the time since this call. The monotonic clock may
+ * stand still during a suspend, and the wall clock may be set back, so the larger reading counts.
+ */
+export function startStopwatch(clock: Clock): () => number {
+  const startMs = clock.nowMs()
+  const wallStartMs = clock.wallMs?.() ?? 0
+  return () => Math.max(clock.nowMs() - startMs, (clock.wallMs?.() ?? 0) - wallStartMs)
 }
 
 export interface Deadline {

@@ -43,6 +43,9 @@ export function areTimersFaked(): boolean {
 /** Milliseconds since the process started. */
 export const monotonicMs: () => number = performance.now.bind(performance)
 
+/** The system time, which keeps running during a suspend. A test's fake date does not move it. */
+export const wallMs: () => number = areTimersFaked() ? monotonicMs : Date.now
+
 /** Milliseconds for which the event loop was not waiting for events. */
 export function eventLoopBusyMs(): number {
   return performance.eventLoopUtilization().active

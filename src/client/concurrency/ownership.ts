@@ -1,15 +1,33 @@
 import { readCanceledError, withLinkedSource } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import type { ResponseHeader } from '../../wire/index.js'
-import { enqueue, proclaim, type QueueKey, waitUntilDeleted, waitUntilFirst } from './queue.js'
+import type { KeyValue, ResponseHeader, TxnRequest, TxnResponse } from '../../wire/index.js'
+import {
+  enqueue,
+  proclaim,
+  type QueueKey,
+  txnIfQueued,
+  waitUntilDeleted,
+  waitUntilFirst,
+} from './queue.js'
 import { Retries, type RetryOptions } from './retries.js'
-import { Session, type SessionOptions } from './session.js'
+import { awaitCleanup, Session, type SessionOptions } from './session.js'
 import type { CallOptions, StoreCalls } from './store-calls.js'
+
+/** Follows the progress of a waiter. */
+export interface WaitObserver {
+  /** The waiter cannot continue until a server responds. `error` is why it retries. */
+  needsServer(error?: MetastoreError): void
+  /** A server has responded, and the waiter is queued behind this key. */
+  waitsFor(predecessor: KeyValue): void
+}
+
+const deletedMessage = 'the lock or election key was deleted, or its lease expired'
 
 export interface OwnershipOptions extends SessionOptions, RetryOptions {
   readonly name: Buffer
   readonly value: Buffer
+  readonly observer: WaitObserver
 }
 
 /** A held lock or leadership, with its own session. */
@@ -28,7 +46,7 @@ export class Ownership {
 
   /**
    * Resolves once acquired. A waiter whose lease does not survive an outage joins the queue again.
-   * On failure or abort, deletes the key before rejecting.
+   * On failure or abort, deletes the key before rejecting, unless no server responds in time.
    * @throws MetastoreError `session-expired` if another client removed the waiter's key or lease
    */
   static async acquire(options: OwnershipOptions): Promise<Ownership> {
@@ -37,6 +55,7 @@ export class Ownership {
     let session: Session | undefined
     try {
       for (;;) {
+        options.observer.needsServer()
         session = await retries.run(() => Session.open(options))
         const own = await untilFirst(session, options)
         if (own !== undefined) {
@@ -49,7 +68,7 @@ export class Ownership {
         await retries.wait()
       }
     } catch (error) {
-      await session?.close().catch(() => {})
+      if (session !== undefined) await awaitCleanup(options.clock, session.close())
       throw signal?.aborted ? gaveUpError(options.name, signal.reason) : error
     }
   }
@@ -67,9 +86,37 @@ export class Ownership {
     return proclaim(this.#calls, this.#own, value, options)
   }
 
+  /** @throws MetastoreError `session-expired` if ownership was lost or released */
+  checkHeld(): void {
+    if (this.#session.isEnded) throw this.#notHeldError()
+  }
+
+  /**
+   * Runs a transaction that the server applies only while this is the owner. `calls` can belong to
+   * another client.
+   * @throws MetastoreError `session-expired` if ownership was lost or released
+   */
+  async txnIfHeld(
+    calls: StoreCalls,
+    request: Pick<TxnRequest, 'compare' | 'success'>,
+    options: CallOptions,
+  ): Promise<TxnResponse> {
+    this.checkHeld()
+    const response = await txnIfQueued(calls, this.#own, request, options)
+    if (response !== undefined) return response
+    // Another client may be connected to another cluster, which never had the key.
+    if (calls === this.#calls) this.#session.lose(deletedMessage)
+    throw this.#notHeldError()
+  }
+
   /** Idempotent. */
   release(): Promise<void> {
     return this.#session.close()
+  }
+
+  #notHeldError(): MetastoreError {
+    const message = `the lock or leadership ${quote(this.#own.name.toString())} is no longer held; nothing was written`
+    return new MetastoreError('session-expired', message)
   }
 
   /** Another client can delete the key while the lease is still alive. */
@@ -78,7 +125,7 @@ export class Ownership {
     const retries = new Retries({ clock }, signal)
     try {
       await retries.run(() => waitUntilDeleted(this.#calls, this.#own, { signal }))
-      this.#session.lose('the lock or election key was deleted, or its lease expired')
+      this.#session.lose(deletedMessage)
     } catch {
       // After a final error, lease expiry still detects the loss.
     }
@@ -87,7 +134,7 @@ export class Ownership {
 
 /** Resolves when the session's key is first, or with undefined if an outage cost it its place. */
 function untilFirst(session: Session, options: OwnershipOptions): Promise<QueueKey | undefined> {
-  const { calls, name, value } = options
+  const { calls, name, value, observer } = options
   return withLinkedSource(options.signal, async (signal) => {
     session.lost.addEventListener('abort', () => signal.abort(session.lost.reason))
     const retries = new Retries(options, signal)
@@ -98,7 +145,9 @@ function untilFirst(session: Session, options: OwnershipOptions): Promise<QueueK
       return await retries.run(async () => {
         attempts++
         own ??= (await enqueue(calls, request, { signal })).own
-        await waitUntilFirst(calls, own, { signal })
+        await waitUntilFirst(calls, own, { signal }, (predecessor) =>
+          observer.waitsFor(predecessor),
+        )
         await session.refresh(signal)
         if (signal.aborted) throw readCanceledError(signal.reason)
         return own

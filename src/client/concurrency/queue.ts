@@ -14,6 +14,8 @@ import {
   type ResponseHeader,
   SortOrder,
   SortTarget,
+  type TxnRequest,
+  type TxnResponse,
 } from '../../wire/index.js'
 import { SingleStreamWatch } from './single-stream-watch.js'
 import { type CallOptions, readUrgently, type StoreCalls } from './store-calls.js'
@@ -81,11 +83,13 @@ export async function enqueue(
 export async function waitUntilFirst(
   calls: StoreCalls,
   own: QueueKey,
-  { signal }: CallOptions = {},
+  { signal }: CallOptions,
+  onWait: (predecessor: KeyValue) => void,
 ): Promise<void> {
   for (;;) {
     const { header, before } = await readBefore(calls, own, signal)
     if (before === undefined) return
+    onWait(before)
     await deletionOf(calls, before.key, (header?.revision ?? 0) + 1, signal)
   }
 }
@@ -122,6 +126,27 @@ export async function proclaim(
   const { succeeded, header } = await calls.txn(request, options)
   if (!succeeded) throw new MetastoreError('not-elected')
   return header
+}
+
+/**
+ * Adds the condition that the key is still in its queue to a transaction without a failure branch.
+ * Returns undefined if it is not.
+ */
+export async function txnIfQueued(
+  calls: StoreCalls,
+  { key, createRevision }: QueueKey,
+  { compare, success }: Pick<TxnRequest, 'compare' | 'success'>,
+  options: CallOptions,
+): Promise<TxnResponse | undefined> {
+  const request = {
+    compare: [isCreatedAt(key, createRevision), ...compare],
+    success,
+    // Tells which comparison failed.
+    failure: [readOf({ key, keysOnly: true })],
+  }
+  const response = await calls.txn(request, options)
+  const found = response.responses[0]?.responseRange?.kvs[0]
+  return response.succeeded || found?.createRevision === createRevision ? response : undefined
 }
 
 /** Deletes a key from its queue, if it still exists. */
@@ -200,13 +225,8 @@ async function readBefore(
   signal: CancelSignal | undefined,
 ): Promise<{ header: ResponseHeader | undefined; before: KeyValue | undefined }> {
   const maxCreateRevision = createRevision - 1
-  const before = readOf({
-    ...queueRange(name),
-    ...youngest,
-    limit: 1,
-    keysOnly: true,
-    maxCreateRevision,
-  })
+  // With `keysOnly`, newer etcd releases omit the lease.
+  const before = readOf({ ...queueRange(name), ...youngest, limit: 1, maxCreateRevision })
   const success = [before, readOf({ key, keysOnly: true })]
   const { header, responses } = await calls.txn({ success }, { signal, repeatable: true })
   const [found, own] = responses.map(({ responseRange }) => responseRange?.kvs[0])

@@ -1,8 +1,15 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { type Clock, pause, type Timer, withDeadline } from '../../base/time/clock.js'
+import {
+  type Clock,
+  pause,
+  startStopwatch,
+  type Timer,
+  withDeadline,
+} from '../../base/time/clock.js'
 import { maxTimerMs } from '../../base/time/timers.js'
+import { checkOnAccess } from './checked-signal.js'
 import { Retries } from './retries.js'
 import type { StoreCalls } from './store-calls.js'
 
@@ -18,6 +25,18 @@ export const defaultTtlSeconds = 15
 const minRenewalTimeoutMs = 1000
 const minRenewalRetryMs = 250
 const maxGrants = 3
+/** Timers stand still during a suspend, so a long one would notice it late. */
+const clockCheckMs = 1000
+const maxCleanupMs = 2000
+
+/**
+ * Waits briefly for the revocation that follows a failed or aborted call, so that an outage does not
+ * delay the call. The revocation continues in the background. If it fails, the lease expires.
+ */
+export function awaitCleanup(clock: Clock, cleanup: Promise<void>): Promise<void> {
+  const deadline = { clock, timeoutMs: maxCleanupMs }
+  return withDeadline(deadline, (signal) => abortable(cleanup, signal)).catch(() => {})
+}
 
 /** A lease that is kept alive until {@link close}, as in etcd's Go client. */
 export class Session {
@@ -28,8 +47,8 @@ export class Session {
   readonly #ended = new AbortController()
   #isClosed = false
   #ttlMs = 0
-  /** When the last successful grant or renewal was sent. */
-  #renewedAtMs = Number.NEGATIVE_INFINITY
+  /** The time since the last successful grant or renewal was sent. */
+  #sinceRenewalMs = (): number => Number.POSITIVE_INFINITY
   #hasTimedOut = false
   #expiry: Timer | undefined
 
@@ -37,23 +56,24 @@ export class Session {
     this.#calls = calls
     this.#clock = clock
     this.lease = lease
+    checkOnAccess(this.#lost.signal, () => this.#checkExpiry())
   }
 
   /** Resolves with a lease that has most of its TTL left, however long the grant took. */
   static async open({ calls, clock, ttlSeconds, signal }: SessionOptions): Promise<Session> {
     for (let attempt = 0; attempt < maxGrants; attempt++) {
-      let sentAtMs = clock.nowMs()
+      let sinceSentMs = startStopwatch(clock)
       let { id, ttl } = await calls.leaseGrant({ ttl: ttlSeconds }, { signal })
-      const isStale = (share: number): boolean => clock.nowMs() - sentAtMs >= ttl * 1000 * share
+      const isStale = (share: number): boolean => sinceSentMs() >= ttl * 1000 * share
       if (isStale(1 / 3)) {
         // The request may have waited for a server, so only a renewal tells when the lease expires.
-        sentAtMs = clock.nowMs()
+        sinceSentMs = startStopwatch(clock)
         ttl = (await calls.leaseKeepAlive({ id }, { signal })).ttl
       }
       // An abandoned lease has no keys, and expires.
       if (isStale(1 / 2)) continue
       const session = new Session(calls, clock, id)
-      session.#renewed(sentAtMs, ttl)
+      session.#renewed(sinceSentMs, ttl)
       void session.#keepAlive()
       return session
     }
@@ -78,6 +98,7 @@ export class Session {
 
   /** Whether the session was lost or closed. */
   get isEnded(): boolean {
+    this.#checkExpiry()
     return this.#ended.signal.aborted
   }
 
@@ -124,7 +145,16 @@ export class Session {
   }
 
   #leftMs(): number {
-    return this.#renewedAtMs + this.#ttlMs - this.#clock.nowMs()
+    return this.#ttlMs - this.#sinceRenewalMs()
+  }
+
+  #checkExpiry(): void {
+    if (!this.#ended.signal.aborted && this.#leftMs() <= 0) this.#expire()
+  }
+
+  #expire(): void {
+    this.#hasTimedOut = true
+    this.lose('the lease could not be renewed in time')
   }
 
   #stop(): void {
@@ -133,29 +163,24 @@ export class Session {
   }
 
   /** Measured from the send time, so the lease expires locally before it does on the server. */
-  #renewed(sentAtMs: number, ttlSeconds: number): void {
+  #renewed(sinceSentMs: () => number, ttlSeconds: number): void {
     this.#ttlMs = Math.min(ttlSeconds * 1000, maxTimerMs)
-    this.#renewedAtMs = Math.max(this.#renewedAtMs, sentAtMs)
+    if (sinceSentMs() < this.#sinceRenewalMs()) this.#sinceRenewalMs = sinceSentMs
     this.#expiry?.cancel()
-    this.#expiry = this.#clock.schedule(this.#leftMs(), () => {
-      this.#hasTimedOut = true
-      this.lose('the lease could not be renewed in time')
-    })
+    this.#expiry = this.#clock.schedule(this.#leftMs(), () => this.#expire())
   }
 
   async #keepAlive(): Promise<void> {
     const { signal } = this.#ended
-    const untilDueMs = (): number => Math.max(this.#leftMs() - (this.#ttlMs * 2) / 3, 0)
-    let delayMs = untilDueMs()
-    for (;;) {
-      await pause(this.#clock, delayMs, signal)
-      if (signal.aborted) return
+    while (!this.isEnded) {
+      const untilDueMs = Math.max(this.#leftMs() - (this.#ttlMs * 2) / 3, 0)
+      await pause(this.#clock, Math.min(untilDueMs, clockCheckMs), signal)
+      if (untilDueMs > clockCheckMs || this.isEnded) continue
       try {
         await this.#renew(signal)
-        delayMs = untilDueMs()
       } catch {
         // The next renewal may succeed before the lease expires.
-        delayMs = Math.max(this.#ttlMs / 30, minRenewalRetryMs)
+        await pause(this.#clock, Math.max(this.#ttlMs / 30, minRenewalRetryMs), signal)
       }
     }
   }
@@ -169,10 +194,10 @@ export class Session {
       timeoutError: () => new MetastoreError('deadline-exceeded'),
     }
     return withDeadline(deadline, async (signal) => {
-      const sentAtMs = this.#clock.nowMs()
+      const sinceSentMs = startStopwatch(this.#clock)
       const { ttl } = await this.#calls.leaseKeepAlive({ id: this.lease }, { signal })
       if (ttl <= 0) this.lose('the lease expired or was revoked')
-      else if (!this.isEnded) this.#renewed(sentAtMs, ttl)
+      else if (!this.isEnded) this.#renewed(sinceSentMs, ttl)
     })
   }
 }

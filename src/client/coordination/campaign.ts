@@ -2,7 +2,7 @@ import type { CancelSignal } from '../../base/cancel-signal.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
-import { Retries } from '../concurrency/index.js'
+import { awaitCleanup, checkOnAccess, Retries } from '../concurrency/index.js'
 import { callListener } from '../listeners.js'
 import type { Leadership } from './lock.js'
 
@@ -23,6 +23,8 @@ export type CampaignWork<Result, Value = string> = (
 
 interface Campaign<Result, Value> extends Pick<CampaignOptions, 'signal' | 'onError'> {
   readonly clock: Clock
+  /** Aborts when the client or its embedded server closes. */
+  readonly closed: CancelSignal | undefined
   readonly elect: () => Promise<Leadership<Value>>
   readonly work: CampaignWork<Result, Value>
 }
@@ -44,7 +46,8 @@ export async function campaign<Result, Value>(options: Campaign<Result, Value>):
       if (onError !== undefined && error instanceof MetastoreError) callListener(onError, error)
     } finally {
       // If this fails, the lease expires. The outcome of the work matters more.
-      await leadership?.resign().catch(() => {})
+      const resigned = leadership?.resign().catch(() => {})
+      await (resigned && signal?.aborted ? awaitCleanup(clock, resigned) : resigned)
     }
     await retries.wait()
   }
@@ -53,23 +56,29 @@ export async function campaign<Result, Value>(options: Campaign<Result, Value>):
 /** @throws MetastoreError `session-expired` if leadership was lost, however the work ended */
 async function runTerm<Result, Value>(
   leadership: Leadership<Value>,
-  { work, signal }: Campaign<Result, Value>,
+  { work, signal, closed }: Campaign<Result, Value>,
 ): Promise<Result> {
   const { lost } = leadership
   const term = new AbortController()
-  const stop = (): void => term.abort(lost.aborted ? lost.reason : signal?.reason)
-  lost.addEventListener('abort', stop)
-  signal?.addEventListener('abort', stop)
-  if (lost.aborted || signal?.aborted) stop()
+  const causes = [lost, signal, closed]
+  const stopIfDue = (): void => {
+    const cause = causes.find((one) => one?.aborted)
+    if (cause !== undefined) term.abort(cause.reason)
+  }
+  for (const cause of causes) cause?.addEventListener('abort', stopIfDue)
+  checkOnAccess(term.signal, stopIfDue)
   try {
     term.signal.throwIfAborted()
     const result = await work(term.signal, leadership)
     lost.throwIfAborted()
+    // The work was cut short, and not at the caller's request.
+    if (closed?.aborted && !signal?.aborted) throw closed.reason
     return result
   } catch (error) {
-    throw lost.aborted ? lost.reason : error
+    if (lost.aborted) throw lost.reason
+    throw closed?.aborted && !signal?.aborted ? closed.reason : error
   } finally {
-    signal?.removeEventListener('abort', stop)
+    for (const cause of causes) cause?.removeEventListener('abort', stopIfDue)
     // Stops whatever the work left running, before another candidate can take over.
     term.abort()
   }

@@ -1,6 +1,9 @@
-import type { Ownership } from '../concurrency/index.js'
+import type { TxnRequest, TxnResponse } from '../../wire/index.js'
+import type { CallOptions, Ownership, StoreCalls } from '../concurrency/index.js'
 import type { KeyCodec } from '../keys.js'
 import { encodeChecked, type ValueCodec } from '../values.js'
+
+const ownerships = new WeakMap<object, Ownership>()
 
 /** A lock held by this client. */
 export class Lock implements AsyncDisposable {
@@ -10,6 +13,7 @@ export class Lock implements AsyncDisposable {
   constructor(ownership: Ownership, keys: KeyCodec) {
     this.#keys = keys
     this.#ownership = ownership
+    ownerships.set(this, ownership)
   }
 
   /** The lock's key, such as `jobs/694d8f1a2b3c4d5e`. */
@@ -19,7 +23,7 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Aborts as soon as another client might hold the lock. Pass it to the work that the lock
-   * protects.
+   * protects, and pass the lock as `ifHeld` to its writes.
    */
   get lost(): AbortSignal {
     return this.#ownership.lost
@@ -46,6 +50,7 @@ export class Leadership<Value> implements AsyncDisposable {
   constructor(ownership: Ownership, values: ValueCodec<unknown>) {
     this.#ownership = ownership
     this.#values = values
+    ownerships.set(this, ownership)
   }
 
   /** Aborts as soon as another client might be the leader. */
@@ -69,4 +74,24 @@ export class Leadership<Value> implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.resign()
   }
+}
+
+/** @throws TypeError if `held` is neither a {@link Lock} nor a {@link Leadership} */
+export function ownershipOf(held: object): Ownership {
+  const ownership = ownerships.get(held)
+  if (ownership === undefined) throw new TypeError('ifHeld must be a lock or a leadership')
+  return ownership
+}
+
+/**
+ * Runs a transaction, which is fenced if there is a lock or leadership.
+ * @throws MetastoreError `session-expired` if that is no longer held
+ */
+export function fencedTxn(
+  calls: StoreCalls,
+  request: Pick<TxnRequest, 'compare' | 'success'>,
+  { ifHeld, signal, reason }: CallOptions & { readonly ifHeld?: object | undefined },
+): Promise<TxnResponse> {
+  if (ifHeld === undefined) return calls.txn(request, { signal, reason })
+  return ownershipOf(ifHeld).txnIfHeld(calls, request, { signal, reason })
 }

@@ -5,7 +5,7 @@ import { systemRandom } from '../../base/random.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { pause } from '../../base/time/clock.js'
 import { EventType, FilterType } from '../../wire/index.js'
-import { SingleStreamWatch } from '../concurrency/index.js'
+import { awaitCleanup, SingleStreamWatch } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
 import { type LeaseOptions, readTtlSeconds } from '../lease.js'
@@ -62,7 +62,7 @@ export class Registration<Value> implements AsyncDisposable {
       void registration.#maintain(claim)
       return registration
     } catch (error) {
-      await registration.close().catch(() => {})
+      await awaitCleanup(clock, registration.close())
       throw error
     }
   }
