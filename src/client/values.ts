@@ -113,6 +113,10 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
   time: pointInTime,
   author: ['a non-empty string', (value) => typeof value === 'string' && value !== ''],
   cacheFile: ['a path', (value) => typeof value === 'string' && value !== ''],
+  required: [
+    'a boolean or an array of prefixes',
+    (value) => typeof value === 'boolean' || Array.isArray(value),
+  ],
   reason: [
     `a well-formed string of at most ${maxReasonBytes} bytes`,
     (value) =>

@@ -137,3 +137,52 @@ test('requires a format for a file whose name rules out the default', async () =
   await run('a/', '--output', path('a.yaml'), '--yaml')
   expect(list()).toEqual(['a.json', 'a.yaml'])
 })
+
+test('a failed reload stays due for the next export, until it succeeds', async () => {
+  const { run, put, path, list } = await start()
+  await put('a/x', '1')
+  const deploy = (reload: string) => run('a/', '--output', path('out'), '--reload', reload)
+  expect([(await deploy('false')).code, (await deploy('false')).code]).toEqual([1, 1])
+  expect(await deploy('true')).toMatchObject({ code: 0, out: expect.stringContaining('reloaded') })
+  expect([(await deploy('false')).code, list()]).toEqual([0, ['out']])
+})
+
+test('merges several prefixes as run does', async () => {
+  const { run, put } = await start()
+  for (const key of ['a/db/host', 'a/port', 'a/prod/DB_HOST', 'ab/x']) await put(key, key)
+  expect(await run('a/', 'a/prod/', 'b/', '--format', 'env')).toEqual({
+    code: 0,
+    out: 'DB_HOST=a/prod/DB_HOST\nPORT=a/port\n',
+    err: 'metastore: warning: no keys start with "b/"\n',
+  })
+  for (const [problem, ...words] of [
+    ['several prefixes require --format', 'a/', 'b/'],
+    ['several prefixes require --format', 'a/', 'b/', '--format', 'raw'],
+    ['no keys start with "b/"', 'b/', '--required', 'b/'],
+    ['not one of the prefixes', 'a/', '--required', 'b/'],
+  ]) {
+    const result = await run(...words)
+    expect([result.code > 0, result.out]).toEqual([true, ''])
+    expect(result.err).toContain(problem)
+  }
+  expect((await run('b/', 'a', '--format', 'properties')).err).toContain('such as "ab/"')
+})
+
+test('--watch follows several prefixes, and keeps the file without a required one', async () => {
+  const { store, run, put, path, read } = await start()
+  const remove = (key: string) => store.deleteRange({ key: Buffer.from(key) })
+  await put('a/x', '1')
+  await put('b/x', '2')
+  const flags = ['--format', 'env', '--required', 'a/', '--output', path('out'), '--watch']
+  const watch = run('a/', 'b/', ...flags)
+  await waitFor('the first write', () => watch.printed.out.includes('updated'))
+  await remove('a/x')
+  await put('b/x', '3')
+  await waitFor('the report', () => watch.printed.err.includes('was not updated'))
+  expect(read('out')).toBe('X=2\n')
+  await put('a/x', '1')
+  await remove('b/x')
+  await waitFor('the update', () => read('out') === 'X=1\n')
+  watch.signal('SIGTERM')
+  expect((await watch).err).toContain('warning: no keys start with "b/"')
+})

@@ -24,6 +24,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 remove, 2 rename',
     'fills a new copy; deletes neither the oldest nor the newest',
   ],
+  'cli/commands/transfer/reload-marker.ts': ['1 rm', 'Its own empty marker, after the reload'],
   'cli/serve/rotating-log.ts': ['1 renameSync', 'log rotation'],
   'consensus/driver/snapshots/snapshot-store.ts': [
     '5 remove, 1 rename',

@@ -97,3 +97,7 @@ export const clientFlags = [
     flag('--keepalive-timeout <duration>', 'Has no effect').hideHelp(),
   ].map((option) => option.helpGroup(connectionHeading)),
 ]
+
+export const requiredFlag = repeatable(
+  flag('--required <prefix>', 'Reject the keys while this prefix has none; repeatable'),
+)

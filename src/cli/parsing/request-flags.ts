@@ -75,3 +75,13 @@ function parseFlag<T>(
     throw configurationError(`--${name}: ${messageOf(error)}`, error)
   }
 }
+
+/** Reads `--required`, which must name some of `prefixes`. */
+export function requiredPrefixes(
+  { required }: { readonly required: readonly string[] },
+  prefixes: readonly string[],
+): readonly string[] {
+  const stray = required.find((prefix) => !prefixes.includes(prefix))
+  if (stray === undefined) return required
+  throw configurationError(`--required: ${quote(stray)} is not one of the prefixes`)
+}

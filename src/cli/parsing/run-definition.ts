@@ -1,4 +1,4 @@
-import { type CommandDefinition, clientFlags } from './command-definition.js'
+import { type CommandDefinition, clientFlags, requiredFlag } from './command-definition.js'
 import { flag, repeatable, withChoices } from './flag.js'
 
 export const runDefinition = {
@@ -10,6 +10,7 @@ export const runDefinition = {
   operands: [['<program...>', 'Program and its arguments, after --', 'not-empty']],
   flags: [
     repeatable(flag('--prefix <text>', 'Key prefix (required); if repeated, later ones win')),
+    requiredFlag,
     withChoices(
       flag(
         '--on-change <action>',

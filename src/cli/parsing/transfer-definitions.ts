@@ -4,6 +4,7 @@ import {
   clientFlags,
   dryRunFlag,
   reasonFlag,
+  requiredFlag,
   resultJsonFlag,
   showSecretsFlag,
 } from './command-definition.js'
@@ -15,8 +16,9 @@ export const transferCommands = [
     summary: 'Write a prefix as JSON, YAML, TOML, .properties or .env',
     details:
       'Reads one revision. json and yaml list every key, with binary data as base64. The other ' +
-      'formats are ordinary configuration files, whose names are the keys without the prefix.',
-    operands: [['<prefix>', 'Key prefix; "" selects all keys. With --format raw, one key']],
+      'formats are ordinary configuration files, whose names are the keys without the prefix. ' +
+      'They can merge several prefixes, of which later ones win.',
+    operands: [['<prefix...>', 'Key prefix; "" selects all keys. With --format raw, one key']],
     flags: [
       atFlag,
       flag('--from <url>', 'Read a continuous backup, in a directory or S3, instead of a cluster'),
@@ -29,6 +31,7 @@ export const transferCommands = [
         ['json', 'yaml', 'env', 'properties', 'nested-json', 'nested-yaml', 'toml', 'raw'],
       ),
       flag('--typed', 'Read values as JSON, reversing import --typed'),
+      requiredFlag,
       flag('--yaml', 'Same as --format yaml'),
       flag('--output <file>', 'Replace this file atomically, unless it is already current'),
       flag('--dry-run', 'Print whether the output file would change, and run no command'),

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { quote } from '../../base/encoding/quoting.js'
 import { hasCode } from '../../base/errors/errors.js'
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
@@ -14,9 +15,15 @@ import { mismatchError } from './schema-mismatch.js'
 export interface ConfigOptions extends LiveOptions {
   /**
    * Saves the last good configuration in this file, with mode 0600. A service starts from it if the
-   * first load takes more than 2 s, finds no cluster or fails the schema.
+   * first load takes more than 2 s, finds no cluster, fails the schema or lacks keys that were lost
+   * with the cluster's history.
    */
   readonly cacheFile?: string | undefined
+  /**
+   * The prefixes that must have keys, or `true` for all. An empty one is rejected like a change that
+   * fails the schema.
+   */
+  readonly required?: boolean | readonly string[] | undefined
 }
 
 /** What a `change` listener of a configuration receives. */
@@ -64,10 +71,11 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     schema: StandardSchema<unknown, Value>,
     options: ConfigOptions = {},
   ): Promise<Config<Value>> {
-    checkOptions(options, 'cacheFile', 'signal', 'onError')
+    checkOptions(options, 'cacheFile', 'required', 'signal', 'onError')
     const { cacheFile, signal, onError } = options
     const { calls, clock, processRef } = context.connection
     const prefixes = foldersOf(prefix)
+    const required = requiredOf(options.required ?? false, prefixes)
     const config = new Config(context, prefixes, validatorOf(schema))
     if (onError !== undefined) config.on('error', onError)
     // Errors about a value or the cache file already say what they are about.
@@ -81,8 +89,12 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       cacheFile,
       signal,
       prefixes: prefixes.map((each) => context.keys.encode(each)),
+      required: required.map((each) => context.keys.encode(each)),
+      nameOf: (key) => context.keys.decode(key),
       accept: (snapshot) => config.#stage(snapshot),
       onCurrent: ({ revision }) => config.#publish(revision),
+      onRejected: (error) => report(config, explain(error)),
+      onWarning: (warning) => report(config, warning),
       onError: (error) => report(config, explain(error)),
       onSync: (inSync) => notify(config, 'sync', inSync),
       onClose: () => config.stopped(),
@@ -151,6 +163,14 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     if (previous === undefined || Object.is(previous.value, this.value)) return
     notify(this, 'change', { value: this.value, previous: previous.value, revision })
   }
+}
+
+function requiredOf(required: boolean | readonly string[], prefixes: string[]): string[] {
+  if (typeof required === 'boolean') return required ? prefixes : []
+  const folders = required.flatMap(foldersOf)
+  const stray = folders.find((each) => !prefixes.includes(each))
+  if (stray === undefined) return folders
+  throw new TypeError(`required: ${quote(stray)} is not one of the prefixes`)
 }
 
 /** `web` means `web/`, so that it does not take in `website/`. Other separators are kept. */

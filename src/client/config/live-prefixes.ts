@@ -6,11 +6,15 @@ import {
   withLinkedSource,
 } from '../../base/cancel-signal.js'
 import { keyAfter, prefixRange, toByteString } from '../../base/encoding/bytes.js'
-import { hasCode } from '../../base/errors/errors.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { configurationError, hasCode } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { StoreCalls } from '../concurrency/index.js'
-import { failsFirstLoad, isOutage, Reloads } from '../live/reloads.js'
-import { hasSameContents, type PrefixSnapshot } from './prefix-snapshot.js'
+import { KeyError } from '../key-error.js'
+import { isOutage, keepReloading } from '../live/reloads.js'
+import { UnreadableValueError } from '../values.js'
+import { LostKeys, type ReadAt } from './lost-keys.js'
+import { emptyPrefixes, hasSameContents, type PrefixSnapshot } from './prefix-snapshot.js'
 import { PrefixesSession } from './prefixes-session.js'
 import { SnapshotCache } from './snapshot-cache.js'
 
@@ -18,6 +22,8 @@ import { SnapshotCache } from './snapshot-cache.js'
 const cacheAfterMs = 2000
 /** The same while a server checks the credentials, so that a slow denial is not taken for an outage. */
 const admissionWaitMs = 10_000
+/** How many keys a message names. */
+const maxNamedKeys = 5
 
 export interface LivePrefixesOptions {
   readonly calls: StoreCalls
@@ -26,25 +32,37 @@ export interface LivePrefixesOptions {
   readonly prefixes: readonly Buffer[]
   /** Each prefix stands for just that key. */
   readonly exact?: boolean | undefined
+  /** Those of the prefixes without whose keys a snapshot is rejected. */
+  readonly required?: readonly Buffer[] | undefined
+  /** Rejects the deletion of the last key, for a consumer that has no defaults to return to. */
+  readonly keepsLastKeys?: boolean | undefined
   readonly cacheFile?: string | undefined
   /** Aborting cancels the first load, or closes. */
   readonly signal?: CancelSignal | undefined
+  /** Returns a stored key as the user spells it. */
+  nameOf?(key: Buffer): string
   /**
    * Receives each snapshot that differs from the one before, never concurrently. It throws to
    * reject the snapshot, which then is not cached.
-   * @param fallback what a rejection leaves in use: the last accepted snapshot, or else the cache
    */
-  accept(snapshot: PrefixSnapshot, fallback?: PrefixSnapshot): unknown
+  accept(snapshot: PrefixSnapshot): unknown
   /** Called when a snapshot has been accepted, or found unchanged at another revision. */
   onCurrent?(snapshot: PrefixSnapshot): void
-  /** Receives rejections, cache failures and failed reloads, but not outages. */
+  /** Called when the last accepted snapshot stays in use instead of a newer one. */
+  onRejected(error: unknown): void
+  /** Called after accepting a snapshot that empties a prefix, or lacks keys for an unknown reason. */
+  onWarning(warning: KeyError): void
+  /** If present, the first load waits out an outage, and passes its errors here. */
+  onWaiting?(error: unknown): void
+  /** Receives cache failures and failed reloads, but not outages. */
   onError(error: unknown): void
   onSync?(inSync: boolean): void
   onClose?(reason: unknown): void
 }
 
 /**
- * Follows several prefixes as one snapshot, and can start from a cache file. It does not keep the
+ * Follows several prefixes as one snapshot, and can start from a cache file. It rejects snapshots
+ * for as long as they lack keys that were lost with the cluster's history. It does not keep the
  * process alive.
  */
 export class LivePrefixes {
@@ -54,7 +72,8 @@ export class LivePrefixes {
   readonly #cached: Promise<PrefixSnapshot | undefined> | undefined
   #accepted: PrefixSnapshot | undefined
   /** Set while the newest snapshot is one that was rejected. */
-  #rejected: { readonly snapshot: PrefixSnapshot; readonly error: unknown } | undefined
+  #rejected: { snapshot: PrefixSnapshot; error: unknown; isLoss: boolean } | undefined
+  #lostKeys: LostKeys | undefined
   #turns: Promise<unknown> = Promise.resolve()
   #hasTriedCache = false
   #inSync = false
@@ -91,7 +110,7 @@ export class LivePrefixes {
     return this.#inSync
   }
 
-  /** What `accept` threw for the newest snapshot, if anything. */
+  /** Why the newest snapshot was rejected, if it was. */
   get error(): unknown {
     return this.#rejected?.error
   }
@@ -126,45 +145,63 @@ export class LivePrefixes {
     })
   }
 
-  /** Runs one session after another until closed. */
-  async #follow(): Promise<void> {
-    const reloads = new Reloads(this.#options.clock, this.#closed)
-    while (!this.#closed.aborted) {
-      const error = await this.#runSession(() => reloads.succeeded())
-      if (this.#closed.aborted) return
-      if (hasCode(error, 'client-closed')) throw error
-      if (this.#accepted === undefined && failsFirstLoad(error, reloads.attempts)) {
-        if (!(isOutage(error) && (await this.#inTurn(() => this.#useCache())))) throw error
-      }
-      if (this.#accepted !== undefined) this.#onStarted()
-      this.#setInSync(false)
-      // A service that runs from its cache would otherwise never hear of a bad certificate.
-      const isNotable = !isOutage(error) || hasCode(error, 'tls-failed')
-      if (reloads.isNew(error) && isNotable) this.#options.onError(error)
-      await reloads.wait(this.#accepted !== undefined)
-    }
+  #follow(): Promise<void> {
+    const { clock, onError, onWaiting } = this.#options
+    return keepReloading({
+      clock,
+      onError,
+      closed: this.#closed,
+      runSession: (source, onInSync) => this.#runSession(source, onInSync),
+      hasLoaded: () => this.#accepted !== undefined,
+      outlasts: async (error) => {
+        if (!isOutage(error)) return false
+        if (onWaiting === undefined) return this.#inTurn(() => this.#useCache())
+        if (hasCode(error, 'tls-failed')) return false
+        onWaiting(error)
+        return true
+      },
+      onInterrupted: () => {
+        if (this.#accepted !== undefined) this.#onStarted()
+        this.#setInSync(false)
+      },
+    })
   }
 
-  #runSession(onInSync: () => void): Promise<unknown> {
+  #runSession(source: CancelSource, onInSync: () => void): Promise<unknown> {
     const { calls, clock, prefixes, exact } = this.#options
     const ranges = prefixes.map((key) =>
       exact ? { key, rangeEnd: keyAfter(key) } : prefixRange(toByteString(key)),
     )
-    return withLinkedSource(this.#closed, (source) =>
-      new PrefixesSession({
-        calls,
-        clock,
-        source,
-        ranges,
-        deliver: (snapshot) => this.#inTurn(() => this.#offer(snapshot)),
-        setInSync: (inSync) => {
-          this.#setInSync(inSync)
-          if (!inSync) return
-          onInSync()
-          this.#onStarted()
-        },
-      }).run(),
-    )
+    const readAt: ReadAt = async (key, revision) =>
+      (await calls.range({ key, revision }, { signal: source })).kvs[0]
+    let delivered = 0
+    const deliver = async (snapshot: PrefixSnapshot): Promise<void> => {
+      const isLoad = delivered++ === 0
+      // The old cache is read before it can be replaced.
+      const cached = await this.#cached
+      this.#lostKeys ??= new LostKeys(cached)
+      // Outside the turn, so that a slow read does not delay a start from the cache.
+      const unexplained = isLoad ? await this.#lostKeys.loaded(snapshot, readAt) : []
+      if (!isLoad) this.#lostKeys.changed(snapshot)
+      const lost = this.#lostKeys.entries.map(({ key }) => key)
+      await this.#inTurn(() => this.#offer(snapshot, lost, isLoad))
+      if (this.#accepted !== snapshot || unexplained[0] === undefined) return
+      const keys = this.#list(unexplained.map(({ key }) => key))
+      this.#warn(unexplained[0].key, `treating ${keys} as deleted; the history is compacted`)
+    }
+    return new PrefixesSession({
+      calls,
+      clock,
+      source,
+      ranges,
+      deliver,
+      setInSync: (inSync) => {
+        this.#setInSync(inSync)
+        if (!inSync) return
+        onInSync()
+        this.#onStarted()
+      },
+    }).run()
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
@@ -173,26 +210,78 @@ export class LivePrefixes {
     return turn
   }
 
-  async #offer(snapshot: PrefixSnapshot): Promise<void> {
-    // The old cache is read before it can be replaced.
-    const fallback = this.#accepted ?? (await this.#cached)
+  async #offer(snapshot: PrefixSnapshot, lost: readonly Buffer[], isLoad: boolean): Promise<void> {
+    const isLoss = lost.length > 0 && (await this.#useCache())
+    // A cache that cannot be used leaves nothing to protect.
+    if (lost.length > 0 && !isLoss) this.#lostKeys = new LostKeys(snapshot)
+    const previous = this.#accepted ?? (this.#hasTriedCache ? undefined : await this.#cached)
+    const rejected = this.#rejected
     if (this.#closed.aborted) return
-    if (this.#rejected && hasSameContents(snapshot, this.#rejected.snapshot)) return
+    if (rejected?.isLoss === isLoss && hasSameContents(snapshot, rejected.snapshot)) return
     const isNew = this.#accepted === undefined || !hasSameContents(snapshot, this.#accepted)
-    const wasRejected = this.#rejected !== undefined
     try {
-      if (isNew || wasRejected) await this.#options.accept(snapshot, fallback)
+      if (isLoss) throw this.#lossError(lost, snapshot)
+      if (isNew || rejected) await this.#accept(snapshot, previous)
     } catch (error) {
-      this.#rejected = { snapshot, error }
+      this.#rejected = { snapshot, error, isLoss }
       if (!(await this.#useCache())) this.#stop(error)
-      else if (!this.#closed.aborted) this.#options.onError(error)
+      else if (!this.#closed.aborted) this.#options.onRejected(error)
       return
     }
     if (this.#closed.aborted) return
     this.#accepted = snapshot
     this.#rejected = undefined
-    if (isNew || this.#cache?.hasFailed) this.#cache?.save(snapshot)
+    // After a load, the same contents may have the revisions of another history.
+    if (isNew || isLoad || this.#cache?.hasFailed) this.#cache?.save(snapshot)
     this.#options.onCurrent?.(snapshot)
+    for (const prefix of this.#options.exact ? [] : this.#emptied(snapshot, previous)) {
+      this.#warn(prefix, `no keys are left under ${this.#list([prefix])}`)
+    }
+  }
+
+  /** @throws if the snapshot must not be used */
+  async #accept(snapshot: PrefixSnapshot, previous?: PrefixSnapshot): Promise<void> {
+    const { prefixes, required = [], keepsLastKeys } = this.#options
+    const empty = emptyPrefixes(snapshot, prefixes)
+    const absent = required.find((prefix) => empty.some((each) => each.equals(prefix)))
+    if (absent !== undefined) {
+      const reason = 'the prefix is required, but has no keys'
+      throw new UnreadableValueError(this.#nameOf(absent), snapshot.revision, reason)
+    }
+    const isBlank = empty.length === prefixes.length
+    if (keepsLastKeys && isBlank && this.#emptied(snapshot, previous).length > 0) {
+      throw new Error(`no keys under ${this.#list(prefixes)}`)
+    }
+    await this.#options.accept(snapshot)
+  }
+
+  #emptied(snapshot: PrefixSnapshot, previous: PrefixSnapshot | undefined): Buffer[] {
+    if (previous === undefined) return []
+    const { prefixes } = this.#options
+    const before = emptyPrefixes(previous, prefixes)
+    return emptyPrefixes(snapshot, prefixes).filter((prefix) => !before.includes(prefix))
+  }
+
+  #lossError(lost: readonly Buffer[], { revision }: PrefixSnapshot): UnreadableValueError {
+    const [first = Buffer.alloc(0), ...others] = lost
+    const also = others.length > 0 ? `, along with ${this.#list(others)}` : ''
+    const reset = this.#cache ? 'delete the cache file and restart' : 'restart'
+    const reason = `the key is missing${also}, and the cluster's history shows no deletion; import the keys again, or ${reset} to do without them`
+    return new UnreadableValueError(this.#nameOf(first), revision, reason)
+  }
+
+  #warn(key: Buffer, message: string): void {
+    this.#options.onWarning(new KeyError(this.#nameOf(key), configurationError(message)))
+  }
+
+  #nameOf(key: Buffer): string {
+    return this.#options.nameOf?.(key) ?? key.toString()
+  }
+
+  #list(keys: readonly Buffer[]): string {
+    const names = keys.slice(0, maxNamedKeys).map((key) => quote(this.#nameOf(key)))
+    const more = keys.length - names.length
+    return `${names.join(', ')}${more > 0 ? ` and ${more} more` : ''}`
   }
 
   /** Offers the cache, unless a snapshot has been accepted. Returns whether there now is one. */
@@ -204,7 +293,7 @@ export class LivePrefixes {
     if (snapshot === undefined || this.#hasTriedCache || this.#closed.aborted) return false
     this.#hasTriedCache = true
     try {
-      await this.#options.accept(snapshot)
+      await this.#accept(snapshot)
     } catch (error) {
       this.#cache?.reportIgnored(error)
       return false

@@ -1,3 +1,6 @@
+import { toByteString } from '../../base/encoding/bytes.js'
+import { isFolderMarker } from '../../transfer/keys/index.js'
+
 export interface PrefixEntry {
   /** The stored key, including the prefix. */
   readonly key: Buffer
@@ -20,6 +23,21 @@ export function hasSameContents(a: PrefixSnapshot, b: PrefixSnapshot): boolean {
   return a.layers.every((layer, index) => {
     const other = b.layers[index]
     return layer.length === other?.length && layer.every((entry, at) => isSame(entry, other[at]))
+  })
+}
+
+/** Whether an entry is more than a folder marker. */
+export function isSetting({ key, value }: PrefixEntry): boolean {
+  return !isFolderMarker(toByteString(key), value)
+}
+
+/** Returns the prefixes that have no settings. A key under several belongs to the longest. */
+export function emptyPrefixes({ layers }: PrefixSnapshot, prefixes: readonly Buffer[]): Buffer[] {
+  return prefixes.filter((prefix, index) => {
+    const longer = prefixes.filter(({ length }) => length > prefix.length)
+    const isOwn = ({ key }: PrefixEntry): boolean =>
+      !longer.some((other) => other.equals(key.subarray(0, other.length)))
+    return !layers[index]?.some((entry) => isSetting(entry) && isOwn(entry))
   })
 }
 

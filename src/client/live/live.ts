@@ -1,10 +1,4 @@
-import {
-  type CancelSignal,
-  CancelSource,
-  readCanceledError,
-  withLinkedSource,
-} from '../../base/cancel-signal.js'
-import { hasCode } from '../../base/errors/errors.js'
+import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
 import type { ClientContext, Entry } from '../context.js'
 import { KeyError } from '../key-error.js'
 import type { KeyRange } from '../keys.js'
@@ -12,7 +6,7 @@ import { checkOptions, type UnreadableValueError } from '../values.js'
 import { type LiveChange, LiveCopy, type Update } from './live-copy.js'
 import { LiveEmitter, type LiveError, notify, report } from './live-emitter.js'
 import { LiveSession } from './live-session.js'
-import { failsFirstLoad, isOutage, Reloads } from './reloads.js'
+import { keepReloading } from './reloads.js'
 
 export interface LiveOptions {
   /** Aborting cancels the first load, or closes the map. */
@@ -128,48 +122,39 @@ export class LiveMap<Value>
     return this.close()
   }
 
-  /**
-   * Runs one session after another until the map is closed.
-   * @throws MetastoreError if the first load fails, or the client or embedded server is closed
-   */
-  async #follow(onLoaded: () => void): Promise<void> {
-    const reloads = new Reloads(this.#context.connection.clock, this.#closed)
-    while (!this.#closed.aborted) {
-      const error = await this.#runSession(() => {
-        reloads.succeeded()
-        onLoaded()
-      })
-      if (this.#closed.aborted) return
-      if (hasCode(error, 'client-closed')) throw error
-      if (this.revision === 0 && failsFirstLoad(error, reloads.attempts)) throw error
-      this.#setInSync(false)
-      if (reloads.isNew(error) && !isOutage(error)) {
-        report(this, new KeyError(this.#prefix, error, 'prefix'))
-      }
-      await reloads.wait(this.revision > 0)
-    }
+  #follow(onLoaded: () => void): Promise<void> {
+    return keepReloading({
+      clock: this.#context.connection.clock,
+      closed: this.#closed,
+      runSession: (source, onInSync) =>
+        this.#runSession(source, () => {
+          onInSync()
+          onLoaded()
+        }),
+      hasLoaded: () => this.revision > 0,
+      onInterrupted: () => this.#setInSync(false),
+      onError: (error) => report(this, new KeyError(this.#prefix, error, 'prefix')),
+    })
   }
 
-  #runSession(onInSync: () => void): Promise<unknown> {
+  #runSession(source: CancelSource, onInSync: () => void): Promise<unknown> {
     const { calls, clock } = this.#context.connection
     const copy = this.#copy
-    return withLinkedSource(this.#closed, (source) => {
-      const commit = (updates: readonly Update<Value>[], revision: number): void => {
-        if (!source.aborted) this.#commit(updates, revision)
-      }
-      return new LiveSession({
-        calls,
-        clock,
-        source,
-        range: this.#range,
-        replace: async (keyValues, revision) => commit(await copy.diff(keyValues), revision),
-        apply: async (events, revision) => commit(await copy.decode(events), revision),
-        setInSync: (inSync) => {
-          this.#setInSync(inSync)
-          if (inSync) onInSync()
-        },
-      }).run()
-    })
+    const commit = (updates: readonly Update<Value>[], revision: number): void => {
+      if (!source.aborted) this.#commit(updates, revision)
+    }
+    return new LiveSession({
+      calls,
+      clock,
+      source,
+      range: this.#range,
+      replace: async (keyValues, revision) => commit(await copy.diff(keyValues), revision),
+      apply: async (events, revision) => commit(await copy.decode(events), revision),
+      setInSync: (inSync) => {
+        this.#setInSync(inSync)
+        if (inSync) onInSync()
+      },
+    }).run()
   }
 
   #commit(updates: readonly Update<Value>[], revision: number): void {

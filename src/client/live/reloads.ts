@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import { type CancelSignal, type CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
@@ -9,48 +9,48 @@ const backoff = { firstMs: 50, maxMs: 2000 }
 /** Attempts at a first load that is interrupted by a disconnect, overload or a compaction. */
 const maxFirstLoads = 5
 
-/** Paces the sessions of a live copy, and remembers why the last one failed. */
-export class Reloads {
-  readonly #clock: Clock
-  readonly #signal: CancelSignal
-  #failures = 0
-  #startMs: number
-  #lastError: string | undefined
+export interface ReloadOptions {
+  readonly clock: Clock
+  readonly closed: CancelSignal
+  /** Loads the keys and follows them. Resolves with the reason why it stopped. */
+  runSession(source: CancelSource, onInSync: () => void): Promise<unknown>
+  hasLoaded(): boolean
+  /** Returns whether to keep trying although the first load has failed. */
+  outlasts?(error: unknown): Promise<boolean>
+  onInterrupted(): void
+  /** Receives the errors that waiting will not cure, each once in a row. */
+  onError(error: unknown): void
+}
 
-  constructor(clock: Clock, signal: CancelSignal) {
-    this.#clock = clock
-    this.#signal = signal
-    this.#startMs = clock.nowMs()
+/**
+ * Runs one session of a live copy after another until it is closed.
+ * @throws MetastoreError if the first load fails, or the client or embedded server is closed
+ */
+export async function keepReloading(options: ReloadOptions): Promise<void> {
+  const { clock, closed } = options
+  let failures = 0
+  let lastError: string | undefined
+  const onInSync = (): void => {
+    lastError = undefined
   }
-
-  /** Includes the current session. */
-  get attempts(): number {
-    return this.#failures + 1
-  }
-
-  /** Call when a session is in sync. */
-  succeeded(): void {
-    this.#lastError = undefined
-  }
-
-  /** Records a session's error, and returns whether it differs from the one before. */
-  isNew(error: unknown): boolean {
-    const previous = this.#lastError
-    this.#lastError = String(error)
-    return this.#lastError !== previous
-  }
-
-  /** Waits until the next session is due. */
-  async wait(hasLoaded: boolean): Promise<void> {
-    const clock = this.#clock
-    if (hasLoaded && clock.nowMs() - this.#startMs > backoff.maxMs) this.#failures = 0
-    await pause(clock, backoffMs(backoff, this.#failures++, systemRandom), this.#signal)
-    this.#startMs = clock.nowMs()
+  while (!closed.aborted) {
+    const startMs = clock.nowMs()
+    const error = await withLinkedSource(closed, (source) => options.runSession(source, onInSync))
+    if (closed.aborted) return
+    if (hasCode(error, 'client-closed')) throw error
+    const givesUp = !options.hasLoaded() && failsFirstLoad(error, failures + 1)
+    if (givesUp && !(await options.outlasts?.(error))) throw error
+    options.onInterrupted()
+    // A service that runs on its last values would otherwise never hear of a bad certificate.
+    const isNotable = !isOutage(error) || hasCode(error, 'tls-failed')
+    if (isNotable && String(error) !== lastError) options.onError(error)
+    lastError = String(error)
+    if (options.hasLoaded() && clock.nowMs() - startMs > backoff.maxMs) failures = 0
+    await pause(clock, backoffMs(backoff, failures++, systemRandom), closed)
   }
 }
 
-/** Whether a first load gives up after `error`. */
-export function failsFirstLoad(error: unknown, attempts: number): boolean {
+function failsFirstLoad(error: unknown, attempts: number): boolean {
   return (
     attempts >= maxFirstLoads ||
     !hasCode(error, 'compacted', 'connection-lost', 'too-many-requests')

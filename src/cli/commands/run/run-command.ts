@@ -2,15 +2,16 @@ import { constants } from 'node:os'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
-import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
+import { LivePrefixes } from '../../../client/index.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import { printProblem } from '../../output/printing.js'
+import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../client-flags.js'
 import { ChildProgram, exitCodeOf } from './child-program.js'
-import { buildEnvironment, type Layer, layersOf } from './environment.js'
-import { type Environment, type OnChange, Supervisor } from './supervisor.js'
+import { buildEnvironment, layersOf } from './environment.js'
+import { type OnChange, Supervisor } from './supervisor.js'
 
 const defaultKillTimeoutMs = 10_000
 
@@ -32,6 +33,7 @@ export async function runProgram(
   const prefixes = flags.prefix
   if (prefixes.length === 0)
     throw configurationError('run: missing --prefix, such as --prefix web/')
+  const required = requiredPrefixes(flags, prefixes)
   const cacheFile = flags['cache-file']
   if (cacheFile === '') throw configurationError('--cache-file: requires a value')
   const onChange = parseOnChange(flags['on-change'] ?? 'none')
@@ -64,22 +66,8 @@ export async function runProgram(
     })
   }
 
-  const environmentOf = (snapshot: PrefixSnapshot, fallback?: PrefixSnapshot): Environment => {
-    const layers = layersOf(snapshot, prefixes)
-    // Losing every key is more likely a mistaken delete, or an empty replacement cluster, than a wish.
-    const hadKeys = fallback !== undefined && !layersOf(fallback, prefixes).every(isEmpty)
-    if (hadKeys && layers.every(isEmpty)) {
-      throw new Error(`no keys under ${prefixes.map(quote).join(', ')}`)
-    }
-    return buildEnvironment(layers, options)
-  }
-  const accept = (snapshot: PrefixSnapshot, fallback?: PrefixSnapshot): void => {
-    try {
-      supervisor.offer(environmentOf(snapshot, fallback))
-    } catch (error) {
-      supervisor.withdraw()
-      throw error
-    }
+  const onError = (error: unknown): void => {
+    report(`${isStarted ? 'keeping the current environment: ' : ''}${messageOf(error)}`)
   }
 
   return withStore(command, process, async (calls) => {
@@ -89,12 +77,18 @@ export async function runProgram(
         calls,
         clock: systemClock,
         prefixes: prefixes.map((prefix) => Buffer.from(prefix)),
+        required: required.map((prefix) => Buffer.from(prefix)),
+        keepsLastKeys: true,
         cacheFile,
         signal: loading.signal,
-        accept,
-        onError: (error) => {
-          report(`${isStarted ? 'keeping the current environment: ' : ''}${messageOf(error)}`)
+        accept: (snapshot) =>
+          supervisor.offer(buildEnvironment(layersOf(snapshot, prefixes), options)),
+        onRejected: (error) => {
+          supervisor.withdraw()
+          onError(error)
         },
+        onWarning: ({ message }) => report(`warning: ${message}`),
+        onError,
       })
       loading.signal.throwIfAborted()
       const { snapshot } = live
@@ -119,10 +113,6 @@ export async function runProgram(
       await live?.close()
     }
   })
-}
-
-function isEmpty({ entries }: Layer): boolean {
-  return entries.length === 0
 }
 
 function parseOnChange(text: string): OnChange {

@@ -5,6 +5,7 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import {
   type ByteString,
+  configFormats,
   ExportWriter,
   fromText,
   isConfigFormat,
@@ -12,38 +13,47 @@ import {
   neighborWarning,
   type StoredEntry,
 } from '../../../transfer/index.js'
-import { isFolderMarker } from '../../../transfer/keys/index.js'
+import { isFolderMarker, variableNames } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
+import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { configFileText, exportFormatOf } from './export-format.js'
 import type { Rendering } from './file-updater.js'
+import { mergeLayers, ownEntries } from './merge-prefixes.js'
 
 export interface Keys {
-  readonly entries: readonly StoredEntry[]
+  /** One layer per prefix. */
+  readonly layers: readonly (readonly StoredEntry[])[]
   readonly revision: number
 }
 
 /** Turns the keys that an `export` command selects into a file. */
 export class ExportContent {
-  /** The prefix, or with `--format raw` the key. */
-  readonly prefix: ByteString
+  /** The prefixes, or with `--format raw` the key. */
+  readonly prefixes: readonly ByteString[]
+  readonly #required: readonly string[]
   readonly #format: ReturnType<typeof exportFormatOf> | 'raw'
   readonly #command: Subcommand<'export'>
   readonly #stderr: CommandProcess['stderr']
   /** Those of the last rendering, which `--watch` does not repeat. */
   readonly #warnings = new Set<string>()
-  #neighbors: string | undefined
+  #prefixWarnings: readonly string[] = []
 
   /** @throws MetastoreError `configuration-invalid` */
   constructor(command: Subcommand<'export'>, stderr: CommandProcess['stderr']) {
     const { flags, operands } = command
-    this.prefix = fromText(operands[0] ?? '')
+    this.prefixes = operands.map((prefix) => fromText(prefix))
+    this.#required = requiredPrefixes(flags, operands)
     this.#format = flags.format === 'raw' ? 'raw' : exportFormatOf(command)
     this.#command = command
     this.#stderr = stderr
+    if (operands.length > 1 && !isConfigFormat(this.#format)) {
+      const formats = configFormats.join(', ')
+      throw configurationError(`several prefixes require --format with one of ${formats}`)
+    }
     if (!this.isSingleKey) return
-    if (this.prefix === '') throw configurationError('--format raw: the key must not be empty')
+    if (operands[0] === '') throw configurationError('--format raw: the key must not be empty')
     const other = (['yaml', 'typed'] as const).find((name) => flags[name])
     if (other !== undefined) throw configurationError(`--format raw cannot be used with --${other}`)
   }
@@ -53,23 +63,21 @@ export class ExportContent {
   }
 
   /** @throws if there are no keys, which must never blank a file, or the format cannot hold them */
-  async render({ entries: stored, revision }: Keys): Promise<Rendering> {
-    const { prefix } = this
+  async render({ layers: stored, revision }: Keys): Promise<Rendering> {
+    const { prefixes } = this
     const format = this.#format
-    const entries = stored.filter(
-      ({ key, value }) =>
-        isTransferred(key, prefix) && !(isConfigFormat(format) && isFolderMarker(key, value)),
+    const layers = prefixes.map((prefix, index) =>
+      ownEntries(prefix, prefixes, stored[index] ?? []).filter(
+        ({ key, value }) =>
+          isTransferred(key, prefix) && !(isConfigFormat(format) && isFolderMarker(key, value)),
+      ),
     )
-    const [first] = entries
-    if (first === undefined) {
-      const name = quote(this.#command.operands[0] ?? '')
-      throw new Error(format === 'raw' ? `key ${name} not found` : `no keys start with ${name}`)
-    }
-    if (format === 'raw') return { content: fromByteString(first.value), revision }
-    const neighbors = neighborWarning(prefix, entries)
-    if (neighbors && neighbors !== this.#neighbors)
-      printProblem(this.#stderr, `warning: ${neighbors}`)
-    this.#neighbors = neighbors
+    this.#checkPrefixes(layers)
+    const [prefix, entries] =
+      prefixes.length === 1
+        ? [prefixes[0] ?? '', layers[0] ?? []]
+        : ['', mergeLayers(prefixes, layers, (names) => this.#namesInFile(names))]
+    if (format === 'raw') return { content: fromByteString(entries[0]?.value ?? ''), revision }
     if (isConfigFormat(format)) {
       const text = await configFileText(
         entries,
@@ -94,5 +102,31 @@ export class ExportContent {
     const start = content.indexOf(field)
     const end = content.indexOf('\n', start + 1)
     return start < 0 || end < 0 ? [content] : [content.subarray(0, start), content.subarray(end)]
+  }
+
+  /** Warns of empty prefixes and neighboring folders. Throws if too much is missing. */
+  #checkPrefixes(layers: Keys['layers']): void {
+    const names = this.#command.operands
+    const empty = names.filter((_, index) => layers[index]?.length === 0)
+    const absent =
+      empty.length === names.length ? empty : empty.filter((name) => this.#required.includes(name))
+    if (absent.length > 0) {
+      const list = absent.map((name) => quote(name)).join(', ')
+      throw new Error(this.isSingleKey ? `key ${list} not found` : `no keys start with ${list}`)
+    }
+    const warnings = [
+      ...empty.map((name) => `no keys start with ${quote(name)}`),
+      ...this.prefixes.flatMap((prefix, at) => neighborWarning(prefix, layers[at] ?? []) ?? []),
+    ]
+    for (const warning of warnings.filter((each) => !this.#prefixWarnings.includes(each))) {
+      printProblem(this.#stderr, `warning: ${warning}`)
+    }
+    this.#prefixWarnings = warnings
+  }
+
+  #namesInFile(keys: readonly string[]): ReadonlyMap<string, string> {
+    if (this.#format === 'env') return variableNames(keys).names
+    const isDotted = this.#format === 'properties'
+    return new Map(keys.map((key) => [key, isDotted ? key.replaceAll('/', '.') : key]))
   }
 }

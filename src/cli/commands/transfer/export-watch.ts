@@ -1,11 +1,12 @@
-// `metastore export` with `--output`, `--watch` or `--format raw`.
+// `metastore export` with `--output`, `--watch`, `--format raw`, `--required` or several prefixes.
 
 import { basename, resolve } from 'node:path'
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
-import { configurationError, hasCode, messageOf } from '../../../base/errors/errors.js'
-import { systemClock as clock, pause } from '../../../base/time/clock.js'
-import { isOutage, LivePrefixes, type RemoteStore } from '../../../client/index.js'
+import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import { isError } from '../../../base/realm.js'
+import { systemClock as clock } from '../../../base/time/clock.js'
+import { LivePrefixes, type PrefixEntry, type RemoteStore } from '../../../client/index.js'
 import type { StoredEntry } from '../../../transfer/index.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
@@ -18,10 +19,10 @@ import { ExportContent, type Keys } from './export-content.js'
 import { type ExportSource, withExportSource } from './export-source.js'
 import { FileUpdater, type UpdateEvent } from './file-updater.js'
 import { OutputFile } from './output-file.js'
+import { ReloadMarker } from './reload-marker.js'
 import { fileVariable, runHook } from './shell-hook.js'
 
-const reconnectMs = 1000
-/** How long a reload may go on after a stop signal. The next start would not know that it is due. */
+/** How long a reload may go on after a stop signal. */
 const reloadGraceMs = 5000
 
 const fileFlags = ['output', 'watch', 'check', 'reload', 'dry-run'] as const
@@ -46,13 +47,15 @@ export async function routeExport(
     throw configurationError('--timeline requires --from')
   }
   if (path !== undefined) return exportToFile(new OutputFile(path), command, process)
-  if (flags.format === 'raw') await printValue(command, process)
+  const isWhole = flags.format === 'raw' || command.operands.length > 1 || isGiven(flags.required)
+  if (isWhole) await printContent(command, process)
   else await (await import('./export-command.js')).runExport(command, process)
   return 0
 }
 
-async function printValue(command: Subcommand<'export'>, process: CommandProcess): Promise<void> {
-  if (command.flags.json) throw configurationError('--format raw cannot be used with --json')
+async function printContent(command: Subcommand<'export'>, process: CommandProcess): Promise<void> {
+  if (command.flags.json && command.flags.format === 'raw')
+    throw configurationError('--format raw cannot be used with --json')
   const source = new ExportContent(command, process.stderr)
   await withExportSource(command, process, async (from) => {
     const { content } = await source.render(await read(from, source))
@@ -67,17 +70,23 @@ async function printValue(command: Subcommand<'export'>, process: CommandProcess
 }
 
 async function read({ store, at }: ExportSource, source: ExportContent): Promise<Keys> {
-  if (source.isSingleKey) {
-    const { kvs, header } = await store.range({ key: fromByteString(source.prefix), revision: at })
-    return { entries: kvs.map(entryOf), revision: at || (header?.revision ?? 0) }
+  const layers: StoredEntry[][] = []
+  let revision = at
+  for (const prefix of source.prefixes) {
+    const pages: (readonly StoredEntry[])[] = []
+    if (source.isSingleKey) {
+      const { kvs, header } = await store.range({ key: fromByteString(prefix), revision })
+      pages.push(kvs.map(entryOf))
+      revision ||= header?.revision ?? 0
+    } else {
+      for await (const page of readPrefix(store, prefix, revision)) {
+        pages.push(page.entries)
+        revision = page.revision
+      }
+    }
+    layers.push(pages.flat())
   }
-  const pages: (readonly StoredEntry[])[] = []
-  let revision = 0
-  for await (const page of readPrefix(store, source.prefix, at)) {
-    pages.push(page.entries)
-    revision = page.revision
-  }
-  return { entries: pages.flat(), revision }
+  return { layers, revision }
 }
 
 async function exportToFile(
@@ -102,13 +111,14 @@ async function exportToFile(
   }
   // Until this runs, a signal can end the process at once: there is no temporary file.
   const update = async (from: { keys: Keys } | { store: RemoteStore }) => {
-    let keys = 'keys' in from ? from.keys : undefined
+    let keys: Keys | Error | undefined = 'keys' in from ? from.keys : undefined
     const stop = stopSignal(process, ['SIGHUP', 'SIGQUIT'])
     const updater = new FileUpdater({
       file,
       clock,
       ...hooksOf(file, command, process, stop),
-      render: () => source.render(keys as Keys),
+      marker: new ReloadMarker(file),
+      render: () => (isError(keys) ? Promise.reject(keys) : source.render(keys as Keys)),
       significant: (content) => source.significant(content),
       onEvent: (event) => report(event, file.path, flags.json, process),
     })
@@ -125,7 +135,10 @@ async function exportToFile(
       await drained(process.stdout, stop)
     }
     if (!updater.needsReload) return 0
-    printProblem(process.stderr, `${file.path} was replaced but not reloaded; reload it manually`)
+    printProblem(
+      process.stderr,
+      `${file.path} was replaced but not reloaded; run this command again`,
+    )
     return 1
   }
   if (flags.watch) return withStore(command, process, (store) => update({ store }))
@@ -172,7 +185,7 @@ function hooksOf(
 }
 
 /**
- * Passes on every change until stopped, and waits out outages, also at the start.
+ * Passes on every change, or why it is rejected, until stopped. Waits out outages, also at the start.
  * @throws the error of a first read that waiting would not fix, such as `permission-denied`
  */
 async function follow(
@@ -180,7 +193,7 @@ async function follow(
   source: ExportContent,
   stop: AbortSignal,
   { stderr }: CommandProcess,
-  onKeys: (keys: Keys) => void,
+  onKeys: (keys: Keys | Error) => void,
 ): Promise<void> {
   let isOut = false
   const setOut = (problem?: string) => {
@@ -188,33 +201,31 @@ async function follow(
     isOut = !isOut
     printProblem(stderr, isOut ? `${problem}; keeping the file and retrying` : 'connected')
   }
-  while (!stop.aborted) {
-    try {
-      await new Promise((_, reject) => {
-        LivePrefixes.open({
-          calls: store,
-          clock,
-          prefixes: [fromByteString(source.prefix)],
-          exact: source.isSingleKey,
-          signal: stop,
-          accept: ({ layers, revision }) => {
-            const entries = layers.flat().map(({ key, value, modRevision, isLeased = false }) => {
-              return { key: toByteString(key), value: toByteString(value), modRevision, isLeased }
-            })
-            onKeys({ entries, revision })
-          },
-          onError: (error) => printProblem(stderr, messageOf(error)),
-          onSync: (inSync) => setOut(inSync ? undefined : 'connection lost'),
-          onClose: reject,
-        }).catch(reject)
-      })
-    } catch (error) {
-      if (stop.aborted) return
-      if (!isOutage(error) || hasCode(error, 'tls-failed')) throw error
-      setOut(messageOf(error))
-      await pause(clock, reconnectMs, stop)
-    }
+  try {
+    await new Promise((_, reject) => {
+      LivePrefixes.open({
+        calls: store,
+        clock,
+        prefixes: source.prefixes.map((prefix) => fromByteString(prefix)),
+        exact: source.isSingleKey,
+        signal: stop,
+        accept: ({ layers, revision }) =>
+          onKeys({ layers: layers.map((layer) => layer.map(storedEntryOf)), revision }),
+        onRejected: (error) => onKeys(new Error(messageOf(error))),
+        onWarning: ({ message }) => printProblem(stderr, `warning: ${message}`),
+        onWaiting: (error) => setOut(messageOf(error)),
+        onError: (error) => printProblem(stderr, messageOf(error)),
+        onSync: (inSync) => setOut(inSync ? undefined : 'connection lost'),
+        onClose: reject,
+      }).catch(reject)
+    })
+  } catch (error) {
+    if (!stop.aborted) throw error
   }
+}
+
+function storedEntryOf({ key, value, modRevision, isLeased = false }: PrefixEntry): StoredEntry {
+  return { key: toByteString(key), value: toByteString(value), modRevision, isLeased }
 }
 
 function report(

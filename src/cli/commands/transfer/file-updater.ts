@@ -5,6 +5,7 @@ import { messageOf } from '../../../base/errors/errors.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import { QuietPeriod } from '../../../base/time/quiet-period.js'
 import type { Check, OutputFile } from './output-file.js'
+import type { ReloadMarker } from './reload-marker.js'
 import { HookError } from './shell-hook.js'
 
 const firstRetryMs = 1000
@@ -27,6 +28,8 @@ export interface UpdaterOptions {
   readonly significant: (content: Buffer) => readonly Buffer[]
   readonly check: Check | undefined
   readonly reload: (() => Promise<void>) | undefined
+  /** Carries a due reload over to the next process. */
+  readonly marker?: Pick<ReloadMarker, 'isSet' | 'set' | 'clear'>
   readonly clock: Clock
   readonly onEvent: (event: UpdateEvent) => void
 }
@@ -104,6 +107,7 @@ export class FileUpdater {
 
   async #write(): Promise<void> {
     const { file, render, check, reload, onEvent } = this.#options
+    const marker = reload && this.#options.marker
     const wasCurrent = this.#isCurrent
     this.#needsWrite = false
     this.#isCurrent = false
@@ -113,11 +117,18 @@ export class FileUpdater {
       digest = this.#digest(content)
       const old = await file.read()
       if (old === undefined || this.#digest(old) !== digest) {
-        await file.replace(content, check)
+        await file.replace(content, async (candidate) => {
+          await check?.(candidate)
+          // Before the replacement, so that a crash cannot come between the two.
+          await marker?.set()
+        })
         if (reload !== undefined) this.#unreloaded = revision
         this.#reported.clear()
         onEvent({ state: 'updated', revision })
-      } else if (!wasCurrent) onEvent({ state: 'unchanged', revision })
+      } else if (!wasCurrent) {
+        if (await marker?.isSet()) this.#unreloaded ??= revision
+        onEvent({ state: 'unchanged', revision })
+      }
       this.#isCurrent = true
       this.#reported.delete('kept')
     } catch (error) {
@@ -134,6 +145,7 @@ export class FileUpdater {
     if (revision === undefined) return
     try {
       await this.#options.reload?.()
+      await this.#options.marker?.clear()
       this.#unreloaded = undefined
       this.#options.onEvent({ state: 'reloaded', revision })
     } catch (error) {
