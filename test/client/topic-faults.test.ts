@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import { pause } from '../../src/base/time/clock.js'
 import { ProcessRef } from '../../src/base/time/process-ref.js'
@@ -458,4 +458,41 @@ test.each([
   ['unreachable', 14, 'connection-lost'],
 ])('the error code trailer %s with status %i becomes %s', (errorCode, code, expected) => {
   expect(errorOf({ code, message: 'details', errorCode, refused: false }).code).toBe(expected)
+})
+
+describe('a consumer that starts at latest', () => {
+  async function start(offlineMs: number) {
+    const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => warning.mockRestore())
+    const topic = new FakeTopic(['old'], ['old'])
+    topic.offline.add(1)
+    const consumer = topic.client.topics.consumer('t', { name: 'c', start: 'latest' })
+    onTestFinished(() => consumer.close())
+    const ready = vi.fn()
+    void consumer.ready().then(ready)
+    await topic.run(offlineMs)
+    return { topic, consumer, ready, warning }
+  }
+
+  test('reads the other partitions while one is offline, and that one from its end', async () => {
+    const { topic, consumer, warning } = await start(5500)
+    expect(warning.mock.calls).toEqual([[expect.stringContaining('(1)'), 'MetastoreWarning']])
+    const taking = take(consumer, 2)
+    topic.logs[0].push(Buffer.from('first'))
+    await topic.run(500)
+    topic.offline.clear()
+    await topic.run(1500)
+    expect(JSON.parse(topic.stored.value).offsets).toEqual({ 0: 2, 1: 1 })
+    topic.logs[1].push(Buffer.from('second'))
+    await topic.run(500)
+    expect(await taking).toMatchObject([{ value: 'first' }, { value: 'second' }])
+  })
+
+  test('waits out an election', async () => {
+    const { topic, ready, warning } = await start(3000)
+    expect(ready).not.toHaveBeenCalled()
+    topic.offline.clear()
+    await topic.run(500)
+    expect([ready.mock.calls.length, warning.mock.calls]).toEqual([1, []])
+  })
 })

@@ -6,8 +6,10 @@ import { isPromise } from '../../base/realm.js'
 import type { Timer } from '../../base/time/clock.js'
 import { turnIfDue } from '../../base/time/time-slice.js'
 import type { ClientContext } from '../context.js'
+import { warn } from '../listeners.js'
 import { andThen, checkOptions } from '../values.js'
 import { checkArgument, checkInteger, checkName, maxPartitions } from './arguments.js'
+import { latestOffsets } from './latest-offsets.js'
 import { PartitionReader, type RecordBatch, type RecordGap } from './partition-reader.js'
 import type { RecordPosition } from './partition-writer.js'
 import { pollPartitions } from './poll-partitions.js'
@@ -57,6 +59,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   readonly #records = this.#iterate()
   /** At most one per poll, since a poll waits until its batch is taken. */
   readonly #fetched: { readonly batch: RecordBatch; readonly onTaken: () => void }[] = []
+  /** The starting offsets of partitions that were offline at a start from `latest`. */
+  #lateStarts = new Map<number, Promise<number>>()
   #processed = new Map<number, number>()
   /** The record that the loop is handling. */
   #current: RecordPosition | undefined
@@ -84,7 +88,10 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     if (signal?.aborted) this.#end()
   }
 
-  /** Starts reading, and resolves once the starting offsets are fixed. The loop also does this. */
+  /**
+   * Starts reading, and resolves once the starting offsets are fixed, except those of offline
+   * partitions. The loop also does this.
+   */
   ready(): Promise<void> {
     this.#starting ??= this.#start()
     return this.#context.connection.processRef.during(this.#starting)
@@ -189,7 +196,14 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
         this.#wake()
       })
     }
-    const poll = (partition: number, stop: CancelSignal): Promise<void> => {
+    const poll = async (partition: number, stop: CancelSignal): Promise<void> => {
+      const lateStart = this.#lateStarts.get(partition)
+      if (lateStart !== undefined) {
+        const offset = await lateStart
+        this.#lateStarts.delete(partition)
+        positions.set(partition, offset)
+        this.#advance(partition, offset)
+      }
       const from = positions.get(partition) ?? (partition < partitionCount ? undefined : 0)
       return reader.poll(partition, from, { turns, handle, signal: stop })
     }
@@ -203,11 +217,19 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   async #startingOffsets(reader: PartitionReader, count: number): Promise<Map<number, number>> {
     const { start, partitions = Array.from({ length: count }, (_, index) => index) } = this.#options
     const signal = this.#stop
+    const { clock } = this.#context.connection
     const load = async () => this.#stored?.load(this.#storedTopic.topicId, signal)
-    const stored = await withRetries(this.#context.connection.clock, signal, load)
+    const stored = await withRetries(clock, signal, load)
     if (stored === undefined && start === 'latest') {
-      const endOf = async (each: number) => [each, await reader.endOffset(each, signal)] as const
-      return new Map(await Promise.all(partitions.map(endOf)))
+      const { known, late } = await latestOffsets(reader, clock, partitions, signal)
+      this.#lateStarts = late
+      if (late.size > 0) {
+        warn(
+          `topic ${excerpt(this.#topic)} has offline partitions (${excerpt([...late.keys()].join(', '))}): ` +
+            'the consumer starts each at its end once it is back, and may miss records that are appended before then',
+        )
+      }
+      return known
     }
     const offsets = new Map(stored?.offsets)
     for (let added = stored?.partitionCount ?? count; added < count; added++) {
