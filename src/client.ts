@@ -2,7 +2,7 @@
 export type { ErrorCode } from './base/errors/error-catalogue.js'
 export { isTemporaryError } from './base/errors/error-kinds.js'
 export { MetastoreError } from './base/errors/errors.js'
-export { type ClientTlsOptions, type ConnectOptions, connect } from './client/connect.js'
+export { type ConnectOptions, connect } from './client/connect.js'
 export type {
   ArchiveSummary,
   CampaignOptions,
@@ -75,3 +75,4 @@ export type {
   TopicSummary,
   Topics,
 } from './client/topics/index.js'
+export type { ClientTlsOptions } from './client/transport/tls-source.js'

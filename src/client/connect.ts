@@ -1,7 +1,6 @@
-import { type ConnectionOptions, createSecureContext } from 'node:tls'
 import { CancelSource } from '../base/cancel-signal.js'
 import { quote } from '../base/encoding/quoting.js'
-import { configurationError, MetastoreError, messageOf } from '../base/errors/errors.js'
+import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { parseSocketUrl, type SocketUrl, serverNameOf } from '../base/socket-url.js'
 import { systemClock } from '../base/time/clock.js'
 import { ProcessRef, withProcessRef } from '../base/time/process-ref.js'
@@ -11,6 +10,7 @@ import { commonNameOf } from './transport/error-context.js'
 import { RemoteStore, type RemoteStoreOptions } from './transport/remote-store.js'
 import { rpcWithProcessRef } from './transport/rpc.js'
 import type { ServerAddress } from './transport/server-connection.js'
+import { type ClientTlsOptions, TlsSource } from './transport/tls-source.js'
 import { checkOptions } from './values.js'
 
 export interface ConnectOptions {
@@ -34,19 +34,9 @@ export interface ConnectOptions {
 /** The key of the credentials that only the command line passes. A symbol keeps them out of the API. */
 export const extraCredentials: unique symbol = Symbol('extraCredentials')
 
-export interface StoreOptions extends ConnectOptions {
+export interface StoreOptions extends Omit<ConnectOptions, 'tls'> {
+  readonly tls?: ClientTlsOptions | TlsSource | undefined
   readonly [extraCredentials]?: { readonly fallback?: Login; readonly token?: string }
-}
-
-/** PEM-encoded certificates and private key. */
-export interface ClientTlsOptions {
-  /** Root or intermediate CA certificates for verifying servers. Defaults to Node's trusted CAs. */
-  readonly ca?: string | Buffer
-  /** The client certificate for mutual TLS. Requires {@link key}. */
-  readonly cert?: string | Buffer
-  readonly key?: string | Buffer
-  /** Accepts any server certificate, which lets others intercept the connection. For tests only. */
-  readonly insecureSkipVerify?: boolean
 }
 
 const defaultTimeoutMs = 10_000
@@ -56,6 +46,7 @@ const defaultTimeoutMs = 10_000
  */
 const defaultFirstContactTimeoutMs = 3000
 const defaultPort = 2379
+const defaultTls: ServerAddress['tls'] = { current: () => ({}) }
 const endpointPattern = /^(?:(https?):\/\/)?(?:\[([^\]]+)\]|([^:/[\]]+))(?::(\d{1,5}))?\/?$/
 
 /** A method's parameters are bivariant, so a fake of `connect` need not accept `undefined`. */
@@ -96,7 +87,7 @@ export const connect: Connector['connect'] = (endpoints, options = {}) => {
  * alive.
  * @throws MetastoreError `configuration-invalid`
  */
-export function connectStore(endpoints: readonly string[], options: ConnectOptions): RemoteStore {
+export function connectStore(endpoints: readonly string[], options: StoreOptions): RemoteStore {
   return new RemoteStore(remoteStoreOptions(endpoints, options))
 }
 
@@ -106,10 +97,13 @@ export function remoteStoreOptions(
   options: StoreOptions,
 ): RemoteStoreOptions {
   checkOptions(options, 'timeoutMs', 'user', 'password', 'tls', 'dialTimeoutMs')
-  const { timeoutMs = defaultTimeoutMs, user, password, tls } = options
-  const connection = tls && readTls(tls)
+  const { timeoutMs = defaultTimeoutMs, user, password } = options
+  const tls =
+    options.tls instanceof TlsSource ? options.tls : options.tls && new TlsSource(options.tls)
+  // Rejects invalid certificates now, not at the first connection.
+  tls?.current()
   const names = splitEndpoints(endpoints)
-  const addresses = names.map((endpoint) => parseEndpoint(endpoint, connection))
+  const addresses = names.map((endpoint) => parseEndpoint(endpoint, tls))
   if (!(timeoutMs > 0)) {
     throw configurationError(`timeoutMs must be greater than 0, got ${timeoutMs}`)
   }
@@ -127,7 +121,7 @@ export function remoteStoreOptions(
       : { user, password, ...(fallback && { fallback }) }
   return {
     endpoints: names,
-    optionsFor: (endpoint) => remoteStoreOptions(endpoint, options),
+    optionsFor: (endpoint) => remoteStoreOptions(endpoint, { ...options, tls }),
     addresses,
     login,
     token,
@@ -136,22 +130,6 @@ export function remoteStoreOptions(
     timeoutMs,
     firstContactTimeoutMs: dialTimeoutMs,
     waitsForLookup: (options.dialTimeoutMs ?? options.timeoutMs) === undefined,
-  }
-}
-
-/** @throws MetastoreError `configuration-invalid` */
-function readTls({ ca, cert, key, insecureSkipVerify }: ClientTlsOptions): ConnectionOptions {
-  try {
-    // As in Go, an intermediate CA is a trust anchor without its root.
-    const allowPartialTrustChain = ca !== undefined
-    return {
-      secureContext: createSecureContext({ ca, cert, key, allowPartialTrustChain }),
-      // For `connectTls`, which tries each of several CAs with the same subject.
-      ca,
-      ...(insecureSkipVerify === true && { rejectUnauthorized: false }),
-    }
-  } catch (error) {
-    throw configurationError(`tls: ${messageOf(error)}`, error)
   }
 }
 
@@ -179,7 +157,7 @@ function splitEndpoints(endpoints: string | readonly string[] | undefined): stri
  * Parses `host:port` with an optional scheme, or a Unix socket URL. The default port is 2379.
  * @throws MetastoreError `configuration-invalid`
  */
-function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): ServerAddress {
+function parseEndpoint(endpoint: string, tls: ServerAddress['tls']): ServerAddress {
   const match = endpointPattern.exec(endpoint) ?? []
   const [, scheme, bracketed, plain, port = defaultPort] = match
   const host = bracketed ?? plain
@@ -195,16 +173,16 @@ function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): Se
       `endpoint ${quote(endpoint)} uses http://, but the tls option is set; use https://`,
     )
   }
-  return { host, port: Number(port), tls: tls ?? (scheme === 'https' ? {} : undefined) }
+  return { host, port: Number(port), tls: tls ?? (scheme === 'https' ? defaultTls : undefined) }
 }
 
 /** @throws MetastoreError `configuration-invalid` */
-function socketAddress(url: SocketUrl, tls: ConnectionOptions | undefined): ServerAddress {
+function socketAddress(url: SocketUrl, tls: ServerAddress['tls']): ServerAddress {
   const { text, path, isSecure } = url
   if (!isSecure && tls !== undefined) {
     throw configurationError(
       `endpoint ${quote(text)} uses unix://, but the tls option is set; use unixs://`,
     )
   }
-  return { host: serverNameOf(url), port: 0, path, tls: isSecure ? (tls ?? {}) : undefined }
+  return { host: serverNameOf(url), port: 0, path, tls: isSecure ? (tls ?? defaultTls) : undefined }
 }

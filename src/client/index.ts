@@ -11,7 +11,6 @@ export type { Config, ConfigChange, ConfigOptions } from './config/config.js'
 export { LivePrefixes } from './config/live-prefixes.js'
 export type { PrefixEntry, PrefixSnapshot } from './config/prefix-snapshot.js'
 export {
-  type ClientTlsOptions,
   type ConnectOptions,
   connect,
   connectStore,
@@ -54,6 +53,7 @@ export type { Transaction, TransactionPutOptions, TransactOptions } from './tran
 export { lacksCredentials, startAdvice } from './transport/error-context.js'
 export type { RemoteStore } from './transport/remote-store.js'
 export { rpcWithProcessRef } from './transport/rpc.js'
+export { type ClientTlsOptions, TlsSource } from './transport/tls-source.js'
 export type { UnreadableValueError } from './values.js'
 export type {
   DeletePrefixResult,

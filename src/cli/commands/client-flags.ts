@@ -1,12 +1,12 @@
-import { readFileSync } from 'node:fs'
 import { quote } from '../../base/encoding/quoting.js'
-import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { configurationError, MetastoreError } from '../../base/errors/errors.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import {
   connectStore,
   extraCredentials,
   type RemoteStore,
   type StoreOptions,
+  TlsSource,
 } from '../../client/index.js'
 import { parseGoDuration } from '../../member/configuration/index.js'
 import type { clientFlags, ParsedCommand } from '../parsing/command-definition.js'
@@ -97,20 +97,22 @@ export class ClientFlags<Own extends string = never> {
 
   /** @throws MetastoreError `configuration-invalid` if a file cannot be read */
   connectOptions(prefix: Side = ''): StoreOptions {
-    const [ca, cert, key] = pemFlags.map((name) => this.#pem(`${prefix}${name}`))
+    const [caFile, certFile, keyFile] = pemFlags.map((name) => this.get(`${prefix}${name}`))
     const timeoutMs = this.duration(`${prefix}command-timeout`)
     const dialTimeoutMs =
       this.get(`${prefix}dial-timeout`) === undefined
         ? undefined
         : (this.duration(`${prefix}dial-timeout`) ?? maxTimeoutMs)
     const insecureSkipVerify = this.boolean(`${prefix}insecure-skip-tls-verify`) === true
+    const tls = new TlsSource(
+      { caFile, certFile, keyFile, insecureSkipVerify },
+      (part) => `--${prefix}${part === 'ca' ? 'cacert' : part}`,
+    )
     return {
       ...(timeoutMs !== undefined && { timeoutMs }),
       ...(dialTimeoutMs !== undefined && { dialTimeoutMs }),
       ...this.#credentials(prefix),
-      ...(this.#wantsTls(prefix, this.endpoints(endpointFlags[prefix])) && {
-        tls: { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }), insecureSkipVerify },
-      }),
+      ...(this.#wantsTls(prefix, this.endpoints(endpointFlags[prefix])) && { tls }),
     }
   }
 
@@ -166,15 +168,6 @@ export class ClientFlags<Own extends string = never> {
   #invalid(name: Own | ConnectionFlag, expected: string): MetastoreError {
     const origin = this.has(name) ? `--${name}` : variableOf(name)
     return configurationError(`${origin}: must be ${expected}, not ${quote(this.get(name) ?? '')}`)
-  }
-
-  #pem(name: Own | ConnectionFlag): Buffer | undefined {
-    const file = this.get(name)
-    try {
-      return file === undefined ? undefined : readFileSync(file)
-    } catch (error) {
-      throw configurationError(`--${name}: ${messageOf(error)}`)
-    }
   }
 }
 

@@ -2,7 +2,7 @@ import { hasCode } from '../../base/errors/errors.js'
 import { pause, systemClock } from '../../base/time/clock.js'
 import { snapshotMethod } from '../../wire/generated/maintenance-service.js'
 import { SnapshotRequest, SnapshotResponse } from '../../wire/index.js'
-import { type ConnectOptions, remoteStoreOptions } from '../connect.js'
+import { remoteStoreOptions, type StoreOptions } from '../connect.js'
 import { Channel, callOn, type Link } from '../transport/channel.js'
 import { responsesOf } from '../transport/open-call.js'
 
@@ -16,7 +16,7 @@ const { path } = snapshotMethod
  */
 export async function* readSnapshot(
   endpoints: readonly string[],
-  options: ConnectOptions,
+  options: StoreOptions,
   signal: AbortSignal,
 ): AsyncGenerator<SnapshotResponse, void> {
   const channel = new Channel(remoteStoreOptions(endpoints, options))

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import type { ConnectionOptions } from 'node:tls'
 import type { Channel, Metadata } from '@grpc/grpc-js'
 import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/address.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
@@ -15,12 +14,13 @@ import { Liveness } from './liveness.js'
 import type { Grpc } from './load-grpc.js'
 import type { NameLookup } from './name-lookup.js'
 import type { CallReceiver } from './open-call.js'
+import type { TlsSource } from './tls-source.js'
 
 export interface ServerAddress extends Address {
   /** A Unix socket to connect to. If set, `host` is only the TLS server name. */
   readonly path?: string
   /** Undefined means plaintext. */
-  readonly tls: ConnectionOptions | undefined
+  readonly tls: Pick<TlsSource, 'current'> | undefined
 }
 
 export interface ServerConnectionOptions {
@@ -229,7 +229,9 @@ export class ServerConnection {
     if (connected.remoteAddress !== undefined) this.#name.markUsed(connected.remoteAddress)
     connected.setKeepAlive(true, tcpKeepaliveMs)
     const socket =
-      tls === undefined ? connected : connectTls(this.#address, { ...tls, socket: connected })
+      tls === undefined
+        ? connected
+        : connectTls(this.#address, { ...tls.current(), socket: connected })
     // grpc-js would keep the process alive while any call is open, even an unread watch.
     socket.unref()
     socket.ref = () => socket
