@@ -26,19 +26,18 @@ test('a full listener gets a bounded amount, and the rest is requested once it h
   expect([host.start.mock.calls.length, watch.request.startRevision]).toEqual([1, 29])
 })
 
-test('a short burst does not suspend the watch', () => {
+test('a listener that is up to 16 MiB behind keeps its watch running', () => {
   const { watch, host, put } = createWatch()
-  for (const revision of [11, 12, 13]) put(revision)
+  for (let revision = 11; revision <= 27; revision++) put(revision)
   watch.drained()
   expect([host.suspend.mock.calls, host.start.mock.calls]).toEqual([[], []])
 })
 
-test('a suspended watch resumes when its listener accepts a response in flight', () => {
+test('what a listener has read does not count, even if it never catches up', () => {
   const { host, listener, put } = createWatch()
-  for (let revision = 11; revision <= 17; revision++) put(revision)
-  listener.send.mockReturnValue(true)
-  put(18)
-  expect(host.start).toHaveBeenCalledOnce()
+  listener.unreadBytes = 2 * mebibyte
+  for (let revision = 11; revision <= 100; revision++) put(revision)
+  expect(host.suspend).not.toHaveBeenCalled()
 })
 
 test('only progress that is addressed to the watch moves its position, and never back', () => {

@@ -41,6 +41,8 @@ export interface PriorityOptions extends CallOptions {
 export interface WatchListener {
   /** Returns false if the sender has to wait until {@link WatchControl.drained} is called. */
   send(response: WatchResponse): boolean
+  /** How far the reader is behind. Without it, all that was sent to a full listener counts. */
+  readonly unreadBytes?: number
   /** Called when a remote watch has lost its stream, before it tries to resume. */
   interrupted?(): void
   /** Called when the watch terminates. No responses follow. */

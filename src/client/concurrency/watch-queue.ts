@@ -20,6 +20,10 @@ export class WatchQueue<Batch extends { readonly events: readonly Event[] }> {
     return this.#waiting.length === 0
   }
 
+  get waitingBytes(): number {
+    return this.#waitingBytes
+  }
+
   push(batch: Batch): void {
     this.#waiting.push(batch)
     this.#waitingBytes += sizeOf(batch.events)

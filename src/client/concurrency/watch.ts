@@ -1,9 +1,18 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
+import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Event, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
 import type { PriorityOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
 import { WatchQueue } from './watch-queue.js'
+
+/** `permission-denied` comes first because its message can quote keys, which may contain any text. */
+const denials = [
+  'permission-denied',
+  'user-name-empty',
+  'invalid-auth-token',
+  'user-not-found',
+] as const
 
 /** A pull-based watch with a single reader. The owner must close it. */
 export class Watch implements WatchListener {
@@ -49,6 +58,10 @@ export class Watch implements WatchListener {
     return !this.#queue.isEmpty
   }
 
+  get unreadBytes(): number {
+    return this.#queue.waitingBytes
+  }
+
   /** Discards unread events. Idempotent. */
   close(): void {
     this.#queue.clear()
@@ -80,7 +93,10 @@ export function errorOfCancel(
   { compactRevision, cancelReason }: WatchResponse,
   key: Buffer | undefined,
 ): MetastoreError {
-  if (compactRevision === 0) return new MetastoreError('watch-canceled', cancelReason || undefined)
+  if (compactRevision === 0) {
+    const detail = denials.find((code) => cancelReason.includes(errorCatalogue[code].message))
+    return new MetastoreError('watch-canceled', cancelReason || undefined, { detail })
+  }
   return new MetastoreError(
     'compacted',
     `the watch on ${quote(key?.toString() ?? '')} needs history that has been compacted up to revision ${compactRevision}: ` +

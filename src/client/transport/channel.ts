@@ -59,6 +59,7 @@ export class Channel {
   readonly #options: ChannelOptions
   /** Connections on which authentication has started. */
   readonly #links = new WeakMap<ServerConnection, Promise<Link>>()
+  readonly #staleLinks = new WeakSet<Link>()
   readonly #dialer: Dialer
   #current: ServerConnection | undefined
   #dialing: Promise<void> | undefined
@@ -133,9 +134,21 @@ export class Channel {
     return hasCode(error, 'learner-refuses') && this.#dialer.serverCount > 1
   }
 
-  /** Whether a request was rejected for its token. Reconnecting obtains a new one. */
+  /** Whether a request was rejected for its token. See {@link dropLogin}. */
   needsLogin(error: unknown): boolean {
     return this.#options.login !== undefined && isStaleAuth(error, 'password')
+  }
+
+  /** Makes the next request log in again on the same connection, whose open streams continue. */
+  dropLogin(link: Link): void {
+    // A late rejection of the old token must not discard the new one.
+    if (!this.#staleLinks.has(link)) this.#links.delete(link.connection)
+    this.#staleLinks.add(link)
+  }
+
+  /** Whether a server has rejected the link's token. */
+  isStale(link: Link): boolean {
+    return this.#staleLinks.has(link)
   }
 
   /**
@@ -153,7 +166,11 @@ export class Channel {
     if (link === undefined) {
       link = this.#logIn(connection, this.#login)
       this.#links.set(connection, link)
-      link.catch(() => this.retire(connection))
+      link.catch((error: unknown) => {
+        this.#links.delete(connection)
+        // Another server would reject the password too.
+        if (!hasCode(error, 'login-failed')) this.retire(connection)
+      })
     }
     return abortable(link, signal)
   }

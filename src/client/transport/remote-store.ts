@@ -342,15 +342,15 @@ export class RemoteStore implements StoreCalls, Rpc {
     )
   }
 
-  /** Leaves a server that has no leader, is a learner or is not responding. */
+  /** Leaves a server that has no leader, is a learner or is not responding. Drops a stale token. */
   #failOver(link: Link, error: unknown): void {
     const channel = this.#channel
+    if (channel.needsLogin(error)) channel.dropLogin(link)
     // Creating many watches delays other requests, and each new connection would start over.
     const isCreating = this.#watches.isCreatingOn(link) || this.#urgentWatches.isCreatingOn(link)
     const isBusy = isCreating && !link.connection.isStalled
     const isLate = hasCode(error, 'deadline-exceeded', 'request-timed-out') && !isBusy
-    const isRejected =
-      hasCode(error, 'no-leader') || channel.needsLogin(error) || channel.needsVoter(error)
+    const isRejected = hasCode(error, 'no-leader') || channel.needsVoter(error)
     if (!isLate && !isRejected) return
     channel.retire(link.connection)
     this.#watches.leave(link)

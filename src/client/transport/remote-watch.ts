@@ -2,16 +2,17 @@ import type { MetastoreError } from '../../base/errors/errors.js'
 import { WatchCreateRequest, type WatchResponse } from '../../wire/index.js'
 import type { WatchControl, WatchListener } from '../concurrency/index.js'
 
-/** How much a full listener is still sent before its watch is suspended. Absorbs a burst. */
-const suspendAfterBytes = 4 * 1024 * 1024
-/** How much it is sent at most. The rest is discarded, and requested again on resuming. */
-const discardAfterBytes = 16 * 1024 * 1024
+/**
+ * How far a listener may fall behind before its watch is suspended, and a compaction can end it.
+ * Responses in flight are then discarded, and requested again on resuming.
+ */
+const suspendAfterBytes = 16 * 1024 * 1024
 
 /** Runs watches on a server. */
 export interface WatchHost {
   /** Starts the watch from {@link RemoteWatch.request}, in place of any earlier start. */
   start(watch: RemoteWatch): void
-  /** Cancels the watch on the server. Responses that are in flight are still delivered. */
+  /** Cancels the watch on the server. */
   suspend(watch: RemoteWatch): void
   requestProgress(watch: RemoteWatch): void
   remove(watch: RemoteWatch): void
@@ -30,7 +31,7 @@ export class RemoteWatch implements WatchControl {
   #nextRevision = 0
   #isCreated = false
   #isClosed = false
-  /** Bytes sent to the listener since it became full. */
+  /** Bytes sent to the listener since it became full, but no more than it has yet to read. */
   #excessBytes: number | undefined
 
   /** @param onSettled Called once, when a server has first created the watch or it is closed. */
@@ -93,7 +94,7 @@ export class RemoteWatch implements WatchControl {
       this.#listener.send(response)
       return
     }
-    if ((this.#excessBytes ?? 0) > discardAfterBytes) return
+    if (this.isSuspended) return
     if (response.created) {
       if (this.#isCreated) return
       this.#isCreated = true
@@ -117,7 +118,8 @@ export class RemoteWatch implements WatchControl {
       this.drained()
       return
     }
-    this.#excessBytes = this.#excessBytes === undefined ? 0 : this.#excessBytes + bytes
+    const sentBytes = this.#excessBytes === undefined ? 0 : this.#excessBytes + bytes
+    this.#excessBytes = Math.min(sentBytes, this.#listener.unreadBytes ?? sentBytes)
     if (this.isSuspended) this.#host.suspend(this)
   }
 

@@ -74,6 +74,17 @@ export class WatchCall {
     return this.#unanswered.length > 0
   }
 
+  /** Whether no watch is left on the stream. */
+  get isEmpty(): boolean {
+    return this.#slots.size + this.#unsent.size === 0
+  }
+
+  /** Whether the server has created the watch and still sends its events. */
+  isRunning(watch: RemoteWatch): boolean {
+    const slot = this.#slots.get(watch)
+    return slot?.id !== undefined && !slot.isCanceled
+  }
+
   start(watch: RemoteWatch): void {
     this.remove(watch)
     this.#unsent.add(watch)
@@ -228,7 +239,7 @@ export class WatchCall {
 }
 
 /** Some versions of `etcd grpc-proxy` give no reason for a rejection. */
-function mayBeDenial({ cancelReason }: WatchResponse): boolean {
+export function mayBeDenial({ cancelReason }: WatchResponse): boolean {
   return hasCode(errorOfRejection(cancelReason), 'permission-denied', 'watch-canceled')
 }
 

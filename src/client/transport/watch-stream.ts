@@ -7,24 +7,32 @@ import type { WatchControl, WatchListener } from '../concurrency/index.js'
 import type { Channel, Link } from './channel.js'
 import { errorOfRejection } from './open-call.js'
 import { RemoteWatch, type WatchHost } from './remote-watch.js'
-import { WatchCall } from './watch-call.js'
+import { mayBeDenial, WatchCall } from './watch-call.js'
+
+/** Keeps a client that logs in often well below the stream limit of a proxy. */
+const maxOldCalls = 8
 
 export interface WatchStreamOptions {
   readonly channel: Channel
   readonly clock: Clock
   readonly credentials: Credentials
-  /** Retires the link's connection if the error calls for another server or a new login. */
+  /** Retires the link's connection or token if the error calls for another server or a new login. */
   readonly failOver: (link: Link, error: unknown) => void
 }
 
 /**
  * Runs watches on one stream, which is open while there are any. After a temporary
  * error, they resume together on the next server.
+ *
+ * A stream keeps the token that opened it. Once that is rejected, new watches go to a new stream,
+ * and the running ones stay on the old one, so that they do not depend on the next login.
  */
 export class WatchStream implements WatchHost {
   readonly #options: WatchStreamOptions
   /** With the time at which each was first started. */
   readonly #watches = new Map<RemoteWatch, number>()
+  /** The watches that stayed on an old stream, oldest first. They are not in `#watches`. */
+  readonly #stayed = new Map<RemoteWatch, WatchCall>()
   #running: CancelSource | undefined
   #current: { readonly call: WatchCall; readonly end: (error: unknown) => void } | undefined
   #failures = 0
@@ -54,8 +62,9 @@ export class WatchStream implements WatchHost {
   }
 
   start(watch: RemoteWatch): void {
+    this.#leaveOldCall(watch)
     if (!this.#watches.has(watch)) this.#watches.set(watch, this.#options.clock.nowMs())
-    this.#current?.call.start(watch)
+    if (!watch.isSuspended) this.#current?.call.start(watch)
     if (this.#running !== undefined) return
     this.#running = new CancelSource()
     this.#failures = 0
@@ -63,14 +72,15 @@ export class WatchStream implements WatchHost {
   }
 
   suspend(watch: RemoteWatch): void {
-    this.#current?.call.suspend(watch)
+    this.#callOf(watch)?.suspend(watch)
   }
 
   requestProgress(watch: RemoteWatch): void {
-    this.#current?.call.requestProgress(watch)
+    this.#callOf(watch)?.requestProgress(watch)
   }
 
   remove(watch: RemoteWatch): void {
+    this.#leaveOldCall(watch)
     if (!this.#watches.delete(watch)) return
     if (this.#watches.size > 0) {
       this.#current?.call.remove(watch)
@@ -87,14 +97,53 @@ export class WatchStream implements WatchHost {
 
   /** Moves the watches off a retired connection, where a new watch would hold up all requests. */
   leave({ connection }: Link): void {
-    if (this.#current?.call.link.connection !== connection) return
-    this.#current.end(new MetastoreError('connection-lost'))
+    if (this.#current?.call.link.connection === connection) {
+      this.#current.end(new MetastoreError('connection-lost'))
+    }
+    for (const call of new Set(this.#stayed.values())) {
+      if (call.link.connection === connection) this.#endOldCall(call)
+    }
   }
 
   /** Ends every watch with the error. */
   end(error: MetastoreError): void {
     this.#current?.call.close()
-    for (const watch of [...this.#watches.keys()]) watch.end(error)
+    for (const watch of [...this.#watches.keys(), ...this.#stayed.keys()]) watch.end(error)
+  }
+
+  #callOf(watch: RemoteWatch): WatchCall | undefined {
+    return this.#stayed.get(watch) ?? this.#current?.call
+  }
+
+  /** Leaves the running watches on the call, whose token is stale, and takes the others off it. */
+  #keepAsOldCall(call: WatchCall): void {
+    for (const watch of [...this.#watches.keys()]) {
+      if (call.isRunning(watch)) {
+        this.#watches.delete(watch)
+        this.#stayed.set(watch, call)
+      } else call.remove(watch)
+    }
+    if (call.isEmpty) call.close()
+    const [oldest, ...others] = new Set(this.#stayed.values())
+    if (oldest !== undefined && others.length >= maxOldCalls) this.#endOldCall(oldest)
+  }
+
+  #leaveOldCall(watch: RemoteWatch): void {
+    const call = this.#stayed.get(watch)
+    this.#stayed.delete(watch)
+    call?.remove(watch)
+    if (call?.isEmpty) call.close()
+  }
+
+  /** Resumes the call's watches on the current stream. */
+  #endOldCall(call: WatchCall): void {
+    call.close()
+    for (const [watch, its] of [...this.#stayed]) {
+      if (its !== call) continue
+      watch.interrupted()
+      // Its listener may have closed it.
+      if (this.#stayed.has(watch)) this.start(watch)
+    }
   }
 
   async #run(running: CancelSource): Promise<void> {
@@ -116,9 +165,14 @@ export class WatchStream implements WatchHost {
   /** Rejects with the error that ended the stream, unless that was the fault of one watch. */
   #watchOn(link: Link): Promise<void> {
     return new Promise((resolve, reject) => {
-      const end = (error: unknown): void => {
-        call.close()
+      const end = (error: unknown, keepsRunning = false): void => {
+        if (this.#current?.call !== call) {
+          this.#endOldCall(call)
+          return
+        }
         this.#current = undefined
+        if (keepsRunning) this.#keepAsOldCall(call)
+        else call.close()
         const culprit = this.#isTemporary(error) ? undefined : call.oversizedWatch
         if (error === undefined || culprit === undefined) {
           reject(error)
@@ -132,7 +186,11 @@ export class WatchStream implements WatchHost {
         onEstablished: () => {
           this.#failures = 0
         },
-        onCanceled: (watch, response) => this.#onCanceled(watch, response),
+        onCanceled: (watch, response) => {
+          const error = this.#streamErrorOf(call, response)
+          if (error === undefined) this.#cancel(watch, response)
+          else end(error, response.created && this.#options.channel.needsLogin(error))
+        },
         onEnd: end,
       })
       this.#current = { call, end }
@@ -140,15 +198,19 @@ export class WatchStream implements WatchHost {
     })
   }
 
-  #onCanceled(watch: RemoteWatch, response: WatchResponse): void {
-    const error = errorOfRejection(response.cancelReason)
-    // A stream keeps the token that opened it, so a new login also needs a new stream.
-    if (error.code !== 'watch-canceled' && this.#isTemporary(error)) {
-      this.#current?.end(error)
-    } else {
-      const cancelReason = this.#options.channel.explainText(response.cancelReason, watch.request)
-      watch.receive({ ...response, cancelReason }, 0)
+  /** Returns an error if the watch was canceled for a reason that a new stream may not have. */
+  #streamErrorOf(call: WatchCall, response: WatchResponse): MetastoreError | undefined {
+    // etcd 3.4 reports an expired token as a missing permission.
+    if (response.created && mayBeDenial(response) && this.#options.channel.isStale(call.link)) {
+      return new MetastoreError('invalid-auth-token')
     }
+    const error = errorOfRejection(response.cancelReason)
+    return error.code !== 'watch-canceled' && this.#isTemporary(error) ? error : undefined
+  }
+
+  #cancel(watch: RemoteWatch, response: WatchResponse): void {
+    const cancelReason = this.#options.channel.explainText(response.cancelReason, watch.request)
+    watch.receive({ ...response, cancelReason }, 0)
   }
 
   #onFailure(error: unknown): void {

@@ -12,6 +12,11 @@ const parsedFlags = "Uses the parser's private result, whose flags are no longer
 /** The tests of each release that must fail against the current build. */
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
   e39657e: [
+    {
+      file: 'client/remote-watch.test.ts',
+      test: 'a suspended watch resumes when',
+      reason: 'Expects a private class to suspend a watch at 5 MiB; the limit is 16 MiB again',
+    },
     { file: 'cli/run.test.ts', reason: 'Imports a private helper that split repeated flags' },
     { file: 'cli/command-line.test.ts', test: 'parses ', reason: parsedFlags },
     {
