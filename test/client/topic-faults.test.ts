@@ -41,6 +41,7 @@ class FakeTopic {
   readonly readErrors: MetastoreError[] = []
   readonly client = textClient({
     clock: this.clock,
+    timeoutMs: 10_000,
     processRef: new ProcessRef(),
     calls: {
       watch: () => ({ create() {}, close() {} }),
@@ -495,4 +496,23 @@ describe('a consumer that starts at latest', () => {
     await topic.run(500)
     expect([ready.mock.calls.length, warning.mock.calls]).toEqual([1, []])
   })
+})
+
+test('commits that outlast timeoutMs warn once, and keep waiting', async () => {
+  const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => warning.mockRestore())
+  const topic = new FakeTopic(['a'])
+  await using consumer = topic.client.topics.consumer('t', { name: 'c' })
+  await Promise.all([consumer.next(), topic.run(200)])
+  topic.errors.push(...Array(1000).fill(new MetastoreError('no-leader')))
+  const commits = Promise.all([consumer.commit(), consumer.commit()])
+  await topic.clock.advance(9000)
+  expect(warning).not.toHaveBeenCalled()
+  await topic.clock.advance(30_000)
+  topic.errors.length = 0
+  await topic.clock.advance(2000)
+  await commits
+  const text = expect.stringMatching(/to commit .* 10000 ms \(etcdserver: no leader\)/)
+  expect(warning.mock.calls).toEqual([[text, 'MetastoreWarning']])
+  expect(JSON.parse(topic.stored.value).offsets).toEqual({ 0: 1 })
 })

@@ -1,44 +1,29 @@
 import { quote } from '../../base/encoding/quoting.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
-import { maxTimerMs } from '../../base/time/timers.js'
 import type { KeyValue } from '../../wire/index.js'
 import type { WaitObserver } from '../concurrency/index.js'
 import { warn } from '../listeners.js'
+import { OutageWarning, type OutageWarningOptions } from '../outage-warning.js'
 
-export interface WaitWarningOptions {
-  readonly clock: Clock
+/** `timeoutMs` is undefined if the caller reports outages. */
+export interface WaitWarningOptions extends OutageWarningOptions {
   readonly name: Buffer
-  /** How long an outage lasts before the warning. Undefined if the caller reports outages. */
-  readonly timeoutMs: number | undefined
-  /** If this returns false, the wait is about to fail and needs no warning. */
-  readonly wasReached?: (() => boolean) | undefined
 }
 
 /** Warns, once for each cause, that a wait for a lock or leadership may never finish. */
 export class WaitWarnings implements WaitObserver {
   readonly #options: WaitWarningOptions
-  #timer: Timer | undefined
-  #error: MetastoreError | undefined
-  #hasWarnedOfOutage = false
+  readonly #outage: OutageWarning
   #hasWarnedOfKey = false
 
   constructor(options: WaitWarningOptions) {
     this.#options = options
+    const subject = `for the lock or election ${quote(options.name.toString())}`
+    this.#outage = new OutageWarning(options, subject, 'pass a signal to limit the wait')
   }
 
   needsServer(error?: MetastoreError): void {
-    const { clock, name, timeoutMs, wasReached } = this.#options
-    if (timeoutMs === undefined || this.#hasWarnedOfOutage) return
-    this.#error = error ?? this.#error
-    this.#timer ??= clock.schedule(Math.min(timeoutMs, maxTimerMs), () => {
-      if (wasReached?.() === false) return
-      this.#hasWarnedOfOutage = true
-      warn(
-        `still waiting for the lock or election ${quote(name.toString())}: the cluster has been unavailable ` +
-          `for ${timeoutMs} ms (${this.#error?.message ?? 'no response'}); pass a signal to limit the wait`,
-      )
-    })
+    this.#outage.start(error)
   }
 
   waitsFor(predecessor: KeyValue): void {
@@ -53,9 +38,7 @@ export class WaitWarnings implements WaitObserver {
 
   /** Forgets the current outage. */
   stop(): void {
-    this.#timer?.cancel()
-    this.#timer = undefined
-    this.#error = undefined
+    this.#outage.stop()
   }
 }
 

@@ -7,6 +7,7 @@ import type { Timer } from '../../base/time/clock.js'
 import { turnIfDue } from '../../base/time/time-slice.js'
 import type { ClientContext } from '../context.js'
 import { warn } from '../listeners.js'
+import { OutageWarning } from '../outage-warning.js'
 import { andThen, checkOptions } from '../values.js'
 import { checkArgument, checkInteger, checkName, maxPartitions } from './arguments.js'
 import { latestOffsets } from './latest-offsets.js'
@@ -67,6 +68,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   #storedTopic: StoredTopic = { topicId: 0 }
   #starting: Promise<void> | undefined
   #saving: Promise<unknown> = Promise.resolve()
+  /** Shared by concurrent commits, so that one outage causes one warning. */
+  #outage: OutageWarning | undefined
   #isDirty = false
   #timer: Timer | undefined
   #failure: unknown
@@ -103,13 +106,30 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
 
   /**
    * Stores the offsets now, counting the record that the loop is handling as processed. Waits out
-   * an outage, unless the consumer is closed.
+   * an outage, unless the consumer is closed, and warns if that outlasts the client's `timeoutMs`.
    */
   async commit(): Promise<void> {
     if (this.#stored === undefined) throw new TypeError('commit() requires a consumer with a name')
     this.#finishCurrent()
-    const { clock, processRef } = this.#context.connection
-    await processRef.during(withRetries(clock, this.#stop, () => this.#save()))
+    const { connection } = this.#context
+    this.#outage ??= new OutageWarning(
+      connection,
+      `to commit the offsets of topic ${excerpt(this.#topic)}`,
+      'close the consumer to stop waiting',
+    )
+    const outage = this.#outage
+    const mayRetry = (error: unknown): boolean => {
+      outage.start(error)
+      return isWorthRetrying(error)
+    }
+    outage.start()
+    try {
+      const saving = withRetries(connection.clock, this.#stop, () => this.#save(), mayRetry)
+      await connection.processRef.during(saving)
+    } finally {
+      outage.stop()
+      this.#outage = undefined
+    }
   }
 
   /** Stops reading and stores the offsets of the processed records. Idempotent. */
