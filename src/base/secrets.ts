@@ -11,7 +11,7 @@ const wholeWords = anyOf(`
   (?:db|ssh|user|admin|root|smtp|mail|key|store|require)?(?:pass|pwd?) creds? psk jwt bearer
   authorization basic.?auth dockerconfigjson keystore p12 pfx id.(?:rsa|dsa|ecdsa|ed25519)(?!.pub)`)
 const secretKinds = anyOf(`
-  api private priv secret access auth signing encryption master license ssh tls ssl hmac aes`)
+  api private priv secret access account auth signing encryption master license ssh tls ssl hmac aes`)
 const plainKinds = anyOf(`
   public pub publishable cache sort partition primary foreign routing shard hash range row lock
   idempotency lookup group index`)
@@ -55,9 +55,14 @@ interface Span {
 const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{},:]|[^ \t\r\n"[\]{},:]+/gs
 const pairNames = /^"(?:name|key)"$/
 const settingNames = /^([ \t]*)(?:export |- )?["']?([\w.-]{1,200})["']?[ \t]*[=:][ \t]*/gm
-const parameterNames = /[?&;"' ]([\w.-]{1,200})=(?!=)/g
+const parameterNames = /[?&;,"' \t]([\w.-]{1,200})=(?!=)/g
 const privateKeys = /-----BEGIN [A-Z\d ]{0,40}PRIVATE KEY.*?(?:-----END [A-Z\d ]{0,60}-----|$)/dgs
 const urlPasswords = /:\/\/[^ \t\r\n/:"]*:([^ \t\r\n/"]+)@/dg
+/** Go's MySQL driver: `user:password@tcp(host)/db`, or `user:password@/db`. */
+const dsnPasswords =
+  /(?:^|[\s"'=])[\w.-]{1,200}:(?!\/\/)([^\s"]{1,200})@(?:(?:tcp[46]?|unix)\(|\/)/dg
+/** Oracle's JDBC driver: `jdbc:oracle:thin:user/password@host`. */
+const oraclePasswords = /jdbc:oracle:\w{1,10}:[\w$#]{1,200}\/(\S{1,200})@/dg
 
 function* jsonSecrets(key: string, text: string): Generator<Span> {
   const parents: string[] = []
@@ -123,13 +128,33 @@ function* jsonPairSecrets(text: string): Generator<Span> {
   }
 }
 
+/** Matches a value in quotes or ODBC's braces, or else one without any of the characters in `ends`. */
+function parameterValue(doubleQuoted: string, ends: string): RegExp {
+  const singleQuoted = `'(?:[^'"\\r\\n]|''){0,4000}'`
+  const bare = String.raw`(?:[^${ends}\r\n;"\\]+|\\.){1,1000}`
+  const braced = String.raw`\{(?:[^}"\r\n]|\}\}){0,4000}(?:${bare})?`
+  return new RegExp([doubleQuoted, singleQuoted, braced, bare].join('|'), 'y')
+}
+
+const parameterValuesWith = (doubleQuoted: string) => ({
+  afterSemicolon: parameterValue(doubleQuoted, ''),
+  other: parameterValue(doubleQuoted, ' \t&'),
+})
+
+const parameterValues = {
+  inText: parameterValuesWith(String.raw`"(?:[^"\\\r\n]|\\.|""){0,4000}"?`),
+  inJson: parameterValuesWith(String.raw`\\"(?:[^"\\]|\\[^"]|\\"\\"){0,4000}\\"`),
+}
+
 /** Finds `password=x` within a line, as in a URL's query or a connection string. */
-function* parameterSecrets(text: string): Generator<Span> {
-  const value = /'[^'"\r\n]*'|(?:[^ \t\r\n&;"\\]+|\\.){1,1000}/y
+function* parameterSecrets(text: string, isJson: boolean): Generator<Span> {
+  const values = isJson ? parameterValues.inJson : parameterValues.inText
   let end = 0
   for (const { 0: head, 1: name = '', index } of text.matchAll(parameterNames)) {
     if (index < end || !looksSecret(name)) continue
     const start = index + head.length
+    // Between semicolons, a value can contain spaces and "&".
+    const value = head.startsWith(';') ? values.afterSemicolon : values.other
     value.lastIndex = start
     if (!value.test(text)) continue
     end = value.lastIndex
@@ -178,9 +203,11 @@ function secretsInText(key: string, value: string): Span[] {
   const isJson = /^(?:\ufeff|\xef\xbb\xbf)?\s*(?:\{|\[\s*[^\sa-zA-Z])/.test(value)
   const found = [
     ...(isJson ? [...jsonSecrets(key, value), ...jsonPairSecrets(value)] : settingSecrets(value)),
-    ...parameterSecrets(value),
+    ...parameterSecrets(value, isJson),
     ...matchedSecrets(value, privateKeys),
     ...matchedSecrets(value, urlPasswords),
+    ...matchedSecrets(value, dsnPasswords),
+    ...matchedSecrets(value, oraclePasswords),
   ]
   const spans: Span[] = []
   for (const span of found.sort((a, b) => a.start - b.start)) {

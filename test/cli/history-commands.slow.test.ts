@@ -232,7 +232,7 @@ test('history lists all changes of a large revision', async () => {
   expect(await json('history big/ --prefix --limit 1500')).toEqual(changes.slice(0, 1500))
 })
 
-test('previews mask secrets on a terminal only', async () => {
+test('previews mask secrets on a terminal or on request', async () => {
   const { run } = await start()
   await run('put a/password hush1')
   await run('put a/password hush2')
@@ -252,6 +252,12 @@ test('previews mask secrets on a terminal only', async () => {
     expect(piped.out).toContain('hush2')
     expect(await run(`${words} --show-secrets`, terminal)).toEqual(piped)
     expect((await run(`${words} --json`, terminal)).out).toContain('hush2')
+    expect((await run(`${words} --mask-secrets`, { read: terminal.read })).out).toBe(
+      out.replace(/\p{Cc}\[\d+m/gu, ''),
+    )
+    const json = (await run(`${words} --mask-secrets --json`, { read: terminal.read })).out
+    expect(json).toContain('********')
+    expect(json).not.toContain('hush')
   }
 })
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { buildEnvironment, layersOf } from '../../src/cli/commands/run/environment.js'
+import { ProcessTree } from '../../src/cli/commands/run/process-tree.js'
 import { Supervisor } from '../../src/cli/commands/run/supervisor.js'
 import { loadsCode } from '../../src/cli/commands/run/unsafe-variables.js'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
@@ -63,6 +64,41 @@ test.each([
   [Object.fromEntries([...'abcdefghi'].map((key) => [key, 'x'.repeat(120_000)])), /1 MiB/],
 ])('unusable keys are rejected (%#)', (layer, message) => {
   expect(() => environmentOf([layer], { isTyped: true })).toThrow(message)
+})
+
+test.each([
+  ['keep', { 'Db/max-size': '1', http_proxy: '[1]' }, { 'Db_max-size': '1', http_proxy: '[1]' }],
+  [
+    'spring',
+    { 'db/max-size': '1', 'a[0].b': '2', l: '[1.10,{"x":null}]', e: '[]', s: '"[1]"' },
+    { DB_MAXSIZE: '1', A_0_B: '2', L_0: '1.10', L_1_X: '', E: '', S: '[1]' },
+  ],
+  [
+    'dotnet',
+    { 'Log/Microsoft.Hosting': '"Debug"', 'A:B': '1', L: '[["a"],true]', E: '[]' },
+    { 'Log__Microsoft.Hosting': 'Debug', A__B: '1', L__0__0: 'a', L__1: 'true' },
+  ],
+])('--names %s', (names, layer, expected) => {
+  expect(environmentOf([layer], { names, isTyped: true })).toEqual(expected)
+})
+
+test('a later list replaces all of an earlier one, and .NET names override in any case', () => {
+  const options = { names: 'dotnet', inherited: { DB__HOST: 'inherited' } }
+  const layers = [
+    { L: '[1,2]', E: '[1]', 'db/host': 'a' },
+    { l: '[3]', E: '[]', 'Db/Host': 'b' },
+  ]
+  expect(environmentOf(layers, options)).toEqual({ l__0: '3', Db__Host: 'b' })
+})
+
+test.each([
+  ['dotnet', { a: '1', A: '2' }, /collide/],
+  ['spring', { l: '[1]', 'l/0': '2' }, /collide as L_0/],
+  ['spring', { ld: '{"preload":"x"}' }, /--allow-env LD_PRELOAD/],
+  ['spring', { l: '[{"a=b":1}]' }, /variable name/],
+  ['spring', { l: '['.repeat(99) + ']'.repeat(99) }, /64 levels/],
+])('--names %s rejects unusable keys (%#)', (names, layer, message) => {
+  expect(() => environmentOf([layer], { names, isTyped: true })).toThrow(message)
 })
 
 test('variables that load code are told from ordinary settings', () => {
@@ -150,6 +186,47 @@ test.each(['before', 'during'])('SIGTERM %s a restart cancels it', async (when) 
   await clock.advance(1000)
   await exit(3)
   expect([events, await result, clock.timerCount]).toEqual([['start 1', 'SIGTERM'], 3, 0])
+})
+
+test.each([
+  [false, ['start 1', 'SIGTERM', 'terminate']],
+  [true, ['start 1', 'SIGTERM', 'terminate', 'SIGKILL']],
+])(
+  'a stop waits for orphans, and kills them only on request (%s)',
+  async (killsAfterStop, expected) => {
+    const clock = new FakeClock()
+    const events = ['start 1']
+    let finish = () => {}
+    const program = {
+      exited: Promise.resolve(143),
+      hasOrphans: true,
+      forward: (signal) => events.push(signal),
+      kill: () => events.push('SIGKILL'),
+      terminate: () =>
+        new Promise((resolve) => {
+          events.push('terminate')
+          finish = resolve
+        }),
+    }
+    const options = { clock, onChange: 'restart', killTimeoutMs: 10_000, killsAfterStop }
+    const supervisor = new Supervisor({ ...options, spawn: () => program, report: () => {} })
+    const result = supervisor.run()
+    supervisor.receive('SIGTERM')
+    await clock.advance(0)
+    await clock.advance(60_000)
+    expect([events, await Promise.race([result, 'waiting'])]).toEqual([expected, 'waiting'])
+    finish()
+    expect(await result).toBe(143)
+  },
+)
+
+test('a process tree remembers orphans, but not a later process with the same ID', () => {
+  const row = (pid, parent, startTime = 'a') => ({ pid, parent, startTime })
+  let table = [row(10, 5), row(11, 10), row(12, 11), row(20, 1)]
+  const tree = new ProcessTree(() => table)
+  expect([tree.update(10), tree.pids]).toEqual([[11], [11, 12]])
+  table = [row(11, 1, 'b'), row(12, 1), row(13, 12)]
+  expect([tree.update(undefined), tree.pids]).toEqual([[12], [12, 13]])
 })
 
 test.each([

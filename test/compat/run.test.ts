@@ -117,6 +117,10 @@ test('with etcd: exit codes, and a restart of a service behind a shell', async (
   await wrapped.serves('one')
   await client.put('web/db/host', 'two')
   await wrapped.serves('two')
+
+  const stopped = await startService([etcd.endpoint], [], ['sh', '-c', '"$@"; exit', 'sh'])
+  expect(await stopped.run.stop()).toEqual({ code: 143, signal: null })
+  await expect(stopped.serves('two')).rejects.toThrow('fetch failed')
 })
 
 test('with no keys, a program starts from a cache that has some, and ignores a damaged one', async () => {

@@ -1,5 +1,5 @@
 import type { Option } from 'commander'
-import { type FlagValues, flag, repeatable } from './flag.js'
+import { type FlagValues, flag, repeatable, withChoices } from './flag.js'
 
 export type Operand = readonly [syntax: string, description: string, rule?: 'not-empty']
 
@@ -44,6 +44,17 @@ export const prefixFlag = flag('--prefix', 'Select all keys that start with the 
 export const ignoredPrefixFlag = flag('--prefix', 'Has no effect').hideHelp()
 export const jsonFlag = flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64')
 export const resultJsonFlag = flag('--json', 'Print the result as JSON')
+export const namesFlag = withChoices(
+  flag(
+    '--names <style>',
+    'Naming of variables and properties: keep (case unchanged), spring or dotnet (lists become one setting per element)',
+  ),
+  ['keep', 'spring', 'dotnet'],
+)
+export const maskSecretsFlag = flag(
+  '--mask-secrets',
+  'Mask passwords, tokens and private keys also in a pipe, such as a CI log, and in JSON',
+)
 export const showSecretsFlag = flag(
   '--show-secrets',
   'Do not mask passwords, tokens and private keys on a terminal',

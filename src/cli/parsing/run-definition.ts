@@ -1,4 +1,9 @@
-import { type CommandDefinition, clientFlags, requiredFlag } from './command-definition.js'
+import {
+  type CommandDefinition,
+  clientFlags,
+  namesFlag,
+  requiredFlag,
+} from './command-definition.js'
 import { flag, repeatable, withChoices } from './flag.js'
 
 export const runDefinition = {
@@ -21,10 +26,11 @@ export const runDefinition = {
     ),
     flag(
       '--kill-timeout <duration>',
-      'Time between SIGTERM and SIGKILL in a restart (default: 10s)',
+      'Time between SIGTERM and SIGKILL (default: 10s in a restart, unlimited in a stop)',
     ),
     flag('--cache-file <path>', 'Save the keys here, and start from them during an outage'),
     flag('--typed', 'Remove the JSON quotes of strings stored by import --typed'),
+    namesFlag,
     repeatable(
       flag('--allow-env <name>', 'Let a key set this variable although it loads code; repeatable'),
     ),

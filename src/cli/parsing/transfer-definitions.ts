@@ -3,6 +3,8 @@ import {
   type CommandDefinition,
   clientFlags,
   dryRunFlag,
+  maskSecretsFlag,
+  namesFlag,
   reasonFlag,
   requiredFlag,
   resultJsonFlag,
@@ -32,6 +34,7 @@ export const transferCommands = [
       ),
       flag('--typed', 'Read values as JSON, reversing import --typed'),
       requiredFlag,
+      namesFlag,
       flag('--yaml', 'Same as --format yaml'),
       flag('--output <file>', 'Replace this file atomically, unless it is already current'),
       flag('--dry-run', 'Print whether the output file would change, and run no command'),
@@ -67,6 +70,7 @@ export const transferCommands = [
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
       resultJsonFlag,
       showSecretsFlag,
+      maskSecretsFlag,
       reasonFlag,
       withChoices(
         flag(

@@ -1,6 +1,6 @@
 // Writes keys as an ordinary configuration file, for programs that know nothing of metastore.
 
-import { describeProblems, isFolderMarker, type KeyProblem } from '../keys/index.js'
+import { describeProblems, isFolderMarker, type KeyProblem, type NameStyle } from '../keys/index.js'
 import type { ByteString, StoredEntry } from '../stored-entry.js'
 import { decodeUtf8 } from '../utf8.js'
 import { writeEnv } from './env-writer.js'
@@ -32,12 +32,16 @@ interface ConfigFileOptions {
   readonly prefix: ByteString
   /** Reads each value that is valid JSON as JSON. Otherwise every value is a string. */
   readonly isTyped: boolean
+  /** For `env` and `properties`. */
+  readonly names?: NameStyle
+  /** Warns of settings that need `--names`, for a caller that has the flag. */
+  readonly suggestsNames?: boolean
 }
 
 /** @throws an error that names the keys that the format cannot represent */
 export async function writeConfigFile(
   entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
-  { format, prefix, isTyped }: ConfigFileOptions,
+  { format, prefix, isTyped, names, suggestsNames = false }: ConfigFileOptions,
 ): Promise<{ text: string; warnings: string[] }> {
   const problems: KeyProblem[] = []
   const warnings: KeyProblem[] = []
@@ -45,6 +49,8 @@ export async function writeConfigFile(
   const input: WriterInput = {
     values,
     isTyped,
+    names,
+    suggestsNames,
     reject: (reason, ...keys) => problems.push({ keys, reason }),
     warn: (reason, ...keys) => warnings.push({ keys, reason }),
   }

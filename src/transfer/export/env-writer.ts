@@ -1,8 +1,8 @@
 // There is no .env standard. The shell's rules come first, and among the spellings that it reads
 // correctly, each value gets the one that most other readers also do.
 
-import { variableNames } from '../keys/index.js'
-import { flatValue, type WriterInput } from './writer.js'
+import { caseWarnings, variablesOf } from '../keys/index.js'
+import { checkedText, type WriterInput } from './writer.js'
 
 /** Shells evaluate these when they are assigned or displayed, which can run `$(...)` in a value. */
 const evaluated =
@@ -10,14 +10,23 @@ const evaluated =
 const readOnlyInBash = /^(?:E?UID|PPID|SHELLOPTS|BASHOPTS|BASH_VERSINFO)$/
 
 export function writeEnv(input: WriterInput): string {
-  const { names, problems } = variableNames(input.values.keys())
+  const { variables, problems } = variablesOf(input.values, input)
   for (const { keys, reason } of problems) input.reject(reason, ...keys)
+  for (const { keys, reason } of caseWarnings([...input.values.keys()], input.names)) {
+    if (input.suggestsNames) input.warn(reason, ...keys)
+  }
   const lines: string[] = []
   // Node stops at an escaped quote and takes the value's other lines for variables. At the end of
   // the file, they cannot swallow a real one.
   const lastLines: string[] = []
-  for (const [key, name] of names) {
-    const value = flatValue(input, key)
+  for (const { key, name, text } of variables) {
+    const value = checkedText(input, key, text)
+    if (/\W/.test(name)) {
+      input.reject(
+        'a shell cannot set a name with "." or "-"; use metastore run or nested-json',
+        key,
+      )
+    }
     if (value.includes('\0')) input.reject('a variable cannot hold a NUL character', key)
     if (evaluated.test(name) && !/^\d*$/.test(value)) {
       input.reject('a shell would evaluate this variable as code', key)

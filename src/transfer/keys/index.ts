@@ -1,6 +1,15 @@
 // Maps keys to nested objects and to environment variables. The client imports this module, so it
 // loads no parser.
 
+export {
+  depthProblem,
+  type FlatOptions,
+  flatSettings,
+  isStructure,
+  type NameStyle,
+  nameStyles,
+  untypedText,
+} from './flat-settings.js'
 export { describeProblems, type KeyProblem } from './key-problems.js'
 export {
   isFolderMarker,
@@ -11,4 +20,4 @@ export {
   toObject,
 } from './key-tree.js'
 export { parseSetting } from './setting-value.js'
-export { untypedText, variableNames } from './variables.js'
+export { caseWarnings, settingId, type Variable, variableNames, variablesOf } from './variables.js'

@@ -1,6 +1,6 @@
 /** Spares most text the cost of an exception. */
 const jsonStart = /^\s*(?:["[{\d-]|true|false|null)/
-const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
+export const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
 /**
  * Parses a value that is valid JSON, and returns any other as it is. An integer that a double would

@@ -39,8 +39,8 @@ export function runDiff(command: Subcommand<'diff'>, process: CommandProcess): P
       if (isJson) {
         for (const { before, after } of page.diffs) {
           output.element({
-            before: before && jsonOf(before, true),
-            after: after && jsonOf(after, true),
+            before: before && jsonOf(secrets.maskStored(before), true),
+            after: after && jsonOf(secrets.maskStored(after, before), true),
           })
         }
         output.flush()

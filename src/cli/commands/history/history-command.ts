@@ -49,7 +49,7 @@ export function runHistory(command: Subcommand<'history'>, process: CommandProce
       for (const event of events.slice(0, limit - printed)) {
         const revision = event.kv.modRevision
         const info = infoOf.get(revision) ?? RevisionInfo.create({ revision })
-        if (isJson) output.element(jsonOfChange(event, info))
+        if (isJson) output.element(jsonOfChange(event, info, secrets))
         else {
           if (revision !== lastRevision) output.line(describeRevision(info))
           output.line(`  ${describeEvent(event, secrets)}`)
@@ -123,11 +123,15 @@ function describeEvent({ type, kv }: Event, secrets: SecretScreen): string {
   return `put ${key} = ${describeValue(after)}`
 }
 
-function jsonOfChange({ type, kv }: Event, info: RevisionInfo): Record<string, unknown> {
+function jsonOfChange(
+  { type, kv }: Event,
+  info: RevisionInfo,
+  secrets: SecretScreen,
+): Record<string, unknown> {
   const isPut = type === EventType.PUT
   return {
     type: isPut ? 'put' : 'delete',
-    ...jsonOf(kv, isPut),
+    ...jsonOf(secrets.maskStored(kv), isPut),
     time: info.timeMs > 0 ? new Date(info.timeMs).toISOString() : undefined,
     kind: kindNames[info.kind] ?? 'unknown',
     author: info.author || undefined,

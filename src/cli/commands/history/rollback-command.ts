@@ -59,7 +59,7 @@ export function runRollback(
         await report(`! ${describeKey(change.key)} is skipped: attached to a lease`)
       } else if (!isJson) await printDiff([secrets.mask(change)], process)
       else if (isLeased) skippedKeys.push(dataField('key', fromByteString(change.key)))
-      else changes.push(change)
+      else changes.push(secrets.mask(change))
     })
     const finish = (line: string, outcome: object) => {
       if (!isJson) return report(line)

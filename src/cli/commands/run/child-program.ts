@@ -1,16 +1,21 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import { isatty } from 'node:tty'
+import spawn from 'cross-spawn'
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { sleep } from '../../../base/time/timers.js'
-import { descendantsOf, isRunning, type ProcessStatus, statusOf } from './process-table.js'
-import type { Environment, Program } from './supervisor.js'
+import { isForeground, listProcesses } from './process-table.js'
+import { ProcessTree } from './process-tree.js'
+import { type Environment, type Program, stopRequests } from './supervisor.js'
 
 /** A terminal sends these to every process of the foreground job. */
 const terminalSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH', 'SIGBREAK']
 
-const pollIntervalMs = 20
+const pollIntervalMs = 50
+
+/** PID 1 adopts every orphan, and when it exits, the kernel kills them without warning. */
+const isInit = process.pid === 1
 
 /** The exit code that a shell reports for a process killed by `signal`. */
 export function exitCodeOf(signal: NodeJS.Signals): number {
@@ -21,7 +26,8 @@ export function exitCodeOf(signal: NodeJS.Signals): number {
 export class ChildProgram implements Program {
   readonly exited: Promise<number>
   #child: ChildProcess | undefined
-  #descendants: ProcessStatus[] = []
+  readonly #descendants = new ProcessTree(listProcesses)
+  readonly #sent = new Set<NodeJS.Signals>()
 
   constructor(
     [file = '', ...args]: readonly string[],
@@ -32,8 +38,9 @@ export class ChildProgram implements Program {
       const child = spawn(file, args, { env: Object.fromEntries(environment), stdio: 'inherit' })
       this.#child = child
       child.on('exit', (code, signal) => resolve(signal ? exitCodeOf(signal) : (code ?? 1)))
-      child.on('error', (error) => {
-        if (child.pid === undefined) reject(error)
+      child.on('error', (error: NodeJS.ErrnoException) => {
+        // On Windows, it is cmd.exe that starts and then fails to find the command.
+        if (child.pid === undefined || error.code === 'ENOENT') reject(error)
         else report(`cannot signal the program: ${error.message}`)
       })
     }).catch((error: NodeJS.ErrnoException) => {
@@ -47,54 +54,75 @@ export class ChildProgram implements Program {
     })
   }
 
+  get hasOrphans(): boolean {
+    const wasStopped = [...this.#sent].some(
+      (signal) => stopRequests.includes(signal) || signal === this.#child?.signalCode,
+    )
+    return (wasStopped || isInit) && this.#findDescendants().length > 0
+  }
+
   forward(signal: NodeJS.Signals): void {
     if (!terminalSignals.includes(signal) || !this.#isForeground()) this.signal(signal)
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (this.#child?.pid !== undefined) this.#child.kill(signal)
+    // Any signal can kill a wrapper, after which its children cannot be found.
+    const orphans = this.#findDescendants()
+    const pid = this.#runningPid()
+    this.#sent.add(signal)
+    if (pid === undefined) signalAll(orphans, signal)
+    else if (process.platform !== 'win32') this.#child?.kill(signal)
+    else {
+      // Windows has no signals, and killing the cmd.exe behind npm.cmd would leave the service.
+      const taskkill = `${process.env.SystemRoot}\\System32\\taskkill.exe`
+      if (spawnSync(taskkill, ['/pid', `${pid}`, '/t', '/f']).status !== 0) this.#child?.kill()
+    }
   }
 
+  /**
+   * Signals each process once, and only after its parent has exited. A wrapper such as `sh -c`
+   * leaves its service behind, whereas a server stops its workers in its own order.
+   */
   async terminate(): Promise<void> {
-    this.#findDescendants()
-    this.signal('SIGTERM')
+    if (this.#runningPid() !== undefined) this.signal('SIGTERM')
     await this.exited
-    // A wrapper such as `sh -c` exits without stopping the service that it started.
-    this.#findDescendants()
-    this.#signalDescendants('SIGTERM')
-    while (this.#descendants.some(isRunning)) await sleep(pollIntervalMs)
+    const signaled = new Set<number>()
+    for (let pids = this.#findDescendants(); pids.length > 0; pids = this.#findDescendants()) {
+      const fresh = pids.filter((pid) => !signaled.has(pid))
+      for (const pid of fresh) signaled.add(pid)
+      signalAll(fresh, this.#sent.has('SIGKILL') ? 'SIGKILL' : 'SIGTERM')
+      await sleep(pollIntervalMs)
+    }
   }
 
   kill(): void {
-    this.#findDescendants()
     this.signal('SIGKILL')
-    this.#signalDescendants('SIGKILL')
+    signalAll(this.#descendants.pids, 'SIGKILL')
   }
 
   /** Node does not tell who sent a signal, so in the foreground the terminal is assumed. */
   #isForeground(): boolean {
     if (process.platform !== 'linux') return [0, 1, 2].some(isatty)
-    return [process.pid, this.#child?.pid ?? 0].every((pid) => statusOf(pid)?.isForeground)
+    return [process.pid, this.#runningPid() ?? process.pid].every(isForeground)
   }
 
-  /** Keeps those found earlier, because an orphan can no longer be traced to the program. */
-  #findDescendants(): void {
-    const known = this.#descendants.filter(isRunning)
-    const roots = known.map(({ pid }) => pid)
+  #runningPid(): number | undefined {
     const child = this.#child
-    if (child?.pid !== undefined && child.exitCode === null && child.signalCode === null) {
-      roots.push(child.pid)
-    }
-    this.#descendants = [...known, ...descendantsOf(roots)]
+    return child?.exitCode === null && child.signalCode === null ? child.pid : undefined
   }
 
-  #signalDescendants(signal: NodeJS.Signals): void {
-    for (const { pid } of this.#descendants) {
-      try {
-        process.kill(pid, signal)
-      } catch {
-        // It has just exited, or belongs to another user and can only be waited for.
-      }
+  /** Returns the topmost ones. */
+  #findDescendants(): number[] {
+    return this.#descendants.update(this.#runningPid() ?? (isInit ? process.pid : undefined))
+  }
+}
+
+function signalAll(pids: readonly number[], signal: NodeJS.Signals): void {
+  for (const pid of pids) {
+    try {
+      process.kill(pid, signal)
+    } catch {
+      // It has just exited, or belongs to another user and can only be waited for.
     }
   }
 }

@@ -2,10 +2,12 @@ import { isUtf8 } from 'node:buffer'
 import type { PrefixSnapshot } from '../../../client/index.js'
 import {
   describeProblems,
+  type FlatOptions,
   isFolderMarker,
   type KeyProblem,
-  untypedText,
-  variableNames,
+  settingId,
+  type Variable,
+  variablesOf,
 } from '../../../transfer/keys/index.js'
 import { withoutCredentials } from '../client-flags.js'
 import type { Environment } from './supervisor.js'
@@ -39,11 +41,10 @@ export function layersOf({ layers }: PrefixSnapshot, prefixes: readonly string[]
   })
 }
 
-export interface EnvironmentOptions {
+export interface EnvironmentOptions extends FlatOptions {
   readonly inherited: Readonly<Record<string, string | undefined>>
   /** Names that keys may set although they load code. */
   readonly allowed: readonly string[]
-  readonly isTyped: boolean
 }
 
 /**
@@ -52,30 +53,23 @@ export interface EnvironmentOptions {
  */
 export function buildEnvironment(
   layers: readonly Layer[],
-  { inherited, allowed, isTyped }: EnvironmentOptions,
+  options: EnvironmentOptions,
 ): Environment {
+  const { inherited, allowed, names } = options
   const problems: KeyProblem[] = []
-  const stored = new Map<string, { key: string; value: Buffer }>()
-  for (const { prefix, entries } of layers) {
-    const mapped = variableNames(entries.map(([key]) => key))
-    for (const { keys, reason } of mapped.problems) {
-      problems.push({ keys: keys.map((key) => prefix + key), reason })
-    }
-    for (const [key, value] of entries) {
-      const name = mapped.names.get(key)
-      if (name !== undefined) stored.set(name, { key: prefix + key, value })
-    }
-  }
+  const stored = mergeLayers(layers, options, problems)
   const environment = new Map<string, string>()
   for (const [name, text] of Object.entries(withoutCredentials(inherited))) {
-    if (text !== undefined) environment.set(name, text)
+    // .NET would choose at random between two spellings of a nested name.
+    const isOverridden =
+      names === 'dotnet' && name.includes('__') && stored.has(settingId(name, names))
+    if (text !== undefined && !isOverridden) environment.set(name, text)
   }
-  for (const [name, { key, value }] of stored) {
-    const text = isTyped ? untypedText(value.toString()) : value.toString()
+  for (const { key, name, text, isText } of stored.values()) {
     const reason =
       loadsCode(name) && !allowed.includes(name)
         ? `${name} can load code; to let a key set it, pass --allow-env ${name}`
-        : valueProblem(name, value, text)
+        : valueProblem(name, text, isText)
     if (reason !== undefined) problems.push({ keys: [key], reason })
     environment.set(name, text)
   }
@@ -87,9 +81,37 @@ export function buildEnvironment(
   throw new Error(problem)
 }
 
-function valueProblem(name: string, value: Buffer, text: string): string | undefined {
+type StoredVariable = Variable & { readonly isText: boolean }
+
+/** Returns the variables by their {@link settingId}. A later list replaces all of an earlier one. */
+function mergeLayers(
+  layers: readonly Layer[],
+  options: FlatOptions,
+  problems: KeyProblem[],
+): Map<string, StoredVariable> {
+  const idOf = (key: string) => settingId(key, options.names)
+  let merged: (StoredVariable & { readonly keyId: string })[] = []
+  for (const { prefix, entries } of layers) {
+    const mapped = variablesOf(
+      entries.map(([key, value]) => [key, value.toString()]),
+      options,
+    )
+    for (const { keys, reason } of mapped.problems) {
+      problems.push({ keys: keys.map((key) => prefix + key), reason })
+    }
+    const binary = new Set(entries.filter(([, value]) => !isUtf8(value)).map(([key]) => key))
+    const replaced = new Set(entries.map(([key]) => idOf(key)))
+    merged = merged.filter(({ keyId }) => !replaced.has(keyId))
+    for (const { key, name, text } of mapped.variables) {
+      merged.push({ key: prefix + key, keyId: idOf(key), name, text, isText: !binary.has(key) })
+    }
+  }
+  return new Map(merged.map((variable) => [idOf(variable.name), variable]))
+}
+
+function valueProblem(name: string, text: string, isText: boolean): string | undefined {
   // A JSON string can spell a lone surrogate.
-  if (!isUtf8(value) || /\p{Surrogate}/u.test(text)) return 'the value is not UTF-8 text'
+  if (!isText || /\p{Surrogate}/u.test(text)) return 'the value is not UTF-8 text'
   if (text.includes('\0')) return 'a variable cannot contain a NUL byte'
   if (sizeOf(name, text) > maxVariableBytes) return 'a variable cannot be larger than 128 KiB'
   return undefined

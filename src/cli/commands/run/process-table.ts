@@ -1,48 +1,59 @@
-// Reads Linux's /proc. Elsewhere, no process is found.
+// Lists processes from Linux's /proc, and elsewhere with ps. On Windows, none is found.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 export interface ProcessStatus {
   readonly pid: number
   readonly parent: number
   /** Tells a process from a later one with the same ID. */
   readonly startTime: string
-  /** Whether its terminal sends it the signals of Ctrl-C and the like. */
-  readonly isForeground: boolean
 }
 
-/** Returns undefined if the process has exited, even if nobody has collected its exit code. */
-export function statusOf(pid: number): ProcessStatus | undefined {
+/** Leaves out processes that have exited, even if nobody has collected their exit codes. */
+export function listProcesses(): ProcessStatus[] {
   try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
-    // The fields follow the program's name, which can contain anything.
-    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
-    const [state, parent, group, , , foregroundGroup] = fields
-    if (state === 'Z') return undefined
-    const startTime = fields[19] ?? ''
-    return { pid, parent: Number(parent), startTime, isForeground: group === foregroundGroup }
-  } catch {
-    return undefined
-  }
-}
-
-export function isRunning({ pid, startTime }: ProcessStatus): boolean {
-  return statusOf(pid)?.startTime === startTime
-}
-
-export function descendantsOf(pids: readonly number[]): ProcessStatus[] {
-  const all = listPids().flatMap((pid) => statusOf(pid) ?? [])
-  const family = new Set(pids)
-  for (const pid of family) {
-    for (const each of all) if (each.parent === pid) family.add(each.pid)
-  }
-  return all.filter(({ pid }) => family.has(pid) && !pids.includes(pid))
-}
-
-function listPids(): number[] {
-  try {
-    return readdirSync('/proc').map(Number).filter(Number.isInteger)
+    if (process.platform === 'win32') return []
+    return process.platform === 'linux' ? listFromProc() : listFromPs()
   } catch {
     return []
   }
+}
+
+/** Whether its terminal sends a process the signals of Ctrl-C and the like. Needs Linux. */
+export function isForeground(pid: number): boolean {
+  const [state, , group, , , foregroundGroup] = statFields(pid)
+  return state !== undefined && group === foregroundGroup
+}
+
+function listFromProc(): ProcessStatus[] {
+  // The /proc of another PID namespace has IDs that mean other processes here.
+  if (readlinkSync('/proc/self') !== `${process.pid}`) return []
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
+  return pids.flatMap((pid) => {
+    const fields = statFields(pid)
+    const [state = 'Z', parent] = fields
+    return state === 'Z' ? [] : { pid, parent: Number(parent), startTime: fields[19] ?? '' }
+  })
+}
+
+function statFields(pid: number): string[] {
+  try {
+    const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
+    // The fields follow the program's name, which can contain anything.
+    return text.slice(text.lastIndexOf(')') + 2).split(' ')
+  } catch {
+    return []
+  }
+}
+
+function listFromPs(): ProcessStatus[] {
+  const columns = ['pid=', 'ppid=', 'state=', 'lstart='].flatMap((column) => ['-o', column])
+  const listing = execFileSync('/bin/ps', ['-A', ...columns], {
+    encoding: 'latin1',
+    maxBuffer: 2 ** 26,
+  })
+  return [...listing.matchAll(/^ *(\d+) +(\d+) +[^Z ]\S* +(.+)$/gm)].map(
+    ([, pid, parent, startTime = '']) => ({ pid: Number(pid), parent: Number(parent), startTime }),
+  )
 }

@@ -4,11 +4,13 @@ import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { LivePrefixes } from '../../../client/index.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
+import { caseWarnings, describeProblems } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../client-flags.js'
+import { nameStyleOf } from '../name-style.js'
 import { ChildProgram, exitCodeOf } from './child-program.js'
 import { buildEnvironment, layersOf } from './environment.js'
 import { type OnChange, Supervisor } from './supervisor.js'
@@ -42,6 +44,7 @@ export async function runProgram(
     inherited: process.env,
     allowed: flags['allow-env'],
     isTyped: flags.typed,
+    names: nameStyleOf(flags),
   }
   // A closed log pipe must not leave the program without its supervisor.
   process.stderr.on('error', () => {})
@@ -50,6 +53,7 @@ export async function runProgram(
     clock: systemClock,
     onChange,
     killTimeoutMs,
+    killsAfterStop: flags['kill-timeout'] !== undefined,
     report,
     spawn: (environment) => new ChildProgram(operands, environment, report),
   })
@@ -101,6 +105,11 @@ export async function runProgram(
             ? `no keys under ${quote(prefix)}`
             : neighborWarning(fromText(prefix), keys)
         if (warning !== undefined) report(`warning: ${warning}`)
+        const renamed = caseWarnings(
+          entries.map(([key]) => key),
+          options.names,
+        )
+        if (renamed.length > 0) report(`warning: ${describeProblems(renamed, prefix)}`)
       }
       isStarted = true
       const exited = supervisor.run()

@@ -7,6 +7,8 @@ export type Environment = ReadonlyMap<string, string>
 export interface Program {
   /** Resolves with the exit code, which is 128 plus the number of a fatal signal. */
   readonly exited: Promise<number>
+  /** After the exit, whether it has left processes that {@link terminate} should stop. */
+  readonly hasOrphans: boolean
   /** Passes on a signal that this process received, unless the program received it too. */
   forward(signal: NodeJS.Signals): void
   signal(signal: NodeJS.Signals): void
@@ -21,13 +23,15 @@ export type OnChange = 'restart' | 'none' | { readonly signal: NodeJS.Signals }
 export interface SupervisorOptions {
   readonly clock: Clock
   readonly onChange: OnChange
-  /** How long a restart waits between SIGTERM and SIGKILL. */
+  /** The time between SIGTERM and SIGKILL. */
   readonly killTimeoutMs: number
+  /** Whether the timeout also applies to orphans after a stop request, whose sender may allow longer. */
+  readonly killsAfterStop: boolean
   readonly spawn: (environment: Environment) => Program
   readonly report: (message: string) => void
 }
 
-const stopRequests: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
+export const stopRequests: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
 
 /** Runs one instance of a program at a time, and applies changes of its configuration. */
 export class Supervisor {
@@ -39,7 +43,7 @@ export class Supervisor {
   #offered: Environment = new Map()
   /** The last offer that outlasted the quiet period. */
   #wanted: Environment = new Map()
-  /** Set during a restart. */
+  /** Set during a restart, and while orphans are being stopped. */
   #terminated: Promise<void> | undefined
   #stoppedBy: NodeJS.Signals | undefined
 
@@ -59,6 +63,12 @@ export class Supervisor {
       this.#program = this.#options.spawn(this.#applied)
       const code = await this.#program.exited
       const isRestart = this.#terminated !== undefined
+      if (!isRestart && this.#program.hasOrphans) {
+        this.#terminate(
+          this.#program,
+          this.#stoppedBy === undefined || this.#options.killsAfterStop,
+        )
+      }
       await this.#terminated
       this.#terminated = undefined
       if (isRestart && this.#stoppedBy === undefined) continue
@@ -103,17 +113,16 @@ export class Supervisor {
       report(`not restarting after ${this.#stoppedBy}: changed ${names}`)
     } else {
       report(`restarting: changed ${names}`)
-      this.#terminate(program)
+      this.#terminate(program, true)
     }
   }
 
-  #terminate(program: Program): void {
+  #terminate(program: Program, mayKill: boolean): void {
     const { clock, killTimeoutMs, report } = this.#options
     const timer = clock.schedule(killTimeoutMs, () => {
-      report(
-        `the program is still running ${killTimeoutMs / 1000} s after SIGTERM; sending SIGKILL`,
-      )
-      program.kill()
+      const action = mayKill ? 'sending SIGKILL' : 'waiting, because --kill-timeout is not set'
+      report(`the program is still running ${killTimeoutMs / 1000} s after SIGTERM; ${action}`)
+      if (mayKill) program.kill()
     })
     this.#terminated = program.terminate().finally(() => timer.cancel())
   }

@@ -13,11 +13,12 @@ import {
   neighborWarning,
   type StoredEntry,
 } from '../../../transfer/index.js'
-import { isFolderMarker, variableNames } from '../../../transfer/keys/index.js'
+import { isFolderMarker, settingId, variableNames } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
+import { nameStyleOf } from '../name-style.js'
 import { configFileText, exportFormatOf } from './export-format.js'
 import type { Rendering } from './file-updater.js'
 import { mergeLayers, ownEntries } from './merge-prefixes.js'
@@ -54,7 +55,7 @@ export class ExportContent {
     }
     if (!this.isSingleKey) return
     if (operands[0] === '') throw configurationError('--format raw: the key must not be empty')
-    const other = (['yaml', 'typed'] as const).find((name) => flags[name])
+    const other = (['yaml', 'typed', 'names'] as const).find((name) => flags[name])
     if (other !== undefined) throw configurationError(`--format raw cannot be used with --${other}`)
   }
 
@@ -125,7 +126,11 @@ export class ExportContent {
   }
 
   #namesInFile(keys: readonly string[]): ReadonlyMap<string, string> {
-    if (this.#format === 'env') return variableNames(keys).names
+    if (this.#format === 'env') {
+      const style = nameStyleOf(this.#command.flags)
+      const { names } = variableNames(keys, style)
+      return new Map([...names.keys()].map((key) => [key, settingId(key, style)]))
+    }
     const isDotted = this.#format === 'properties'
     return new Map(keys.map((key) => [key, isDotted ? key.replaceAll('/', '.') : key]))
   }

@@ -12,6 +12,7 @@ import {
 import { printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
+import { nameStyleOf } from '../name-style.js'
 
 /** Reads `--format`, and rejects the flags that contradict it. */
 export function exportFormatOf({ flags }: Subcommand<'export'>): ExportFormat | ConfigFormat {
@@ -30,6 +31,11 @@ export function exportFormatOf({ flags }: Subcommand<'export'>): ExportFormat | 
   if (flags.typed && !isConfigFormat(format)) {
     throw configurationError(`--typed requires --format with one of ${others}`)
   }
+  const names = nameStyleOf(flags)
+  const flatFormats = names === 'dotnet' ? ['env'] : ['env', 'properties']
+  if (names !== undefined && !flatFormats.includes(format)) {
+    throw configurationError(`--names ${names} requires --format ${flatFormats.join(' or ')}`)
+  }
   return format
 }
 
@@ -42,7 +48,13 @@ export async function configFileText(
   stderr: CommandProcess['stderr'],
   printed = new Set<string>(),
 ): Promise<string> {
-  const file = await writeConfigFile(entries, { format, prefix, isTyped: flags.typed })
+  const file = await writeConfigFile(entries, {
+    format,
+    prefix,
+    isTyped: flags.typed,
+    names: nameStyleOf(flags),
+    suggestsNames: true,
+  })
   const fresh = file.warnings.filter((warning) => !printed.has(warning))
   for (const warning of fresh) printProblem(stderr, `warning: ${warning}`)
   printed.clear()

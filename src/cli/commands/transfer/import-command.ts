@@ -64,6 +64,7 @@ class ImportRun {
   readonly #path: string
   readonly #flags: Subcommand<'import'>['flags']
   readonly #process: CommandProcess
+  readonly #secrets: SecretScreen
   readonly #limits: TransactionLimits
   readonly #reason: string | undefined
 
@@ -73,6 +74,7 @@ class ImportRun {
     this.#flags = command.flags
     this.#reason = reasonOf(command)
     this.#process = process
+    this.#secrets = new SecretScreen(command.flags, process)
     this.#limits = {
       maxOperations: this.#positive('max-txn-ops', defaultTransactionLimits.maxOperations),
       maxBytes: this.#positive('max-request-bytes', defaultTransactionLimits.maxBytes),
@@ -191,21 +193,18 @@ class ImportRun {
     const dryRun = this.#flags['dry-run']
     this.progress.clear()
     const count = new ChangeCount().add(changes)
+    const masked = () => changes.map((change) => this.#secrets.mask(change))
     if (this.#flags.json) {
       const result = { ...count.toJSON(), unchanged: plan.unchanged, dryRun, revision: written }
       // Only a dry run shows values, as in the text form: they may be secrets.
-      if (dryRun) return printJsonWithChanges(result, changes, this.#process)
+      if (dryRun) return printJsonWithChanges(result, masked(), this.#process)
       printLine(stdout, JSON.stringify(result))
       return drained(stdout)
     }
     let summary = `${count}, ${plan.unchanged} unchanged`
     if (dryRun) {
-      const secrets = new SecretScreen(this.#flags, this.#process)
-      await printDiff(
-        changes.map((change) => secrets.mask(change)),
-        this.#process,
-      )
-      secrets.printHint()
+      await printDiff(masked(), this.#process)
+      this.#secrets.printHint()
       summary += ' (dry run: nothing was written)'
     } else if (written !== undefined) summary += ` (revision ${written})`
     printLine(stdout, summary)
