@@ -110,6 +110,14 @@ export class Cluster implements AsyncDisposable {
     })
   }
 
+  async createTopic(name: string, partitions: number): Promise<void> {
+    await this.direct(({ topics }) =>
+      topics.create(name, { partitions, replicas: this.plan.members }).catch((error) => {
+        if (error.code !== 'topic-exists') throw error
+      }),
+    )
+  }
+
   /** Compacts all history up to `revision`. */
   async compact(revision: number): Promise<void> {
     await this.direct(async () => {

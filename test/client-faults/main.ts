@@ -1,12 +1,19 @@
 import { setMaxListeners } from 'node:events'
 import { parseArgs } from 'node:util'
 import { describePlan, planOf, type Setup, setups } from './plan.js'
-import { planFor, plantedBugs, replacing } from './planted-bugs.js'
-import { runPlan } from './run.js'
+import {
+  applicationBugs,
+  type PlantedBug,
+  planFor,
+  planForApplication,
+  plantedBugs,
+  replacing,
+} from './planted-bugs.js'
+import { runApplication, runPlan } from './run.js'
 
 const usage = `Usage: npm run test:client-faults -- [options]
 
-Runs the client's recipes against real servers while it injects network and server faults.
+Runs the client's recipes against real servers while it injects network, server and application faults.
 
   --seed S            first seed (default: 1)
   --seeds N           number of seeds (default: 1 with --seed, otherwise 20)
@@ -60,6 +67,10 @@ function seconds(ms = 0): string {
   return `${(ms / 1000).toFixed(1)} s`
 }
 
+function faultMs({ faults }: PlantedBug): number {
+  return faults.reduce((sum, { durationMs }) => sum + durationMs, 0)
+}
+
 async function runSeed(seed: number): Promise<void> {
   const plan = planOf(seed, setup)
   const title = `seed ${seed} (${describePlan(plan)})`
@@ -91,17 +102,36 @@ async function runPlantedBug(name: string): Promise<void> {
   else fail(`planted bug not found: ${name}`, messages)
 }
 
+async function runApplicationBug(name: string): Promise<void> {
+  const bug = applicationBugs[name]
+  // A planted call never settles, so any patience finds it.
+  const violations = await runApplication(planForApplication(bug), 500, name)
+  const messages = violations.map(({ message }) => message)
+  const isFound = bug.messages.every((pattern) => messages.some((one) => pattern.test(one)))
+  if (isFound) print(`ok planted bug: ${name} (${messages.join('; ')})`)
+  else fail(`planted bug not found: ${name}`, messages)
+}
+
 // Many watches share one signal.
 setMaxListeners(0)
 // Exiting, unlike dying of a signal, removes the child processes and temporary folders.
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 process.on('unhandledRejection', (error: Error) => fail('unhandled rejection', [error?.stack]))
 
+/** The longest come first, so that the others fill the gaps. */
+const bugRuns = [
+  ...Object.entries(plantedBugs)
+    .sort(([, left], [, right]) => faultMs(right) - faultMs(left))
+    .map(
+      ([name]) =>
+        () =>
+          runPlantedBug(name),
+    ),
+  ...Object.keys(applicationBugs).map((name) => () => runApplicationBug(name)),
+]
 const runs = [
   ...Array.from({ length: seeds }, (_, index) => () => runSeed(firstSeed + index)),
-  ...Object.keys(values['planted-bugs'] ? plantedBugs : {}).map(
-    (name) => () => runPlantedBug(name),
-  ),
+  ...(values['planted-bugs'] ? bugRuns : []),
 ].values()
 await Promise.all(
   Array.from({ length: concurrency }, async () => {

@@ -1,7 +1,15 @@
 import { connectStore } from '../../src/client/index.js'
 import type { Cluster } from './cluster.js'
 
-export type Check = 'watch' | 'write' | 'lock' | 'topic' | 'leak' | 'recovery' | 'error'
+export type Check =
+  | 'watch'
+  | 'write'
+  | 'lock'
+  | 'topic'
+  | 'leak'
+  | 'recovery'
+  | 'error'
+  | 'application'
 
 export interface Violation {
   readonly check: Check

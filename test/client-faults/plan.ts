@@ -8,6 +8,11 @@ export const ttlSeconds = 2
 /** Outlasts a lease, including the time that the server may take to notice its expiry. */
 export const longOutageMs = ttlSeconds * 1000 + 1500
 export const clientCount = 2
+/** The number of keys or records that a busy application works off. */
+export const backlogSize = 40
+
+const applicationNames = ['paused', 'closing', 'busy', 'credentials'] as const
+export type ApplicationName = (typeof applicationNames)[number]
 
 const networkFaults = [
   'delay',
@@ -51,6 +56,8 @@ export interface Plan {
   /** Per client. */
   readonly idleWatches: number
   readonly faults: readonly Fault[]
+  /** What a third client does besides the two that run the recipes. */
+  readonly application?: ApplicationName
 }
 
 export function pick<T>(random: Random, items: readonly T[]): T {
@@ -70,11 +77,14 @@ export function planOf(seed: number, onlySetup?: Setup): Plan {
     ...serverFaults,
     ...(setup === 'etcd' ? [] : metastoreFaults),
   ]
+  const hasAuth = random.below(2) === 0 && setup !== 'grpc-proxy'
+  const application = applicationNames[seed % applicationNames.length]
   return {
     seed,
+    application: application === 'credentials' && !hasAuth ? 'closing' : application,
     setup,
     members,
-    hasAuth: random.below(2) === 0 && setup !== 'grpc-proxy',
+    hasAuth,
     hasTopics: setup === 'direct' || setup === 'nginx',
     addressing,
     maxStreams,
@@ -90,7 +100,7 @@ export function planOf(seed: number, onlySetup?: Setup): Plan {
 
 export function describePlan(plan: Plan): string {
   const { setup, members, hasAuth, addressing, maxStreams, faults } = plan
-  const traits = [setup, `${members} members`, addressing, hasAuth && 'auth']
+  const traits = [setup, `${members} members`, addressing, hasAuth && 'auth', plan.application]
   const steps = faults.map(({ name, durationMs }) => `${name} ${durationMs} ms`)
   return `${[...traits, maxStreams && `${maxStreams} streams`].filter(Boolean).join(', ')}: ${steps.join(', ')}`
 }

@@ -1,6 +1,13 @@
-import type { Client } from '../../src/index.js'
-import { type Check, logPrefix } from './observations.js'
-import { type Fault, longOutageMs, type Plan, ttlSeconds } from './plan.js'
+import { type Client, MetastoreError } from '../../src/client.js'
+import type { Check } from './observations.js'
+import {
+  type ApplicationName,
+  backlogSize,
+  type Fault,
+  longOutageMs,
+  type Plan,
+  ttlSeconds,
+} from './plan.js'
 
 export interface PlantedBug {
   readonly check: Check
@@ -91,8 +98,69 @@ export const plantedBugs: Record<string, PlantedBug> = {
   },
 }
 
+export interface ApplicationBug {
+  readonly application: ApplicationName
+  /** Each must match a violation. */
+  readonly messages: readonly RegExp[]
+  readonly methods: (client: Client) => object
+}
+
+export const applicationBugs: Record<string, ApplicationBug> = {
+  'expiry relies on timers, and writes are not fenced': {
+    application: 'paused',
+    messages: [/believes/, /under its expired/, /under its deleted/],
+    methods: (client) => ({
+      async lock(name, options) {
+        const lock = await client.lock(name, options)
+        const late = new AbortController()
+        lock.lost.addEventListener('abort', () => late.abort())
+        return { lost: late.signal }
+      },
+      put: (key, value) => client.put(key, value),
+    }),
+  },
+  'a backlog runs in microtasks': {
+    application: 'busy',
+    messages: [/scan starved/],
+    methods: (client) => ({
+      async *scan(prefix) {
+        yield* (await client.range(prefix, { limit: backlogSize })).entries
+      },
+    }),
+  },
+  'an abort or close() leaves a call running': {
+    application: 'closing',
+    messages: [/aborted lock still waits/, /campaign still runs/],
+    methods: (client) => ({
+      lock: (name, { ttlSeconds }) => client.lock(name, { ttlSeconds }),
+      campaign: async (name, value, work, options) =>
+        work((await client.elect(name, value, options)).lost),
+    }),
+  },
+  'a denied watch counts as temporary': {
+    application: 'credentials',
+    messages: [/denied watch never failed/],
+    methods: (client) => ({
+      watch: (prefix) => ({
+        next: () =>
+          client
+            .watch(prefix)
+            .next()
+            .catch((error) => {
+              throw error.code === 'watch-canceled' ? new MetastoreError(error.code) : error
+            }),
+      }),
+    }),
+  },
+}
+
+export function planForApplication({ application }: ApplicationBug): Plan {
+  const hasAuth = application === 'credentials'
+  return { ...planFor({ faults: [] }), hasTopics: false, hasAuth, application }
+}
+
 /** With seed 0, every holder keeps its lock until it loses it. */
-export function planFor({ faults }: PlantedBug): Plan {
+export function planFor({ faults }: Pick<PlantedBug, 'faults'>): Plan {
   return {
     seed: 0,
     setup: 'direct',
@@ -117,7 +185,7 @@ export function replacing<T extends object>(target: T, members: object): T {
 }
 
 function deliveringFirstEvent(client: Client, times: number): object {
-  return { watch: (_, options) => withFirstItem(client.watch(logPrefix, options), times) }
+  return { watch: (prefix, options) => withFirstItem(client.watch(prefix, options), times) }
 }
 
 async function* withFirstItem<T>(items: AsyncIterable<T>, times: number): AsyncGenerator<T> {

@@ -2,11 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, connect } from '../../src/index.js'
 import { seededRandom } from '../support/seeded-random.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
+import { applications } from './applications.js'
 import { Cluster } from './cluster.js'
 import { injections, type World } from './faults.js'
 import { startGateway, startNetwork } from './network.js'
 import { logPrefix, Observations, type StoredRecord, type Violation } from './observations.js'
 import type { Plan } from './plan.js'
+import { eventually, isWithin } from './waiting.js'
 import { type Marker, partitions, topic, Workload } from './workload.js'
 
 export interface RunOptions {
@@ -33,7 +35,7 @@ export async function runPlan(plan: Plan, { patienceMs, wrap }: RunOptions): Pro
   await using folder = await temporaryFolder('client-faults', memoryFolder)
   await using cluster = await Cluster.allocate(plan, folder.path)
   await cluster.bootstrap()
-  if (plan.hasTopics) await cluster.direct((client) => createTopic(client, plan))
+  if (plan.hasTopics) await cluster.createTopic(topic, partitions)
   await using gateway = await startGateway(cluster)
   await cluster.direct((client) => client.get('-'), [...gateway.endpoints])
   using first = await startNetwork(plan, gateway.endpoints)
@@ -48,10 +50,24 @@ export async function runPlan(plan: Plan, { patienceMs, wrap }: RunOptions): Pro
     ([name, client]) => new Workload(name, wrap?.(client) ?? client, plan, seen, random),
   )
   const stop = () => isWithin(cleanUpMs, Promise.all(workloads.map((one) => one.stop())))
+  let application: Promise<void> | undefined
   try {
     const started = Promise.all(workloads.map((workload) => workload.observe()))
     if (!(await isWithin(cleanUpMs * 2, started))) throw new Error('the recipes did not start')
     for (const workload of workloads) workload.act()
+    if (plan.application !== undefined) {
+      const faultyEndpoints = first.proxies.map(({ options }) => `${options.host}:${options.port}`)
+      const stage = {
+        cluster,
+        seen,
+        random,
+        endpoints: gateway.endpoints,
+        faultyEndpoints,
+        patienceMs,
+      }
+      const duringFaults = await applications[plan.application](stage)
+      application = duringFaults?.().catch((error) => seen.report('application', error.stack))
+    }
     for (const fault of plan.faults) {
       await sleep(200 + random.below(400))
       await injections[fault.name](world, fault)
@@ -64,6 +80,7 @@ export async function runPlan(plan: Plan, { patienceMs, wrap }: RunOptions): Pro
   }
 
   const recovery = await awaitRecovery(world, workloads, patienceMs)
+  await application
   if (!(await stop())) seen.report('leak', 'the recipes did not stop')
   await seen.readWrites(cluster)
   seen.checkWrites()
@@ -74,10 +91,17 @@ export async function runPlan(plan: Plan, { patienceMs, wrap }: RunOptions): Pro
   return { violations: seen.violations, events, ...recovery }
 }
 
-async function createTopic({ topics }: Client, { members }: Plan): Promise<void> {
-  await topics.create(topic, { partitions, replicas: members }).catch((error) => {
-    if (error.code !== 'topic-exists') throw error
-  })
+/** Runs only the plan's application, with a planted bug. */
+export async function runApplication(plan: Plan, patienceMs: number, bug: string) {
+  await using folder = await temporaryFolder('client-faults', memoryFolder)
+  await using cluster = await Cluster.allocate(plan, folder.path)
+  await cluster.bootstrap()
+  const { endpoints } = cluster
+  const seen = new Observations()
+  const random = seededRandom(plan.seed)
+  const stage = { cluster, seen, random, endpoints, faultyEndpoints: endpoints, patienceMs, bug }
+  await (await applications[plan.application](stage))?.()
+  return seen.violations
 }
 
 async function awaitRecovery({ cluster, seen }: World, workloads: Workload[], patienceMs: number) {
@@ -148,17 +172,4 @@ async function checkLeaks(world: World, workloads: Workload[], patienceMs: numbe
   for (const { client } of workloads) await client.close()
   const proxies = networks.flatMap((network) => network.proxies)
   await expectNone('connections', () => proxies.reduce((sum, one) => sum + one.openConnections, 0))
-}
-
-async function eventually(limitMs: number, holds: () => boolean | Promise<boolean>) {
-  const deadlineMs = performance.now() + limitMs
-  while (!(await holds())) {
-    if (performance.now() > deadlineMs) return false
-    await sleep(100)
-  }
-  return true
-}
-
-function isWithin(limitMs: number, work: Promise<unknown>): Promise<boolean> {
-  return Promise.race([work.then(() => true), sleep(limitMs, false, { ref: false })])
 }
