@@ -95,6 +95,7 @@ async function runPlantedBug(name: string): Promise<void> {
   const { violations } = await runPlan(planFor(bug), {
     patienceMs: waits ? 3000 : patienceMs,
     wrap,
+    until: bug.message,
   })
   const messages = violations.filter(({ check }) => check === bug.check).map((one) => one.message)
   const found = messages.find((message) => bug.message.test(message))

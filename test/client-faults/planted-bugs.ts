@@ -48,7 +48,8 @@ export const plantedBugs: Record<string, PlantedBug> = {
   'a holder never learns that its lock is lost': {
     check: 'lock',
     message: /both hold lock/,
-    faults: [outageOf(0), outageOf(1)],
+    // On a busy machine, the waiter may need longer than one outage. The run stops at the violation.
+    faults: [0, 1, 0, 1, 0, 1].map(outageOf),
     methods: (client) => ({
       async lock(name, options) {
         const lock = await client.lock(name, options)

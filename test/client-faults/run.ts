@@ -16,6 +16,8 @@ export interface RunOptions {
   readonly patienceMs: number
   /** Plants a bug in each client. */
   readonly wrap?: (client: Client) => Client
+  /** Skips the remaining faults once a violation matches. */
+  readonly until?: RegExp
 }
 
 export interface Result {
@@ -31,7 +33,10 @@ const memoryFolder = '/dev/shm'
 const cleanUpMs = 20_000
 
 /** Runs two clients against a new cluster, injects the plan's faults, and checks what the clients saw. */
-export async function runPlan(plan: Plan, { patienceMs, wrap }: RunOptions): Promise<Result> {
+export async function runPlan(
+  plan: Plan,
+  { patienceMs, wrap, until }: RunOptions,
+): Promise<Result> {
   await using folder = await temporaryFolder('client-faults', memoryFolder)
   await using cluster = await Cluster.allocate(plan, folder.path)
   await cluster.bootstrap()
@@ -69,6 +74,7 @@ export async function runPlan(plan: Plan, { patienceMs, wrap }: RunOptions): Pro
       application = duringFaults?.().catch((error) => seen.report('application', error.stack))
     }
     for (const fault of plan.faults) {
+      if (seen.violations.some(({ message }) => until?.test(message))) break
       await sleep(200 + random.below(400))
       await injections[fault.name](world, fault)
     }
