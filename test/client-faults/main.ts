@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util'
 import { describePlan, planOf, type Setup, setups } from './plan.js'
 import {
   applicationBugs,
-  type PlantedBug,
+  bugGroups,
   planFor,
   planForApplication,
   plantedBugs,
@@ -67,10 +67,6 @@ function seconds(ms = 0): string {
   return `${(ms / 1000).toFixed(1)} s`
 }
 
-function faultMs({ faults }: PlantedBug): number {
-  return faults.reduce((sum, { durationMs }) => sum + durationMs, 0)
-}
-
 async function runSeed(seed: number): Promise<void> {
   const plan = planOf(seed, setup)
   const title = `seed ${seed} (${describePlan(plan)})`
@@ -87,20 +83,24 @@ async function runSeed(seed: number): Promise<void> {
   }
 }
 
-async function runPlantedBug(name: string): Promise<void> {
-  const bug = plantedBugs[name]
-  const wrap = (client) => replacing(client, bug.methods(client))
+async function runPlantedBugs(names: readonly string[]): Promise<void> {
+  const bugs = names.map((name) => plantedBugs[name])
+  const wrap = (client) =>
+    replacing(client, Object.assign({}, ...bugs.map((bug) => bug.methods(client))))
   // These checks report a bug only when they give up waiting.
-  const waits = bug.check === 'leak' || bug.check === 'recovery'
-  const { violations } = await runPlan(planFor(bug), {
+  const waits = bugs.every(({ check }) => check === 'leak' || check === 'recovery')
+  const { violations } = await runPlan(planFor(bugs[0]), {
     patienceMs: waits ? 3000 : patienceMs,
     wrap,
-    until: bug.message,
+    until: bugs[0].message,
   })
-  const messages = violations.filter(({ check }) => check === bug.check).map((one) => one.message)
-  const found = messages.find((message) => bug.message.test(message))
-  if (found) print(`ok planted bug: ${name} (${found})`)
-  else fail(`planted bug not found: ${name}`, messages)
+  for (const name of names) {
+    const bug = plantedBugs[name]
+    const messages = violations.filter(({ check }) => check === bug.check).map((one) => one.message)
+    const found = messages.find((message) => bug.message.test(message))
+    if (found) print(`ok planted bug: ${name} (${found})`)
+    else fail(`planted bug not found: ${name}`, messages)
+  }
 }
 
 async function runApplicationBug(name: string): Promise<void> {
@@ -119,15 +119,8 @@ setMaxListeners(0)
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 process.on('unhandledRejection', (error: Error) => fail('unhandled rejection', [error?.stack]))
 
-/** The longest come first, so that the others fill the gaps. */
 const bugRuns = [
-  ...Object.entries(plantedBugs)
-    .sort(([, left], [, right]) => faultMs(right) - faultMs(left))
-    .map(
-      ([name]) =>
-        () =>
-          runPlantedBug(name),
-    ),
+  ...bugGroups.map((names) => () => runPlantedBugs(names)),
   ...Object.keys(applicationBugs).map((name) => () => runApplicationBug(name)),
 ]
 const runs = [

@@ -99,6 +99,18 @@ export const plantedBugs: Record<string, PlantedBug> = {
   },
 }
 
+/**
+ * Bugs that do not hide each other share a run, which has the faults of the first. The longest runs
+ * come first, so that the others fill the gaps.
+ */
+export const bugGroups: readonly (readonly (keyof typeof plantedBugs)[])[] = [
+  ['a holder never learns that its lock is lost'],
+  ['a registration does not replace its lease'],
+  ['a closed live copy keeps its watch', 'a closed client keeps its connection'],
+  ['a write with an unknown outcome is resent', 'a watch repeats an event'],
+  ['a watch loses an event', 'a consumer skips a record'],
+]
+
 export interface ApplicationBug {
   readonly application: ApplicationName
   /** Each must match a violation. */
