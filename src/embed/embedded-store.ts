@@ -67,7 +67,10 @@ type FieldInit<Value> = Value extends Uint8Array
  * All other errors are MetastoreErrors.
  */
 export interface EmbeddedStore
-  extends Omit<Store, 'auth' | 'cluster' | 'health' | 'leased' | 'prefixSizes' | 'revisionReader'> {
+  extends Omit<
+    Store,
+    'auth' | 'cluster' | 'health' | 'imports' | 'leased' | 'prefixSizes' | 'revisionReader'
+  > {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
    * Streams a range in key order, in responses of about 1 MiB, all at the same revision. The last

@@ -29,6 +29,8 @@ type WriteOptions = ProposeOptions &
   Pick<CallOptions, 'caller' | 'timing' | 'reason'> & {
     /** The data that the command adds, if the command itself does not show it. */
     readonly growthBytes?: number
+    /** The size limit was applied to the request from which the command was built. */
+    readonly isSizeChecked?: boolean
   }
 
 export interface ProposerParts extends AdmissionParts {
@@ -59,6 +61,10 @@ export class Proposer {
 
   constructor(parts: ProposerParts) {
     this.#parts = parts
+  }
+
+  get maxRequestBytes(): number {
+    return this.#parts.maxRequestBytes
   }
 
   get times(): Pick<Stamps, 'ready' | 'resolver'> {
@@ -178,7 +184,7 @@ export class Proposer {
     options: WriteOptions,
   ): Promise<Response> {
     const envelope = this.#encode(command)
-    if (isTooLarge(envelope, command, this.#parts.maxRequestBytes)) {
+    if (!options.isSizeChecked && isTooLarge(envelope, command, this.#parts.maxRequestBytes)) {
       return Promise.reject(new MetastoreError('request-too-large'))
     }
     const proposed: Proposed = { command, timing: options.timing }

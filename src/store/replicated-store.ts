@@ -47,6 +47,7 @@ import type { AuthService } from './auth/auth-service.js'
 import type { StoreContext } from './context.js'
 import { Changes } from './kv/changes.js'
 import { HistoryService } from './kv/history-service.js'
+import { Imports } from './kv/imports.js'
 import { RangeStreams } from './kv/range-streams.js'
 import type { ReadBudget } from './kv/read-budget.js'
 import {
@@ -129,6 +130,7 @@ export class ReplicatedStore implements Store {
   readonly cluster: ClusterService
   readonly health: HealthProbes
   readonly history: HistoryService
+  readonly imports: Imports
   /** Operation counters since startup. */
   readonly operations: OperationCounts
   /** The member's memory for requests in flight, which its host and topics share. */
@@ -146,6 +148,7 @@ export class ReplicatedStore implements Store {
     this.cluster = parts.cluster
     this.health = new HealthProbes(parts)
     this.history = new HistoryService(parts)
+    this.imports = new Imports(parts)
     this.operations = parts.operations
     this.budget = parts.budget
     this.#rangeStreams = new RangeStreams(parts)

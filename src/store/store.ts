@@ -32,6 +32,9 @@ import type {
   HashKVRequest,
   HashKVResponse,
   HashResponse,
+  ImportKeysRequest,
+  ImportKeysResponse,
+  ImportLimitsResponse,
   KeyInfoRequest,
   KeyInfoResponse,
   LeasedResponse,
@@ -217,6 +220,16 @@ export interface StoreHistory {
   rollback(request: Partial<RollbackRequest>, options?: CallOptions): Promise<RollbackResponse>
 }
 
+/**
+ * Writes that exceed the limits of a transaction.
+ * @internal
+ */
+export interface StoreImports {
+  limits(): ImportLimitsResponse
+  /** @throws MetastoreError `not-capable`, and the errors of {@link Store.txn} */
+  apply(request: ImportKeysRequest, options?: CallOptions): Promise<ImportKeysResponse>
+}
+
 /** This member's storage state, as reported by Maintenance.Status, health checks and metrics. */
 export interface StorageStatus {
   readonly totalBytes: number
@@ -383,6 +396,8 @@ export interface Store {
   /** Each probe rejects if a linearizable read, or a write, would fail. */
   readonly health: { read(): Promise<void>; write(): Promise<void>; isJoining(): boolean }
   readonly history: StoreHistory
+  /** @internal */
+  readonly imports: StoreImports
   /** Opens a watch stream that sends its responses to `sink`. The caller must close it. */
   watch(
     sink: WatchSink,

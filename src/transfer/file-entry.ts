@@ -5,6 +5,8 @@ export interface FileEntry {
   readonly value: ByteString
   /** Where the file defines the key, counted from 1. */
   readonly line: number
+  /** Set if a typed value holds a string that YAML 1.1 reads as a boolean or number. */
+  readonly isAmbiguous?: boolean
 }
 
 /** Rejects a file. The message starts with the line, if the problem has one. */

@@ -3,8 +3,9 @@ import type { Dump } from './dump-entries.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { readDetected } from './format-detection.js'
 import { type ImportFormat, readAs, sourceOf } from './import-formats.js'
+import { describeProblems } from './keys/index.js'
 import { type ByteString, isTransferred } from './stored-entry.js'
-import { quoteKey } from './utf8.js'
+import { decodeUtf8, quoteKey } from './utf8.js'
 
 export interface ImportOptions {
   /** The file name. Its extension selects the format; without a known one, the content does. */
@@ -89,8 +90,9 @@ function place(
     `keys longer than ${importLimits.nameLength} bytes`,
   )
   const entries = new Map<ByteString, FileEntry>()
+  const ambiguous: string[] = []
   let skipped = 0
-  for (const { key: original, value, line } of source) {
+  for (const { key: original, value, line, isAmbiguous } of source) {
     const key = replacement + original.slice(replaced.length)
     keys.use(1, line)
     bytes.use(key.length + value.length, line)
@@ -102,7 +104,13 @@ function place(
     }
     if (isTransferred(key, prefix ?? '')) entries.set(key, { key, value, line })
     else skipped++
+    if (isAmbiguous) ambiguous.push(decodeUtf8(key) ?? key)
   }
   const warnings = skipped > 0 ? [`skipped the keys under ${reservedPrefix} (${skipped})`] : []
+  if (ambiguous.length > 0) {
+    const reason =
+      'stored as text, but YAML 1.1 programs such as Helm read a boolean or number; write true, false or a decimal number, or quote the text'
+    warnings.push(describeProblems([{ keys: ambiguous, reason }]))
+  }
   return { entries: [...entries.values()], prefix, isPartial: false, warnings }
 }

@@ -98,6 +98,23 @@ export function planImport(
   return { changes, unchanged: unchangedEntries.length, unchangedEntries, batches, warning }
 }
 
+/** Upper bound for the protobuf framing of a change in an import request. */
+const importOverheadBytes = 20
+
+/** Whether one `Keys.Import` request holds the changes, and a guard for the prefix. */
+export function fitsOneRevision(
+  changes: readonly Change[],
+  prefix: ByteString | undefined,
+  { maxOperations, maxBytes }: TransactionLimits,
+): boolean {
+  if (changes.length > maxOperations) return false
+  // The guard has the prefix twice; the rest is slack for the estimate of its size.
+  let bytes = 2 * (requestOverheadBytes + (prefix?.length ?? 0))
+  for (const { key, after = '' } of changes)
+    bytes += importOverheadBytes + key.length + after.length
+  return bytes <= maxBytes
+}
+
 function describeSpared(folders: readonly ByteString[]): string {
   const listed = folders.slice(0, 3).map((folder) => quoteKey(folder))
   if (folders.length > listed.length) listed.push(`and ${folders.length - listed.length} more`)

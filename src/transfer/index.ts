@@ -15,6 +15,7 @@ export { formatNames, type ImportFormat, isImportFormat, readDocument } from './
 export {
   type Change,
   defaultTransactionLimits,
+  fitsOneRevision,
   type ImportPlan,
   planImport,
   pruningPrefix,

@@ -29,6 +29,7 @@ class Flattener {
   readonly #nodes = new Allowance(importLimits.nodes, 'values')
   readonly #arrayBytes = new Allowance(importLimits.bytes, 'bytes of keys and values')
   readonly #typed: boolean
+  #ambiguousStrings = 0
 
   constructor(typed: boolean) {
     this.#typed = typed
@@ -41,7 +42,11 @@ class Flattener {
       const key = path + encodeText(name, line)
       if (value.kind === 'mapping' && isFolder(value, this.#typed)) {
         yield* this.entries(value, `${key}/`, depth + 1)
-      } else yield { key, value: this.#value(value, depth + 1, line), line }
+      } else {
+        const before = this.#ambiguousStrings
+        const entry = { key, value: this.#value(value, depth + 1, line), line }
+        yield this.#ambiguousStrings > before ? { ...entry, isAmbiguous: true } : entry
+      }
     }
   }
 
@@ -69,6 +74,7 @@ class Flattener {
       case 'literal':
         return counted(tree.text)
       case 'string':
+        if (this.#typed && tree.isAmbiguous) this.#ambiguousStrings++
         return counted((this.#typed && tree.json) || JSON.stringify(tree.text))
       case 'binary':
         throw new ImportError(

@@ -11,6 +11,8 @@ export interface Scalar {
   readonly text: string
   /** Set for a YAML number or boolean whose spelling JSON lacks: `0x1F` is `31`. */
   readonly json?: string | undefined
+  /** Set for a string that YAML 1.1 reads as a boolean or number, such as `no`. */
+  readonly isAmbiguous?: boolean
   readonly line: number
 }
 

@@ -17,6 +17,10 @@ import { addField, checkDepth, type Mapping, type Scalar, type Tree } from './tr
 
 const knownTag = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|binary|map|seq|merge)$/
 const jsonLiteral = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/
+const yaml11Boolean = /^(?:[yYnN]|yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF)$/
+/** Octal, binary, with underscores, or base 60. */
+const yaml11Number =
+  /^[-+]?(?:0[0-7_]+|0b[01_]+|[1-9]\d*_[\d_]*(?:\.[\d_]*)?|[1-9]\d*(?::[0-5]?\d){1,8})$/
 const nullSpelling = /^(?:|~|null|Null|NULL)$/
 
 /**
@@ -158,6 +162,9 @@ function scalarOf({ source: text, type, tag, anchor }: YamlScalar.Parsed, line: 
   }
   if (nullSpelling.test(text)) return { kind: 'null', text, line }
   if (jsonLiteral.test(text)) return { kind: 'literal', text, line }
+  if (yaml11Boolean.test(text) || yaml11Number.test(text)) {
+    return { kind: 'string', text, isAmbiguous: true, line }
+  }
   return { kind: 'string', text, json: jsonSpelling(text), line }
 }
 

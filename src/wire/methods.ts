@@ -150,6 +150,8 @@ const table: MethodTable = {
     Changes: read('by-keys', ['metastore/keys/changes'], { embedded: 'changes' }),
     Search: read('by-keys', ['metastore/keys/search']),
     Leased: read('by-keys', ['metastore/keys/leased']),
+    Import: write('by-keys', ['metastore/keys/import']),
+    ImportLimits: read('users', ['metastore/keys/import-limits']),
   },
   'metastore.v1.Topics': {
     RegisterBroker: write('root', ['metastore/brokers/register'], { cost: 'waits' }),

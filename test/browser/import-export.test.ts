@@ -117,7 +117,7 @@ test('an import names a bad line, previews, detects conflicts and prunes', async
   await page.getByRole('treeitem', { name: 'apple' }).waitFor()
 })
 
-test('a large import warns, renders only visible rows and resumes after a failure', async () => {
+test('a large import renders only visible rows, is atomic if it can be, and otherwise resumes', async () => {
   const wanted = Object.fromEntries(
     Array.from({ length: 10_000 }, (_, at) => [`key${String(at).padStart(4, '0')}`, `${at}`]),
   )
@@ -125,11 +125,14 @@ test('a large import warns, renders only visible rows and resumes after a failur
   const { page } = visitor
   const { dialog, choose } = await openImport(page, 'big/')
   await choose('big.json', JSON.stringify(wanted))
-  await dialog.getByRole('alert').getByText('takes 79 transactions').waitFor()
+  await dialog.getByText('10,000 to add').waitFor()
+  expect(await dialog.getByRole('alert').count()).toBe(0)
   await dialog.getByRole('listbox').press('End')
   await dialog.getByRole('option', { name: 'big/key9999', selected: true }).waitFor()
   expect(await dialog.getByRole('option').count()).toBeLessThan(50)
 
+  // As a cluster with an older member responds.
+  await page.route('**/keys/import-limits', (route) => route.fulfill({ json: {} }), { times: 1 })
   const fewer = Object.fromEntries(Object.entries(wanted).slice(0, 300))
   await choose('fewer.json', JSON.stringify(fewer))
   await dialog.getByRole('alert').getByText('takes 3 transactions').waitFor()
@@ -139,6 +142,14 @@ test('a large import warns, renders only visible rows and resumes after a failur
   await dialog.getByRole('button', { name: 'Apply 172 changes' }).click()
   await page.getByText('Imported 172 changes.').waitFor()
   expect(await stored('big')).toEqual(fewer)
+
+  const again = await openImport(page, 'big/')
+  await again.choose('big.json', JSON.stringify(wanted))
+  const imported = page.waitForResponse('**/keys/import')
+  await again.dialog.getByRole('button', { name: 'Apply 9,700 changes' }).click()
+  await imported
+  await page.getByText('Imported 9,700 changes.').waitFor()
+  expect(await stored('big')).toEqual(wanted)
 })
 
 test('an import asks for an ambiguous format and for a YAML document', async () => {

@@ -5,10 +5,12 @@ import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
 import { readPrefix } from '../../src/cli/commands/stored-entries.js'
-import { applyImport } from '../../src/cli/commands/transfer/apply-import.js'
+import { applyImport, readAtomicLimits } from '../../src/cli/commands/transfer/apply-import.js'
 import { describeChange } from '../../src/cli/output/diff-printing.js'
 import { connectStore } from '../../src/client/index.js'
 import { defaultTransactionLimits, planImport, readImportFile } from '../../src/transfer/index.js'
+import { KeysService } from '../../src/wire/generated/services.js'
+import { KeyChange, PutRequest, RequestOp } from '../../src/wire/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
@@ -119,12 +121,53 @@ test('changes nothing if the file is bad, empty or too large for the server', as
 })
 
 test('warns before it uses several transactions, and shows progress on a terminal', async () => {
-  const { run, stored } = await start()
-  const file = Array.from({ length: 130 }, (_, n) => `K${n}=1`).join('\n')
-  const { err } = await run('import -', file, true)
-  expect(err).toMatch(/not atomic: 130 changes need 2 transactions.*importing: 128 of 130/s)
+  const { run, stored } = await start({ maxRequestBytes: 200_000 })
+  const file = Array.from({ length: 130 }, (_, n) => `K${n}=${'x'.repeat(n > 127 ? 99_000 : 1)}`)
+  const { err } = await run('import - --max-request-bytes 200000', file.join('\n'), true)
+  expect(err).toMatch(/not atomic: 130 changes need 2 transactions.*importing: 35 of 130/s)
   expect(await stored()).toHaveLength(130)
   expect((await run('export K', '', true)).err).toContain('exporting: 130 keys')
+})
+
+test('applies a large import in one revision, and keeps the limit of a transaction', async () => {
+  const { store, run, put, stored } = await start()
+  await store.leaseGrant({ id: 7n, ttl: 100 })
+  await put('a/K0', 'old', 7n)
+  await put('a/pruned', '1')
+  const file = Array.from({ length: 10_000 }, (_, n) => `K${n}=${'x'.repeat(n && 128)}`).join('\n')
+  expect(await run('import - --format env --prefix a/ --prune', file)).toEqual({
+    code: 0,
+    out: '9999 added, 1 changed, 1 deleted, 0 unchanged (revision 4)\n',
+    err: '',
+  })
+  const entries = await stored()
+  expect(entries.filter(({ modRevision }) => modRevision === 4)).toHaveLength(10_000)
+  expect(entries[0]).toMatchObject({ key: 'a/K0', value: '', isLeased: true })
+  const keys = Array.from({ length: 20_001 }, (_, n) => Buffer.from(`b${n}`))
+  const success = keys
+    .slice(0, 129)
+    .map((key) => RequestOp.create({ requestPut: PutRequest.create({ key }) }))
+  const tooMany = { code: 'too-many-operations' }
+  await expect(store.txn({ success })).rejects.toMatchObject(tooMany)
+  const changes = keys.map((key) => KeyChange.create({ key }))
+  await expect(store.call(KeysService.import, { changes })).rejects.toMatchObject(tooMany)
+})
+
+test('warns of keys that a service would misread, without their values', async () => {
+  const { run } = await start()
+  const load = async (file: string, flags = '--typed') =>
+    (await run(`import - --format yaml --prefix a/ ${flags}`.trim(), file)).err
+  expect(await load('pin: "4711"\nq: "no"\nempty: {}\ndb: {port: 1}')).toBe('')
+  expect((await run('export a/ --format env --typed')).err).toBe('')
+  const { err } = await run('export a/ --format env')
+  expect(err).toMatch(/"a\/pin", "a\/q": .*add --typed\n$/)
+  expect(err).not.toContain('4711')
+  expect(await load('pin: "4711"', '--dry-run')).toMatch(/"a\/pin": .*add --typed/)
+  expect(await load('x: no\nl: [0644]\nok: 0.5')).toMatch(/"a\/x", "a\/l": stored as text/)
+  expect(await load('y: no', '')).toBe('')
+  const conflicting = 'empty: {cpu: 2}\ndb: none'
+  expect(await load(conflicting, '--typed --prune --dry-run')).toBe('')
+  expect(await load(conflicting)).toMatch(/"a\/db\/port", "a\/empty": .*--prune/)
 })
 
 test('neither exports nor prunes topic metadata', async () => {
@@ -148,13 +191,18 @@ test.each([
   const file = await readImportFile(Buffer.from('same=1\nchanged=2\nmore=3'), { prefix: 'a/' })
   const plan = planImport(file, await stored(), { prune })
   await put(key, 'theirs')
-  const applying = applyImport(store, plan, {
-    limits: defaultTransactionLimits,
-    pruned: prune ? { prefix: 'a/', revision: 2 } : undefined,
-    signal: new AbortController().signal,
-    onProgress() {},
-  })
-  await expect(applying).rejects.toThrow(`changed ${named} during the import\nnothing was imported`)
+  for (const atomicLimits of [undefined, await readAtomicLimits(store)]) {
+    const applying = applyImport(store, plan, {
+      limits: defaultTransactionLimits,
+      atomicLimits,
+      pruned: prune ? { prefix: 'a/', revision: 2 } : undefined,
+      signal: new AbortController().signal,
+      onProgress() {},
+    })
+    await expect(applying).rejects.toThrow(
+      `changed ${named} during the import\nnothing was imported`,
+    )
+  }
   expect(await values()).toEqual({ 'a/same': '1', [key]: 'theirs' })
 })
 

@@ -4,8 +4,13 @@ import type { Clock } from '../../base/time/clock.js'
 import type { CallContext, Peer } from '../../net/rpc/call-context.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor, MethodInterceptor, StreamObserver } from '../../net/rpc/interceptor.js'
-import { KvService, WatchService } from '../../wire/generated/services.js'
-import type { TxnRequest, WatchRequest, WatchResponse } from '../../wire/index.js'
+import { KeysService, KvService, WatchService } from '../../wire/generated/services.js'
+import type {
+  ImportKeysRequest,
+  TxnRequest,
+  WatchRequest,
+  WatchResponse,
+} from '../../wire/index.js'
 import { methodRows } from '../../wire/methods.js'
 import {
   type ActivityLog,
@@ -58,6 +63,8 @@ export function clientAccounting(log: ActivityLog, clock: Clock): Interceptor {
 
 function keysFinder(path: string): (request: unknown) => Keys {
   if (path === KvService.txn.path) return (request) => keysOfTxn(request as TxnRequest)
+  if (path === KeysService.import.path)
+    return (request) => (request as ImportKeysRequest).changes[0] ?? {}
   if (path.startsWith('/etcdserverpb.KV/')) return (request) => request as Keys
   return (request) => {
     const { key, rangeEnd, prefix, name, leader } = request as Keys & {

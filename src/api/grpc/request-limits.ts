@@ -13,7 +13,12 @@ import {
   smallRequestBytes,
 } from '../../net/rpc/requests/request-limits.js'
 import { maxTxnElements, type Store } from '../../store/index.js'
-import { AuthService, KvService, TopicsService } from '../../wire/generated/services.js'
+import {
+  AuthService,
+  KeysService,
+  KvService,
+  TopicsService,
+} from '../../wire/generated/services.js'
 import { BoundedReader, type MessageCodec, type ReadBounds } from '../../wire/index.js'
 import { credentialsOf } from './permissions.js'
 
@@ -122,7 +127,7 @@ const maxSingularValues = 64
 function boundedCodec({ path, request }: Method, limits: RequestLimits): Codec<unknown> {
   const { maxElements, tooManyElements } = limits
   // An operation takes two messages, and an operation or compare has up to five counted values.
-  const isTxn = path === KvService.txn.path
+  const isTxn = path === KvService.txn.path || path === KeysService.import.path
   const bounds: ReadBounds = {
     maxMessages: (isTxn ? 2 : 1) * maxElements + 1,
     maxValues: (isTxn ? 5 : 1) * maxElements + maxSingularValues,

@@ -1,6 +1,12 @@
 // Writes keys as an ordinary configuration file, for programs that know nothing of metastore.
 
-import { describeProblems, isFolderMarker, type KeyProblem, type NameStyle } from '../keys/index.js'
+import {
+  describeProblems,
+  forgottenTyped,
+  isFolderMarker,
+  type KeyProblem,
+  type NameStyle,
+} from '../keys/index.js'
 import type { ByteString, StoredEntry } from '../stored-entry.js'
 import { decodeUtf8 } from '../utf8.js'
 import { writeEnv } from './env-writer.js'
@@ -62,6 +68,7 @@ export async function writeConfigFile(
       input.reject('binary data (invalid UTF-8 or a NUL byte) needs the json format', key ?? name)
     } else values.set(key, value)
   }
+  if (!isTyped) warnings.push(...forgottenTyped(values))
   const text = (await writers[format]())(input)
   const describe = (list: KeyProblem[]) => describeProblems(list, decodeUtf8(prefix) ?? prefix)
   if (problems.length > 0) {

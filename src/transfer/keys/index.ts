@@ -10,6 +10,7 @@ export {
   nameStyles,
   untypedText,
 } from './flat-settings.js'
+export { forgottenTyped } from './forgotten-typed.js'
 export { describeProblems, type KeyProblem } from './key-problems.js'
 export {
   isFolderMarker,

@@ -1,4 +1,5 @@
 import {
+  fitsOneRevision,
   ImportError,
   type ImportFormat,
   type ImportPlan,
@@ -11,7 +12,13 @@ import {
 import type { Bytes } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import { CallError, type Server } from '../base/server.js'
-import { applyChanges, readKeys, scanPrefix } from './transfer-store.js'
+import {
+  applyChanges,
+  importChanges,
+  readAtomicLimits,
+  readKeys,
+  scanPrefix,
+} from './transfer-store.js'
 
 export interface ImportRequest {
   readonly file: File
@@ -25,6 +32,8 @@ export interface Preview extends ImportPlan {
   /** The prefix that was given, or else the one that the file names. */
   readonly prefix: Bytes | undefined
   readonly warnings: readonly string[]
+  /** Whether the only batch is too large for a transaction, and goes in an import request. */
+  readonly isBulk: boolean
 }
 
 const hints = {
@@ -60,7 +69,17 @@ export async function previewImport(
   const current: StoredEntry[] = []
   for await (const { entries } of pages) current.push(...entries)
   const plan = planImport(parsed, current, { prune })
-  return { ...plan, prefix: parsed.prefix, warnings: parsed.warnings.concat(plan.warning ?? []) }
+  const isBulk =
+    plan.batches.length > 1 &&
+    fitsOneRevision(plan.changes, undefined, await readAtomicLimits(server, signal))
+  const batches = isBulk ? [plan.changes] : plan.batches
+  return {
+    ...plan,
+    batches,
+    isBulk,
+    prefix: parsed.prefix,
+    warnings: parsed.warnings.concat(plan.warning ?? []),
+  }
 }
 
 export interface ImportOutcome {
@@ -74,7 +93,7 @@ const rejectionCodes = new Set([3, 5, 7, 9, 16])
 /** Applies the batches in order, until one fails or `signal` aborts. Never retries. */
 export async function runImport(
   server: Server,
-  { batches, changes }: ImportPlan,
+  { batches, changes, isBulk }: Preview,
   signal: AbortSignal,
   onProgress: (applied: number) => void,
 ): Promise<ImportOutcome> {
@@ -84,10 +103,11 @@ export async function runImport(
     const doubt = unknown > 0 ? `; ${formatCount(unknown)} more may have been applied` : ''
     return { isComplete: false, message: `Import stopped: ${reason}. ${count}${doubt}.` }
   }
+  const apply = isBulk ? importChanges : applyChanges
   for (const batch of batches) {
     if (signal.aborted) return stopped('canceled')
     try {
-      if (!(await applyChanges(server, batch))) return stopped('a key changed after the preview')
+      if (!(await apply(server, batch))) return stopped('a key changed after the preview')
     } catch (error) {
       const isRejected = error instanceof CallError && rejectionCodes.has(error.code)
       return stopped((error as Error).message, isRejected ? 0 : batch.length)

@@ -8,12 +8,14 @@ import {
   isTransferred,
   neighborWarning,
   type StoredEntry,
+  type TransactionLimits,
 } from '../../transfer/index.js'
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import type { KeyValue, RangeResponse } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'
 
+const notFound = 5
 const resourceExhausted = 8
 const maxPageKeys = 2048
 
@@ -122,6 +124,42 @@ export async function applyChanges(server: Server, changes: readonly Change[]): 
     })),
     success: changes.map(operationOf),
   })
+  return succeeded
+}
+
+/** Returns the limits of {@link importChanges}, which are 0 while a member has an older release. */
+export async function readAtomicLimits(
+  server: Server,
+  signal: AbortSignal,
+): Promise<TransactionLimits> {
+  const limits = await server
+    .call<Record<string, string>>('metastore/keys/import-limits', {}, signal)
+    .catch((error): Record<string, string> => {
+      // A load balancer may have chosen an older member, whose 404 need not be JSON.
+      if (error instanceof CallError && (error.code === notFound || /HTTP 404/.test(error.message)))
+        return {}
+      throw error
+    })
+  return {
+    maxOperations: Number(limits.max_operations ?? 0),
+    maxBytes: Number(limits.max_bytes ?? 0),
+  }
+}
+
+/** Like {@link applyChanges}, for more changes than a transaction holds. */
+export async function importChanges(server: Server, changes: readonly Change[]): Promise<boolean> {
+  const { succeeded = false } = await server.call<{ succeeded?: boolean }>(
+    'metastore/keys/import',
+    {
+      changes: changes.map(({ key, before, after }) => ({
+        key: toBase64(key),
+        mod_revision: before?.modRevision,
+        ...(after === undefined
+          ? { is_deletion: true }
+          : { value: toBase64(after), ignore_lease: before?.isLeased || undefined }),
+      })),
+    },
+  )
   return succeeded
 }
 

@@ -2,6 +2,10 @@
 import {
   ChangesRequest,
   ChangesResponse,
+  ImportKeysRequest,
+  ImportKeysResponse,
+  ImportLimitsRequest,
+  ImportLimitsResponse,
   LeasedRequest,
   LeasedResponse,
   ListKeysRequest,
@@ -47,10 +51,26 @@ export const leasedMethod = {
   response: LeasedResponse,
 } as const
 
+export const importMethod = {
+  path: '/metastore.v1.Keys/Import',
+  kind: 'unary',
+  request: ImportKeysRequest,
+  response: ImportKeysResponse,
+} as const
+
+export const importLimitsMethod = {
+  path: '/metastore.v1.Keys/ImportLimits',
+  kind: 'unary',
+  request: ImportLimitsRequest,
+  response: ImportLimitsResponse,
+} as const
+
 export const KeysService = {
   list: listMethod,
   page: pageMethod,
   changes: changesMethod,
   search: searchMethod,
   leased: leasedMethod,
+  import: importMethod,
+  importLimits: importLimitsMethod,
 } as const

@@ -6,6 +6,7 @@ import type { MessageCodec } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
 import { ResponseHeader } from './etcdserverpb-header.js'
+import { Compare } from './etcdserverpb-kv.js'
 
 export interface ListKeysRequest {
   prefix: Buffer
@@ -798,4 +799,274 @@ function writeLeasedKeys(message: LeasedKeys, writer: Writer): void {
     writer.bytes(18, message.keys[index] as Buffer)
   }
   if (message.lease !== 0n) writer.id(8, message.lease)
+}
+
+export interface ImportKeysRequest {
+  changes: readonly KeyChange[]
+  guards: readonly Compare[]
+}
+
+export const ImportKeysRequest: MessageCodec<ImportKeysRequest> = {
+  name: 'metastore.v1.ImportKeysRequest',
+  create: (init = {}) => ({
+    changes: init.changes ?? [],
+    guards: init.guards ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeImportKeysRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readImportKeysRequest(new Reader(bytes)),
+  read: readImportKeysRequest,
+  write: writeImportKeysRequest,
+}
+
+function readImportKeysRequest(reader: Reader): ImportKeysRequest {
+  const changes: KeyChange[] = []
+  const guards: Compare[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        changes.push(readKeyChange(reader))
+        reader.leave(outer)
+        break
+      }
+      case 18: {
+        const outer = reader.enter()
+        guards.push(Compare.read(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    changes,
+    guards,
+  }
+}
+
+function writeImportKeysRequest(message: ImportKeysRequest, writer: Writer): void {
+  for (let index = message.guards.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    Compare.write(message.guards[index] as Compare, writer)
+    writer.message(18, mark)
+  }
+  for (let index = message.changes.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeKeyChange(message.changes[index] as KeyChange, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface KeyChange {
+  key: Buffer
+  value: Buffer
+  modRevision: number
+  isDeletion: boolean
+  ignoreLease: boolean
+}
+
+export const KeyChange: MessageCodec<KeyChange> = {
+  name: 'metastore.v1.KeyChange',
+  create: (init = {}) => ({
+    key: init.key ?? emptyBuffer,
+    value: init.value ?? emptyBuffer,
+    modRevision: init.modRevision ?? 0,
+    isDeletion: init.isDeletion ?? false,
+    ignoreLease: init.ignoreLease ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeKeyChange(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readKeyChange(new Reader(bytes)),
+  read: readKeyChange,
+  write: writeKeyChange,
+}
+
+function readKeyChange(reader: Reader): KeyChange {
+  let key = emptyBuffer
+  let value = emptyBuffer
+  let modRevision = 0
+  let isDeletion = false
+  let ignoreLease = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        key = reader.bytes()
+        break
+      case 18:
+        value = reader.bytes()
+        break
+      case 24:
+        modRevision = reader.int64()
+        break
+      case 32:
+        isDeletion = reader.bool()
+        break
+      case 40:
+        ignoreLease = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    key,
+    value,
+    modRevision,
+    isDeletion,
+    ignoreLease,
+  }
+}
+
+function writeKeyChange(message: KeyChange, writer: Writer): void {
+  if (message.ignoreLease) writer.bool(40, message.ignoreLease)
+  if (message.isDeletion) writer.bool(32, message.isDeletion)
+  if (message.modRevision !== 0) writer.int64(24, message.modRevision)
+  if (message.value.length > 0) writer.bytes(18, message.value)
+  if (message.key.length > 0) writer.bytes(10, message.key)
+}
+
+export interface ImportKeysResponse {
+  header: ResponseHeader | undefined
+  succeeded: boolean
+}
+
+export const ImportKeysResponse: MessageCodec<ImportKeysResponse> = {
+  name: 'metastore.v1.ImportKeysResponse',
+  create: (init = {}) => ({
+    header: init.header,
+    succeeded: init.succeeded ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeImportKeysResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readImportKeysResponse(new Reader(bytes)),
+  read: readImportKeysResponse,
+  write: writeImportKeysResponse,
+}
+
+function readImportKeysResponse(reader: Reader): ImportKeysResponse {
+  let header: ResponseHeader | undefined
+  let succeeded = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(header)
+        header = ResponseHeader.read(reader)
+        reader.leave(outer)
+        break
+      }
+      case 16:
+        succeeded = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    header,
+    succeeded,
+  }
+}
+
+function writeImportKeysResponse(message: ImportKeysResponse, writer: Writer): void {
+  if (message.succeeded) writer.bool(16, message.succeeded)
+  if (message.header !== undefined) {
+    const mark = writer.mark()
+    ResponseHeader.write(message.header, writer)
+    writer.message(10, mark)
+  }
+}
+
+export type ImportLimitsRequest = Record<string, never>
+
+export const ImportLimitsRequest: MessageCodec<ImportLimitsRequest> = {
+  name: 'metastore.v1.ImportLimitsRequest',
+  create: () => ({}),
+  encode: () => emptyBuffer,
+  decode: (bytes) => readImportLimitsRequest(new Reader(bytes)),
+  read: readImportLimitsRequest,
+  write: () => undefined,
+}
+
+function readImportLimitsRequest(reader: Reader): ImportLimitsRequest {
+  while (reader.more()) reader.skip(reader.tag())
+  return {}
+}
+
+export interface ImportLimitsResponse {
+  header: ResponseHeader | undefined
+  maxOperations: number
+  maxBytes: number
+}
+
+export const ImportLimitsResponse: MessageCodec<ImportLimitsResponse> = {
+  name: 'metastore.v1.ImportLimitsResponse',
+  create: (init = {}) => ({
+    header: init.header,
+    maxOperations: init.maxOperations ?? 0,
+    maxBytes: init.maxBytes ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeImportLimitsResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readImportLimitsResponse(new Reader(bytes)),
+  read: readImportLimitsResponse,
+  write: writeImportLimitsResponse,
+}
+
+function readImportLimitsResponse(reader: Reader): ImportLimitsResponse {
+  let header: ResponseHeader | undefined
+  let maxOperations = 0
+  let maxBytes = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(header)
+        header = ResponseHeader.read(reader)
+        reader.leave(outer)
+        break
+      }
+      case 16:
+        maxOperations = reader.int64()
+        break
+      case 24:
+        maxBytes = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    header,
+    maxOperations,
+    maxBytes,
+  }
+}
+
+function writeImportLimitsResponse(message: ImportLimitsResponse, writer: Writer): void {
+  if (message.maxBytes !== 0) writer.int64(24, message.maxBytes)
+  if (message.maxOperations !== 0) writer.int64(16, message.maxOperations)
+  if (message.header !== undefined) {
+    const mark = writer.mark()
+    ResponseHeader.write(message.header, writer)
+    writer.message(10, mark)
+  }
 }

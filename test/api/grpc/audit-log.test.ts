@@ -62,6 +62,15 @@ describe('a transaction', () => {
   })
 })
 
+test('an import lists every key, but only if it was applied, and no value', () => {
+  const changes = Array(130).fill({ key: bytes('k'), value: bytes('secret') })
+  const event = { action: 'Keys.Import', request: { changes } }
+  const applied = { ...event, response: { succeeded: true } }
+  expect(lineOf(applied).keys).toEqual(Array(130).fill({ op: 'put', key: 'k' }))
+  expect(lineOf({ ...event, response: { succeeded: false } }).keys).toBeUndefined()
+  expect(lineOf({ ...event, error: 'permission-denied' }).omittedKeys).toBe(2)
+})
+
 test('keys are bounded and binary-safe', () => {
   expect(keysOf(Buffer.from([0xff, 0]))).toEqual([{ keyBase64: '/wA=' }])
   expect(keysOf(bytes('€'.repeat(200)))).toEqual([{ key: '€'.repeat(170), keyBytes: 600 }])

@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest'
 import { anonymous } from '../../../src/base/caller.js'
 import { thisRelease } from '../../../src/store/mvcc/index.js'
-import { type ChangeAuth, PermissionType, UserAddOptions } from '../../../src/wire/index.js'
+import {
+  type ChangeAuth,
+  KeyChange,
+  PermissionType,
+  UserAddOptions,
+} from '../../../src/wire/index.js'
 import { bytes, rejection } from '../../support/requests.js'
 import { type ClusterOptions, idOf, StoreCluster } from '../store-cluster.js'
 
@@ -75,6 +80,16 @@ test('a rollback is rejected while a member runs 0.2.1', async () => {
   )
   const rollback = setup.history.rollback({ ...range, targetRevision: 2 })
   expect(await rejection(setup.cluster.wait(rollback))).toBe('not-capable')
+})
+
+test('an import is offered only once every member runs 0.5.0', async () => {
+  await using setup = await start((id) =>
+    id === 3n ? { release: { ...thisRelease, version: '0.4.0' } } : {},
+  )
+  const { imports } = setup.cluster.store(1n)
+  expect(imports.limits().maxOperations).toBe(0)
+  const applied = imports.apply({ changes: [KeyChange.create({ key: bytes('k') })], guards: [] })
+  expect(await rejection(applied)).toBe('not-capable')
 })
 
 test('a missing key or revision is rejected, and never means the empty store', async () => {

@@ -41,5 +41,10 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       test: '--key selects one key',
       reason: 'A warning on standard error now suggests --exact; --key works as before',
     },
+    {
+      file: 'cli/transfer-commands.slow.test.ts',
+      test: 'warns before it uses several transactions',
+      reason: 'An import of 130 changes is now one revision, so standard error has no warning',
+    },
   ],
 }

@@ -5,6 +5,7 @@ import { asBuffer, fromByteString, prefixEnd, toByteString } from '../../../base
 import { abridge } from '../../../base/encoding/quoting.js'
 import { toHexId } from '../../../base/ids.js'
 import type {
+  KeyChange,
   LeaderKey,
   Permission,
   ResponseHeader,
@@ -27,6 +28,7 @@ interface KeyRange {
 interface Request extends KeyRange {
   readonly prefix?: Uint8Array
   readonly keys?: readonly Uint8Array[]
+  readonly changes?: readonly KeyChange[]
   readonly name?: string | Uint8Array
   readonly user?: string
   readonly role?: string
@@ -72,9 +74,13 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
   const request: Request = given ?? {}
   const response: Response = result ?? {}
   const leader = response.leader ?? request.leader
-  const keys = new KeyList()
+  // An applied import names every key, as the transactions that it replaces would.
+  const keys = new KeyList(response.succeeded ? request.changes?.length : undefined)
   if (action === 'KV.Txn') keys.addTxn(given ?? {}, result as TxnResponse | undefined)
-  else for (const range of rangesOf(request, response.key ?? leader?.key)) keys.add(range)
+  else if (action === 'Keys.Import') {
+    const changes = response.succeeded === false ? [] : (request.changes ?? [])
+    for (const change of changes) keys.add(change, change.isDeletion ? 'delete' : 'put')
+  } else for (const range of rangesOf(request, response.key ?? leader?.key)) keys.add(range)
   const id = response.id ?? response.member?.id ?? request.id
   const isLease = action.startsWith('Lease.')
   return {
@@ -139,9 +145,14 @@ function namesOf(action: string, request: Request, leader: LeaderKey | undefined
 class KeyList {
   readonly items: AuditFields[] = []
   omitted = 0
+  readonly #maxItems: number
+
+  constructor(maxItems = maxListItems) {
+    this.#maxItems = maxItems
+  }
 
   add({ key, rangeEnd }: KeyRange, op?: string): void {
-    if (this.items.length === maxListItems) this.omitted++
+    if (this.items.length === this.#maxItems) this.omitted++
     else {
       const end = rangeEnd?.length ? bytesFields('rangeEnd', rangeEnd) : undefined
       this.items.push({ op, ...(key && bytesFields('key', key)), ...end })

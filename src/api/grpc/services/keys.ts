@@ -22,7 +22,7 @@ const maxSearchedBytes = 128 * 1024 * 1024
 /** Maximum keys per read. */
 const keysPerRead = 100
 
-/** metastore.v1.Keys. Permissions are enforced by the underlying store reads. */
+/** metastore.v1.Keys. Permissions are enforced by the store. */
 export function keysRoutes(store: Store): Route[] {
   return [
     storeRoute(KeysService.list, (request, options) => listKeys(store, request, options)),
@@ -32,6 +32,8 @@ export function keysRoutes(store: Store): Route[] {
     storeRoute(KeysService.changes, (request, options) => store.changes(request, options)),
     storeRoute(KeysService.search, (request, options) => search(store, request, options)),
     storeRoute(KeysService.leased, (request, options) => store.leased(limitOf(request), options)),
+    storeRoute(KeysService.import, (request, options) => store.imports.apply(request, options)),
+    storeRoute(KeysService.importLimits, () => store.imports.limits()),
   ]
 }
 

@@ -4,7 +4,7 @@ import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { LivePrefixes } from '../../../client/index.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
-import { caseWarnings, describeProblems } from '../../../transfer/keys/index.js'
+import { caseWarnings, describeProblems, forgottenTyped } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
@@ -110,6 +110,9 @@ export async function runProgram(
           options.names,
         )
         if (renamed.length > 0) report(`warning: ${describeProblems(renamed, prefix)}`)
+        const texts = entries.map(([name, value]) => [name, value.toString()] as const)
+        const quoted = flags.typed ? [] : forgottenTyped(texts)
+        if (quoted.length > 0) report(`warning: ${describeProblems(quoted, prefix)}`)
       }
       isStarted = true
       const exited = supervisor.run()

@@ -2,12 +2,16 @@ import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { type ByteString, fromByteString, prefixRange } from '../../../base/encoding/bytes.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
+import type { RemoteStore } from '../../../client/index.js'
 import type { Change, ImportPlan, StoredEntry, TransactionLimits } from '../../../transfer/index.js'
+import { KeysService } from '../../../wire/generated/services.js'
 import {
   Compare,
   CompareResult,
   CompareTarget,
   DeleteRangeRequest,
+  ImportKeysRequest,
+  KeyChange,
   PutRequest,
   RequestOp,
   TxnRequest,
@@ -23,6 +27,8 @@ interface PrefixRead {
 
 export interface ApplyOptions {
   readonly limits: TransactionLimits
+  /** Set to apply the whole plan in one `Keys.Import` request, which has these limits. */
+  readonly atomicLimits?: TransactionLimits | undefined
   readonly pruned?: PrefixRead | undefined
   /** What a schema was checked against. `kept` holds the stored keys that the file lacks. */
   readonly validated?: (PrefixRead & { readonly kept: readonly StoredEntry[] }) | undefined
@@ -35,16 +41,35 @@ export interface ApplyOptions {
 /** Room for the framing of a request, and of a compare. */
 const overheadBytes = { request: 256, compare: 32 }
 
+type ImportStore = TransferStore & Pick<RemoteStore, 'call'>
+
+/** Returns undefined for etcd, and for a cluster with members of an older release. */
+export async function readAtomicLimits(store: ImportStore): Promise<TransactionLimits | undefined> {
+  try {
+    const limits = await store.call(
+      KeysService.importLimits,
+      {},
+      { repeatable: true, isRead: true },
+    )
+    return limits.maxOperations > 0 ? limits : undefined
+  } catch (error) {
+    if (hasCode(error, 'unimplemented')) return undefined
+    throw error
+  }
+}
+
 /**
  * Applies a plan and returns the last revision.
  * @throws an error that says how much was applied
  */
 export async function applyImport(
-  store: TransferStore,
+  store: ImportStore,
   plan: ImportPlan,
   options: ApplyOptions,
 ): Promise<number> {
-  const { batches, changes } = plan
+  const { changes } = plan
+  const { atomicLimits, reason } = options
+  const batches = atomicLimits ? [changes] : plan.batches
   let applied = 0
   let revision = 0
   let isInDoubt = false
@@ -52,15 +77,10 @@ export async function applyImport(
     if (batches.length > 1) await probeLimits(store, batches)
     for (const batch of batches) {
       if (options.signal.aborted) throw options.signal.reason
-      const request = transactionOf(batch)
-      if (options.validated && applied === 0) {
-        // In a full transaction this replaces the guard of one key, whose puts it covers too.
-        const room = options.limits.maxOperations - 1
-        request.compare = [hasNoPutsSince(options.validated), ...request.compare.slice(0, room)]
-      }
-      if (batches.length === 1) request.compare = withSpareGuards(request, plan, options)
       isInDoubt = true
-      const { succeeded, header } = await store.txn(request, { reason: options.reason })
+      const { succeeded, header } = await (atomicLimits
+        ? store.call(KeysService.import, importOf(plan, atomicLimits, options), { reason })
+        : store.txn(guardedTransactionOf(batch, plan, options), { reason }))
       isInDoubt = false
       if (!succeeded) throw new Error(await describeConflict(store, batch, options.limits))
       applied += batch.length
@@ -69,11 +89,12 @@ export async function applyImport(
     }
     return revision
   } catch (error) {
-    const mayHaveApplied = isInDoubt && !isRejection(error)
-    const outcome =
-      applied === 0 && !mayHaveApplied
-        ? 'nothing was imported'
-        : `${mayHaveApplied ? 'at least ' : ''}${applied} of ${changes.length} changes were applied; run the import again to finish`
+    // etcd may apply a write and still report that it is out of space.
+    const isRejected = isRejection(error) || (atomicLimits && hasCode(error, 'no-space'))
+    const mayHaveApplied = isInDoubt && !isRejected
+    let outcome = `${mayHaveApplied ? 'at least ' : ''}${applied} of ${changes.length} changes were applied; run the import again to finish`
+    if (applied === 0 && !mayHaveApplied) outcome = 'nothing was imported'
+    else if (atomicLimits) outcome = 'either all changes were applied or none; run the import again'
     throw new Error(`${messageOf(error)}${limitAdvice(error)}\n${outcome}`, { cause: error })
   }
 }
@@ -89,7 +110,8 @@ export function limitAdvice(error: unknown): string {
 function isRejection(error: unknown): boolean {
   return (
     limitAdvice(error) !== '' ||
-    hasCode(error, 'permission-denied', 'reserved-key', 'too-many-requests', 'user-name-empty')
+    hasCode(error, 'permission-denied', 'reserved-key', 'too-many-requests', 'user-name-empty') ||
+    hasCode(error, 'not-capable', 'unimplemented')
   )
 }
 
@@ -110,6 +132,45 @@ async function probeLimits(store: TransferStore, batches: ImportPlan['batches'])
   }
 }
 
+function importOf(
+  plan: ImportPlan,
+  limits: TransactionLimits,
+  options: ApplyOptions,
+): ImportKeysRequest {
+  const request = ImportKeysRequest.create({
+    changes: plan.changes.map(({ key, before, after }) =>
+      KeyChange.create({
+        key: fromByteString(key),
+        value: fromByteString(after ?? ''),
+        modRevision: before?.modRevision ?? 0,
+        isDeletion: after === undefined,
+        ignoreLease: before?.isLeased ?? false,
+      }),
+    ),
+    guards: options.validated ? [hasNoPutsSince(options.validated)] : [],
+  })
+  const bytes = ImportKeysRequest.encode(request).length
+  request.guards = withSpareGuards(request.guards, bytes, plan, { ...options, limits })
+  return request
+}
+
+function guardedTransactionOf(
+  batch: readonly Change[],
+  plan: ImportPlan,
+  options: ApplyOptions,
+): TxnRequest {
+  const request = transactionOf(batch)
+  if (options.validated && batch === plan.batches[0]) {
+    // In a full transaction this replaces the guard of one key, whose puts it covers too.
+    const room = options.limits.maxOperations - 1
+    request.compare = [hasNoPutsSince(options.validated), ...request.compare.slice(0, room)]
+  }
+  if (plan.batches.length > 1) return request
+  const bytes = TxnRequest.encode(request).length
+  request.compare = withSpareGuards(request.compare, bytes, plan, options)
+  return request
+}
+
 function transactionOf(batch: readonly Change[]): TxnRequest {
   return TxnRequest.create({
     compare: batch.map(({ key, before }) => hasRevision(key, before?.modRevision ?? 0)),
@@ -125,21 +186,22 @@ function transactionOf(batch: readonly Change[]): TxnRequest {
 }
 
 /**
- * Uses a transaction's spare room to guard what it does not write. Otherwise two concurrent
+ * Uses a request's spare room to guard what it does not write. Otherwise two concurrent
  * imports could leave a mix of both files.
  */
 function withSpareGuards(
-  request: TxnRequest,
+  required: readonly Compare[],
+  requestBytes: number,
   plan: ImportPlan,
   { limits, pruned, validated }: ApplyOptions,
 ): Compare[] {
-  const compare = [...request.compare]
+  const compare = [...required]
   const guards = plan.unchangedEntries
     .concat(validated?.kept ?? [])
     .slice(0, limits.maxOperations)
     .map(({ key, modRevision }) => hasRevision(key, modRevision))
   if (pruned !== undefined && validated === undefined) guards.unshift(hasNoPutsSince(pruned))
-  let bytes = TxnRequest.encode(request).length + overheadBytes.request
+  let bytes = requestBytes + overheadBytes.request
   for (const guard of guards) {
     bytes += guard.key.length + guard.rangeEnd.length + overheadBytes.compare
     if (compare.length === limits.maxOperations || bytes > limits.maxBytes) break

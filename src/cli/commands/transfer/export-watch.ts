@@ -46,7 +46,8 @@ export async function routeExport(
   if (flags.timeline !== undefined && flags.from === undefined) {
     throw configurationError('--timeline requires --from')
   }
-  if (path !== undefined) return exportToFile(new OutputFile(path), command, process)
+  const warn = (message: string) => printProblem(process.stderr, `warning: ${message}`)
+  if (path !== undefined) return exportToFile(new OutputFile(path, warn), command, process)
   const isWhole = flags.format === 'raw' || command.operands.length > 1 || isGiven(flags.required)
   if (isWhole) await printContent(command, process)
   else await (await import('./export-command.js')).runExport(command, process)

@@ -2,8 +2,10 @@ import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import type { RemoteStore } from '../../../client/index.js'
 import {
   defaultTransactionLimits,
+  fitsOneRevision,
   formatNames,
   fromText,
   ImportError,
@@ -26,7 +28,8 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../client-flags.js'
 import { readKeys, readPrefix, type TransferStore } from '../stored-entries.js'
-import { applyImport, limitAdvice } from './apply-import.js'
+import { applyImport, limitAdvice, readAtomicLimits } from './apply-import.js'
+import { lostTypeWarning, treeConflictWarning } from './import-warnings.js'
 import { schemaProblems } from './schema-check.js'
 
 const formats = Object.keys(formatNames).join('|')
@@ -134,7 +137,7 @@ class ImportRun {
   async load(
     file: ImportFile,
     schema: ValidateFunction | undefined,
-    store: TransferStore,
+    store: RemoteStore,
   ): Promise<number> {
     const limits = this.#limits
     const { prune, 'prune-neighbors': pruneNeighbors } = this.#flags
@@ -154,17 +157,20 @@ class ImportRun {
     if (plan.warning) this.#warn(`${plan.warning}; add --prune-neighbors to delete them`)
     const kept = schema ? keptEntries(current, plan) : []
     if (schema) this.#validate(schema, file, kept)
-    const { changes, batches } = plan
-    if (batches.length > 1) {
-      this.#warn(
-        `this import is not atomic: ${counted(changes.length, 'change')} need ${batches.length} transactions ` +
-          `of at most ${counted(limits.maxOperations, 'operation')} and ${limits.maxBytes} bytes`,
-      )
-    }
+    const { changes } = plan
+    const warnings = [
+      !this.#flags.typed && lostTypeWarning(changes),
+      // Pruning deletes such keys, and validation rejects them.
+      prefix === undefined &&
+        (await treeConflictWarning(store, changes, file.prefix ?? '', limits)),
+    ]
+    for (const warning of warnings) if (warning) this.#warn(`warning: ${warning}`)
+    const atomicLimits = await this.#atomicLimits(store, plan, prefix)
     let written: number | undefined
     if (!this.#flags['dry-run'] && changes.length > 0) {
       written = await applyImport(store, plan, {
         limits,
+        atomicLimits,
         pruned: prune && prefix !== undefined ? { prefix, revision } : undefined,
         validated: schema && { prefix: prefix ?? '', revision, kept },
         reason: this.#reason,
@@ -175,6 +181,26 @@ class ImportRun {
     }
     await this.#print(plan, written)
     return changes.length
+  }
+
+  /** Returns the limits of `Keys.Import` if the plan needs it and fits. Warns if it does not fit. */
+  async #atomicLimits(
+    store: RemoteStore,
+    { changes, batches }: ImportPlan,
+    prefix: string | undefined,
+  ): Promise<TransactionLimits | undefined> {
+    if (batches.length <= 1) return undefined
+    const atomic = await readAtomicLimits(store)
+    if (atomic && fitsOneRevision(changes, prefix, atomic)) return atomic
+    const { maxOperations, maxBytes } = this.#limits
+    this.#warn(
+      `this import is not atomic: ${counted(changes.length, 'change')} need ${batches.length} transactions ` +
+        `of at most ${counted(maxOperations, 'operation')} and ${maxBytes} bytes` +
+        (atomic
+          ? `; one revision holds up to ${atomic.maxOperations} changes and ${atomic.maxBytes} bytes`
+          : ''),
+    )
+    return undefined
   }
 
   #validate(schema: ValidateFunction, file: ImportFile, kept: readonly StoredEntry[]): void {

@@ -4,6 +4,7 @@ import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path'
 import { codeOf } from '../../../base/disk/io-errors.js'
 import { publishFile } from '../../../base/disk/publish-file.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import { copyAcl } from './file-acl.js'
 
 /** Resolves if the file at this path may replace the output. */
 export type Check = (candidate: string) => Promise<void>
@@ -11,9 +12,11 @@ export type Check = (candidate: string) => Promise<void>
 /** A file that another program reads, and that someone else may have created. */
 export class OutputFile {
   readonly path: string
+  readonly #warn: (message: string) => void
 
-  constructor(path: string) {
+  constructor(path: string, warn: (message: string) => void = () => {}) {
     this.path = path
+    this.#warn = warn
   }
 
   /**
@@ -42,13 +45,15 @@ export class OutputFile {
     return readFile(target).catch(() => undefined)
   }
 
-  /** Replaces the file atomically, keeping its mode and owner. A failure leaves it as it was. */
+  /** Replaces the file atomically, keeping its mode, owner and ACL. A failure leaves it as it was. */
   async replace(content: Buffer, check?: Check): Promise<void> {
     const { target, old } = await this.locate()
+    let keepsAcl = true
     try {
       await publishFile(target, content, {
         check: async (candidate) => {
           if (old !== undefined) await requireOwner(old, candidate)
+          if (old !== undefined && mayHaveAcl(old)) keepsAcl = await copyAcl(target, candidate)
           await check?.(candidate)
         },
       })
@@ -57,7 +62,14 @@ export class OutputFile {
       const problem = 'a mounted file cannot be replaced atomically; mount its directory instead'
       throw new Error(problem, { cause })
     }
+    if (keepsAcl) return
+    this.#warn(`${this.path} has lost its ACL, which changes who can read it; set it in --reload`)
   }
+}
+
+/** On Linux, the group bits are an ACL's mask, and without them it grants nothing. */
+function mayHaveAcl({ mode }: Stats): boolean {
+  return process.platform === 'linux' ? (mode & 0o070) !== 0 : process.platform !== 'win32'
 }
 
 function ifMissing(error: unknown): undefined {

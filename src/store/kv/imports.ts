@@ -1,0 +1,90 @@
+import { MetastoreError } from '../../base/errors/errors.js'
+import {
+  Compare,
+  CompareResult,
+  CompareTarget,
+  DeleteRangeRequest,
+  ImportKeysRequest,
+  ImportKeysResponse,
+  ImportLimitsResponse,
+  type KeyChange,
+  PutRequest,
+  RequestOp,
+  TxnRequest,
+  type TxnResponse,
+} from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
+import type { MemberVersions } from '../membership/members.js'
+import type { CallOptions, StoreImports } from '../store.js'
+import { checkTxn } from './request-checks.js'
+
+/** Enough to replace 10,000 keys with 10,000 others. */
+const maxOperations = 20_000
+/** The log entry names each key twice, and must fit in a peer message of 16 MiB. */
+const maxBytes = 4 * 1024 * 1024
+const importVersion = '0.5.0'
+
+type ImportParts = Pick<StoreContext, 'headers' | 'proposer'> & {
+  readonly versions: Pick<MemberVersions, 'allSupport'>
+}
+
+/**
+ * Proposes an import as one ordinary transaction, so permissions, the quota, watches and backups
+ * need no rule of their own. Only the limits differ, and those are not checked on apply.
+ */
+export class Imports implements StoreImports {
+  readonly #parts: ImportParts
+
+  constructor(parts: ImportParts) {
+    this.#parts = parts
+  }
+
+  limits(): ImportLimitsResponse {
+    const { headers, proposer, versions } = this.#parts
+    return ImportLimitsResponse.create({
+      header: headers.now(),
+      maxOperations: versions.allSupport(importVersion) ? maxOperations : 0,
+      maxBytes: Math.min(proposer.maxRequestBytes, maxBytes),
+    })
+  }
+
+  async apply(request: ImportKeysRequest, options?: CallOptions): Promise<ImportKeysResponse> {
+    const { changes, guards } = request
+    const limits = this.limits()
+    if (limits.maxOperations === 0) {
+      const message = `etcdserver: not capable: metastore ${importVersion} is required on every member`
+      throw new MetastoreError('not-capable', message)
+    }
+    if (changes.length === 0) throw new MetastoreError('key-not-provided')
+    const ranges = guards.filter(({ rangeEnd }) => rangeEnd.length > 0)
+    if (Math.max(changes.length, guards.length) > maxOperations || ranges.length > 1) {
+      throw new MetastoreError('too-many-operations')
+    }
+    if (ImportKeysRequest.encode(request).length > limits.maxBytes) {
+      throw new MetastoreError('request-too-large')
+    }
+    const txn = TxnRequest.create({
+      compare: changes.map(compareOf).concat(guards),
+      success: changes.map(operationOf),
+    })
+    checkTxn(txn, 2 * maxOperations)
+    const sized = { ...options, isSizeChecked: true }
+    const { header, succeeded } = await this.#parts.proposer.propose<TxnResponse>({ txn }, sized)
+    return ImportKeysResponse.create({ header, succeeded })
+  }
+}
+
+function compareOf({ key, modRevision }: KeyChange): Compare {
+  return Compare.create({
+    target: CompareTarget.MOD,
+    result: CompareResult.EQUAL,
+    key,
+    modRevision,
+  })
+}
+
+function operationOf({ key, value, isDeletion, ignoreLease }: KeyChange): RequestOp {
+  return isDeletion
+    ? RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
+    : RequestOp.create({ requestPut: PutRequest.create({ key, value, ignoreLease }) })
+}
