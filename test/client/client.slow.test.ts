@@ -77,7 +77,7 @@ describe.each(ways)('a client (%s)', (way) => {
     )
     const misnamed = { ttl: 1 } as PutOptions
     await expect(client.put('k', 'v', misnamed)).rejects.toThrow(
-      'unknown option ttl (valid options: ttlSeconds, lease, ifRevision, previous, reason, signal)',
+      'unknown option ttl (valid options: ttlSeconds, lease, ifRevision, ifHeld, previous, reason, signal)',
     )
   })
 

@@ -17,6 +17,11 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       test: 'a suspended watch resumes when',
       reason: 'Expects a private class to suspend a watch at 5 MiB; the limit is 16 MiB again',
     },
+    {
+      file: 'client/client.slow.test.ts',
+      test: 'stores JSON and bytes',
+      reason: 'Error text may change; the list of valid options now includes ifHeld',
+    },
     { file: 'cli/run.test.ts', reason: 'Imports a private helper that split repeated flags' },
     { file: 'cli/command-line.test.ts', test: 'parses ', reason: parsedFlags },
     {
