@@ -26,6 +26,8 @@ RUN ln -s /opt/metastore/bin/metastore /opt/metastore/runtime/bin/node /usr/loca
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608
 # Variables rather than flags, so that both can override them.
 ENV ETCD_DATA_DIR=/data ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
+# Applies only to a single member that starts empty, so existing history is never compacted unasked.
+ENV ETCD_INITIAL_AUTO_COMPACTION_RETENTION=168h
 USER node
 VOLUME /data
 EXPOSE 2379 2380

@@ -18,7 +18,6 @@ function copyPackage(target: string): void {
   const [packed] = Object.values<{ files: { path: string }[] }>(JSON.parse(listing))
   if (packed === undefined) throw new Error('npm pack listed no package')
   for (const { path } of packed.files) fs.cpSync(join(root, path), join(target, path))
-  fs.cpSync(join(root, 'scripts/metastore.service'), join(target, 'deploy/metastore.service'))
   fs.cpSync(join(root, 'deploy/launcher.sh'), join(target, 'bin/metastore'))
   fs.chmodSync(join(target, 'bin/metastore'), 0o755)
 }

@@ -11,6 +11,7 @@ import { findCluster } from './bootstrap/join.js'
 import { checkInitialCluster, type MemberConfiguration } from './configuration/index.js'
 import { type ClusterMember, DataDirectory } from './data-directory/data-directory.js'
 import type { MemberTls } from './environment.js'
+import { withInitialRetention } from './initial-retention.js'
 import { migrateData } from './migrations/index.js'
 import { openSpace } from './open-space.js'
 import { type MemberStoreOptions, openMemberStore } from './open-store.js'
@@ -95,7 +96,11 @@ export async function openData(
     ...tuning?.storage,
   }
   const storeOptions = { ...identified, directory, storage, space, peers, isSeed }
-  const store = await openMemberStore(storeOptions)
+  const isNewCluster = !hasData && !bootstrap.mustAskPeers
+  const store = await openMemberStore({
+    ...storeOptions,
+    configuration: await withInitialRetention(startup, isNewCluster),
+  })
   cleanup.defer(() => store.close())
   rejections.storeOpened(() => peers.members.some(({ id }) => id !== identity.memberId))
   space.start(() => store.storedBytes)

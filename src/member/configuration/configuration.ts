@@ -100,6 +100,8 @@ export interface Configuration extends ListenerConfiguration {
   readonly watchProgressIntervalMs: number
   /** Undefined if auto-compaction is disabled. */
   readonly autoCompaction: CompactionRetention | undefined
+  /** 0 if there is none, or if `--auto-compaction-retention` is set, even to 0. */
+  readonly initialRetentionMs: number
   /** Undefined if scheduled backups are disabled. */
   readonly backups: BackupConfiguration | undefined
   /** Whether leases keep their remaining time when the leader changes. */
@@ -231,6 +233,7 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
       : undefined,
   )
   const autoCompaction = checks.readRetention()
+  const hasRetention = raw.has('auto-compaction-retention')
   const clusterSettings = clusterConfiguration(raw, checks)
   const clientTls = tlsConfiguration(checks, 'client')
   const peerTls = tlsConfiguration(checks, 'peer')
@@ -257,6 +260,7 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     electionTimeoutMs,
     watchProgressIntervalMs: values['watch-progress-notify-interval'],
     autoCompaction,
+    initialRetentionMs: hasRetention ? 0 : values['initial-auto-compaction-retention'],
     backups: backupConfiguration(values),
     leaseCheckpoints: values['feature-gates'].has('LeaseCheckpoint'),
     jwt: values['auth-token'].jwt,

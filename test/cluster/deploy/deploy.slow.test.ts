@@ -28,6 +28,12 @@ test('a pod is limited to the memory that it requests', () => {
   expect(limits).toEqual({ memory: requests.memory })
 })
 
+test('a pod can write temporary files despite its read-only root', () => {
+  const { spec } = kubernetesObjects().find(({ kind }) => kind === 'StatefulSet').spec.template
+  const { name } = spec.containers[0].volumeMounts.find(({ mountPath }) => mountPath === '/tmp')
+  expect(spec.volumes).toContainEqual({ name, emptyDir: {} })
+})
+
 test.concurrent.for([
   { file: 'compose.yaml', read: composeContainers },
   { file: 'kubernetes.yaml', read: kubernetesContainers },

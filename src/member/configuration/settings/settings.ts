@@ -229,6 +229,13 @@ export const settings = {
     defaultText: '0',
     schema: anyText(),
   }),
+  'initial-auto-compaction-retention': compaction.setting<number>({
+    placeholder: '<duration>',
+    description:
+      'History to retain without --auto-compaction-retention, only if this member created a new single-member cluster with this flag',
+    defaultText: '0s',
+    schema: durationOrZero('must be a duration such as 168h, or 0s to disable'),
+  }),
   'backup-directory': backups.path(
     'Directory or s3://bucket/prefix for scheduled backups, which one member writes; set the same value on all members',
     'no backups',
