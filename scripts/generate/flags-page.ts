@@ -29,7 +29,12 @@ metastore --help
 | Configuration file | \`data-dir: /var/lib/metastore\` | Selected with \`--config-file\` or \`ETCD_CONFIG_FILE\`. Keys are flag names. |
 
 A flag takes precedence over its variable, and a variable over the default. A configuration file
-replaces both: other flags and variables are then ignored, each with a warning.
+replaces both: other flags and variables are then ignored, each with a warning. Two keys, which only a file can have, make it portable:
+
+| Key | If \`true\` |
+| --- | --- |
+| \`flags-override-file\` | Flags and variables take precedence over the file |
+| \`paths-relative-to-file\` | The file's relative paths, except those of Unix sockets, start at its folder instead of the working directory |
 
 - Durations use Go syntax, such as \`300ms\`, \`90s\` or \`1h30m\`. In a file, a \`<duration>\` without a
   unit is in nanoseconds, as in etcd.

@@ -11,6 +11,7 @@ type Handler<Name extends CommandName> = (
 ) => Promise<number> | Promise<void>
 
 const keys = () => import('./commands/key-commands.js')
+const cert = () => import('./commands/setup/cert-command.js')
 const topic = async () => (await import('./commands/topic-command.js')).runTopic
 
 const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } = {
@@ -25,6 +26,11 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   export: async () => (await import('./commands/transfer/export-watch.js')).routeExport,
   import: async () => (await import('./commands/transfer/import-command.js')).runImport,
   run: async () => (await import('./commands/run/run-command.js')).runProgram,
+  init: async () => (await import('./commands/setup/init-command.js')).runInit,
+  'cert member': async () => (await cert()).issueMember,
+  'cert client': async () => (await cert()).issueClient,
+  'cert browser': async () => (await cert()).issueBrowser,
+  'cert renew': async () => (await import('./commands/setup/renew-command.js')).renewCertificates,
   status: async () => (await import('./commands/status-command.js')).runStatus,
   top: async () => (await import('./commands/top-command.js')).runTop,
   healthcheck: async () => (await import('./commands/health-check.js')).runHealthCheck,

@@ -1,10 +1,6 @@
 import * as v from 'valibot'
-import { prefixRange, toByteString } from '../base/encoding/bytes.js'
 import { excerpt, quote } from '../base/encoding/quoting.js'
-import type { ErrorCode } from '../base/errors/error-catalogue.js'
-import { configurationError, hasCode } from '../base/errors/errors.js'
-import type { Store } from '../store/index.js'
-import { type ChangeAuth, PermissionType, UserAddOptions } from '../wire/index.js'
+import { configurationError } from '../base/errors/errors.js'
 
 /** Users and roles to create on first start. Unauthenticated requests are then rejected. */
 export interface AuthOptions {
@@ -61,48 +57,4 @@ export function checkRoles({ users, roles = {} }: AuthOptions): void {
       `auth.users.${excerpt(name)}: role ${quote(unknown)} is not defined in auth.roles`,
     )
   }
-}
-
-/**
- * Adds the users and roles and enables authentication, unless it is already enabled. Existing
- * entries are kept, so this is safe to repeat after a crash or to run on several members
- * concurrently.
- * @internal
- */
-export async function enableAuth({ auth }: Store, options: AuthOptions): Promise<void> {
-  if (auth.status().enabled) return
-  const change = async (request: Partial<ChangeAuth>, ...known: readonly ErrorCode[]) => {
-    try {
-      await auth.change(request)
-    } catch (error) {
-      if (!hasCode(error, ...known)) throw error
-    }
-  }
-  for (const [name, role] of Object.entries(options.roles ?? {})) {
-    await change({ roleAdd: { name } }, 'role-exists')
-    for (const perm of permissionsOf(role)) await change({ roleGrantPermission: { name, perm } })
-  }
-  const users = { ...options.users, [root]: withRoleRoot(options.users[root]) }
-  for (const [name, { password = '', roles = [] }] of Object.entries(users)) {
-    const userOptions = UserAddOptions.create({ noPassword: password === '' })
-    const userAdd = { name, password, hashedPassword: '', options: userOptions }
-    await change({ userAdd }, 'user-exists')
-    for (const role of roles) await change({ userGrantRole: { user: name, role } })
-  }
-  await change({ enable: {} })
-}
-
-function withRoleRoot({ roles = [], ...user }: UserOptions = {}): UserOptions {
-  return { ...user, roles: [...roles, root] }
-}
-
-function permissionsOf({ read = [], write = [] }: RoleOptions) {
-  return [...new Set([...read, ...write])].map((prefix) => {
-    const permType = !write.includes(prefix)
-      ? PermissionType.READ
-      : read.includes(prefix)
-        ? PermissionType.READWRITE
-        : PermissionType.WRITE
-    return { permType, ...prefixRange(toByteString(Buffer.from(prefix))) }
-  })
 }

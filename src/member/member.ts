@@ -5,6 +5,7 @@ import type { ReplicatedStore } from '../store/index.js'
 import type { Topics } from '../topics/controller/index.js'
 import { Backups } from './backup/backups.js'
 import { ClusterWait } from './bootstrap/cluster-wait.js'
+import { enableInitialAuth } from './bootstrap/initial-auth.js'
 import { spaceHint } from './cluster-log.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck } from './corruption-check.js'
@@ -146,12 +147,15 @@ async function serveClients(
   const { configuration, cleanup, store, identity, tls, work, statuses } = data
   // Until the seed arrives, the store is empty and has no authentication.
   const awaitsSeed = data.peers.isSeeded && store.getRaftStatus().applied === 0
-  const clusterWait = new ClusterWait({
-    clock,
-    timeoutMs: awaitsSeed ? undefined : configuration.waitClusterReadyTimeoutMs,
-    retryIntervalMs: configuration.heartbeatIntervalMs,
-    signals: [data.fatalErrors.signal, ...(signal === undefined ? [] : [signal])],
-  })
+  const waitFor = (timeoutMs?: number) =>
+    new ClusterWait({
+      clock,
+      timeoutMs,
+      retryIntervalMs: configuration.heartbeatIntervalMs,
+      signals: [data.fatalErrors.signal, ...(signal === undefined ? [] : [signal])],
+    })
+  if (configuration.initialAuth) await enableInitialAuth(programStoreOf(data), waitFor(), logger)
+  const clusterWait = waitFor(awaitsSeed ? undefined : configuration.waitClusterReadyTimeoutMs)
   const isReady = await clusterWait.untilApplied(store)
   await prepare?.(programStoreOf(data))
   const topics = openTopics(data)

@@ -1,3 +1,4 @@
+export { enableAuth } from './auth/enable-auth.js'
 export { BcryptPasswords } from './auth/passwords.js'
 export { maxTxnElements } from './kv/request-checks.js'
 export { type AppliedEntries, AppliedLog } from './maintenance/applied-log.js'

@@ -24,6 +24,10 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 remove, 2 rename',
     'fills a new copy; deletes neither the oldest nor the newest',
   ],
+  'cli/commands/setup/new-files.ts': [
+    '2 remove, 1 rename',
+    'only what the command has just written',
+  ],
   'cli/commands/transfer/reload-marker.ts': ['1 rm', 'Its own empty marker, after the reload'],
   'cli/serve/rotating-log.ts': ['1 renameSync', 'log rotation'],
   'consensus/driver/snapshots/snapshot-store.ts': [

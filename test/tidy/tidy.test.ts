@@ -106,6 +106,7 @@ const mayImport: Record<string, readonly string[]> = {
     'topics/controller',
     'client',
     'net/dns',
+    'net/tls',
     'wire',
   ],
   ui: ['transfer'],
@@ -234,6 +235,7 @@ describe('the source tree', () => {
       '@bufbuild/protobuf',
       'prom-client',
       'ws',
+      '@peculiar/x509',
       'node:http',
     ]
     const loaded = packagesLoadedBy('src/cli/serve/serve.ts')

@@ -7,7 +7,8 @@ export const serverTopic = 'serve'
 /** Follows the server's flags and the commands in `--help`. */
 export const serverHelpFooter = `
 Every setting is also an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
-over variables. With --config-file (YAML, with flag names as keys), both are ignored.
+over variables. With --config-file (YAML, with flag names as keys), both are ignored, unless the
+file has flags-override-file: true.
 
 Examples:
   metastore

@@ -22,7 +22,7 @@ export const serverFlags: readonly Option[] = [
   ...otherFlagNames.switches.map((name) => new Option(`--${name} [boolean]`).hideHelp()),
   new Option(
     '--config-file <path>',
-    'YAML configuration file; if set, other flags and environment variables are ignored',
+    'YAML configuration file; other flags and environment variables are then ignored, unless it has flags-override-file: true',
   ).helpGroup('General:'),
 ]
 

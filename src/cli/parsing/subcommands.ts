@@ -12,6 +12,7 @@ import { historyCommands } from './history-definitions.js'
 import { keyCommands } from './key-definitions.js'
 import { runDefinition } from './run-definition.js'
 import { serverFlags } from './server-flags.js'
+import { setupCommands } from './setup-definitions.js'
 import { topicCommands } from './topic-verbs.js'
 import { transferCommands } from './transfer-definitions.js'
 
@@ -198,6 +199,11 @@ export const commandSections = [
     title: 'Config',
     summary: 'Use keys as files or environment variables',
     commands: [...transferCommands, runDefinition],
+  },
+  {
+    title: 'Setup',
+    summary: 'Create a secure cluster and its certificates',
+    commands: setupCommands,
   },
   { title: 'Cluster', summary: 'Check health and load', commands: [status, top, healthcheck] },
   { title: 'Backup', summary: 'Save, restore or copy a cluster', commands: [snapshot, mirror] },

@@ -28,10 +28,15 @@ export class ClusterWait {
   }
 
   /** Returns true once a leader is known and committed entries are applied, or false on timeout. */
-  async untilApplied(store: Store): Promise<boolean> {
+  untilApplied(store: Store): Promise<boolean> {
+    return this.untilSuccess((signal) => store.range({ key: Buffer.of(0) }, { signal }))
+  }
+
+  /** Repeats `attempt` while the cluster has no leader. Returns false on timeout. */
+  async untilSuccess(attempt: (signal: AbortSignal) => Promise<unknown>): Promise<boolean> {
     while (!this.#ended.aborted) {
       try {
-        await store.range({ key: Buffer.of(0) }, { signal: this.#ended })
+        await attempt(this.#ended)
         return true
       } catch (error) {
         if (this.#ended.aborted) break

@@ -1,17 +1,19 @@
 // Maps the keys and values of etcd's configuration file to flags.
 
+import { dirname } from 'node:path'
 import { types } from 'node:util'
 import { readTextFile } from '../../base/disk/text-file.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { isSwitch, knownFlagNames, toleratesAnyValue } from './etcd-flags.js'
+import { resolvePaths } from './file-paths.js'
 import { isAmbiguousInteger, octalWarning } from './leading-zeros.js'
 import { type GivenValues, presentName } from './old-names.js'
 import type { Setting } from './settings/setting.js'
 import { isSettingName, type RawValue, settings } from './settings/settings.js'
 import { parseGoInteger } from './syntax/go-syntax.js'
 import { suggestion } from './syntax/suggestion.js'
-import { readValue } from './syntax/values.js'
+import { booleanValue, readValue } from './syntax/values.js'
 import { parseYaml, type YamlMap, type YamlValue } from './syntax/yaml-document.js'
 
 const maxFileBytes = 256 * 1024
@@ -23,7 +25,12 @@ export interface FileValues {
   readonly problems: readonly string[]
   /** One line for each unknown or repeated key. */
   readonly warnings: readonly string[]
+  /** Whether flags and variables apply on top of the file. */
+  readonly allowsOverrides: boolean
 }
+
+/** Keys that are no settings, but say how the file is used. */
+const fileOptions = ['paths-relative-to-file', 'flags-override-file'] as const
 
 /** Maps each key to its flag or to a nested section. */
 type Section = ReadonlyMap<string, string | Section>
@@ -40,7 +47,7 @@ function securitySection(prefix: string, certificatePrefix: string): Section {
 }
 
 const topLevel: Section = new Map<string, string | Section>([
-  ...knownFlagNames.map((name) => [name, name] as const),
+  ...[...knownFlagNames, ...fileOptions].map((name) => [name, name] as const),
   ['client-transport-security', securitySection('', 'client-cert-')],
   ['peer-transport-security', securitySection('peer-', 'peer-cert-')],
   [
@@ -93,10 +100,13 @@ export function readConfigFile(file: RawValue, readFile: (path: string) => strin
     }
     reading.add(contents, topLevel, '')
   } else reading.warn(() => `${file.text} is empty, so all settings have their defaults`)
-  return reading
+  const isRelative = reading.takeOption('paths-relative-to-file')
+  const allowsOverrides = reading.takeOption('flags-override-file')
+  const values = isRelative ? resolvePaths(reading.values, dirname(file.text)) : reading.values
+  return { values, problems: reading.problems, warnings: reading.warnings, allowsOverrides }
 }
 
-class FileReading implements FileValues {
+class FileReading {
   readonly values = new Map<string, RawValue>()
   readonly problems: string[] = []
   readonly warnings: string[] = []
@@ -110,6 +120,16 @@ class FileReading implements FileValues {
     const { warnings } = this
     if (warnings.length < maxWarnings) warnings.push(message())
     else warnings[maxWarnings] = `${this.#path}: further warnings are omitted`
+  }
+
+  /** Returns the option's value, and removes it from the settings. */
+  takeOption(name: (typeof fileOptions)[number]): boolean {
+    const given = this.values.get(name)
+    if (given === undefined) return false
+    this.values.delete(name)
+    const read = readValue(booleanValue(), yamlBoolean(given.text) ?? given.text)
+    if ('problem' in read) this.problems.push(`${given.origin}: ${read.problem}`)
+    return 'value' in read && read.value
   }
 
   /** `parent` is the path of the section, with a trailing dot. */

@@ -1,6 +1,4 @@
 import { resolve } from 'node:path'
-import * as v from 'valibot'
-import { quote } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
 import type {
   ClientCheck,
@@ -10,6 +8,7 @@ import type {
 } from '../../net/tls/index.js'
 import type { CompactionRetention, MemberLimits } from '../../store/index.js'
 import { type BackupConfiguration, backupConfiguration, backupWarnings } from './backup-settings.js'
+import { Checks } from './checks.js'
 import {
   type DiscoveryConfiguration,
   discoveryConfiguration,
@@ -24,20 +23,17 @@ import {
   sharedAddressProblem,
 } from './listeners.js'
 import { type LogRotation, readLogRotation } from './log-rotation.js'
-import type { Setting } from './settings/setting.js'
-import {
-  type GrpcServerKind,
-  type InitialClusterState,
-  type LogLevel,
-  type LogOutput,
-  type RawValues,
-  type SettingName,
-  type SettingValues,
-  settingNames,
-  settings,
+import type {
+  GrpcServerKind,
+  InitialClusterState,
+  LogLevel,
+  LogOutput,
+  RawValues,
+  SettingName,
+  SettingValues,
 } from './settings/settings.js'
 import type { InitialMember, ListenUrl } from './syntax/urls.js'
-import { type JwtConfiguration, readValue, retention, type ValueSchema } from './syntax/values.js'
+import type { JwtConfiguration } from './syntax/values.js'
 import { combineTlsSettings } from './tls-combinations.js'
 
 /** A member's validated configuration. */
@@ -106,6 +102,7 @@ export interface Configuration extends ListenerConfiguration {
   readonly backups: BackupConfiguration | undefined
   /** Whether leases keep their remaining time when the leader changes. */
   readonly leaseCheckpoints: boolean
+  readonly initialAuth: boolean
   /** Undefined for simple tokens. */
   readonly jwt: JwtConfiguration | undefined
   readonly authTokenTtlMs: number
@@ -236,6 +233,11 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
   const hasRetention = raw.has('auto-compaction-retention')
   const clusterSettings = clusterConfiguration(raw, checks)
   const clientTls = tlsConfiguration(checks, 'client')
+  checks.compare('initial-auth', ['cert-file', 'trusted-ca-file'], () =>
+    values['initial-auth'] && clientTls?.files.authorities === undefined
+      ? 'requires an https client URL, --cert-file and --trusted-ca-file, or nobody could log in as root'
+      : undefined,
+  )
   const peerTls = tlsConfiguration(checks, 'peer')
   const webSettings = webConfiguration(checks, clientTls)
   const logRotation = logRotationOf(checks)
@@ -263,6 +265,7 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     initialRetentionMs: hasRetention ? 0 : values['initial-auto-compaction-retention'],
     backups: backupConfiguration(values),
     leaseCheckpoints: values['feature-gates'].has('LeaseCheckpoint'),
+    initialAuth: values['initial-auth'],
     jwt: values['auth-token'].jwt,
     authTokenTtlMs: values['auth-token-ttl'] * 1000,
     bcryptCost: values['bcrypt-cost'],
@@ -393,69 +396,6 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
       autoPromote: values['auto-promote'],
     },
     waitClusterReadyTimeoutMs: values['wait-cluster-ready-timeout'],
-  }
-}
-
-/** Validates all settings and collects the errors, so that users see them all at once. */
-class Checks {
-  /** Invalid values are replaced by their defaults. */
-  readonly values: SettingValues
-  readonly warnings: string[] = []
-  readonly #raw: RawValues
-  readonly #problems: string[]
-  readonly #wrong = new Set<SettingName>()
-
-  constructor(raw: RawValues, problems: readonly string[]) {
-    this.#raw = raw
-    this.#problems = [...problems]
-    const checked = settingNames.map((name) => {
-      const { schema, defaultText }: Setting<unknown> = settings[name]
-      const fallback = () => v.parse(schema, defaultText)
-      return [name, this.#read(name, schema, defaultText, fallback)] as const
-    })
-    this.values = Object.fromEntries(checked) as SettingValues
-  }
-
-  /** Validates a setting against `others`, unless one of them is already invalid. */
-  compare(
-    name: SettingName,
-    others: readonly SettingName[],
-    problemOf: () => string | undefined,
-  ): void {
-    if ([name, ...others].some((each) => this.#wrong.has(each))) return
-    const problem = problemOf()
-    if (problem !== undefined) this.#add(name, problem)
-  }
-
-  /** Returns the flag, variable or file key that set the value. Defaults to the flag name. */
-  originOf(name: SettingName): string {
-    return this.#raw.get(name)?.origin ?? `--${name}`
-  }
-
-  /** The unit depends on `auto-compaction-mode`. */
-  readRetention(): CompactionRetention | undefined {
-    const name = 'auto-compaction-retention'
-    if (this.#wrong.has('auto-compaction-mode')) return undefined
-    const schema = retention(this.values['auto-compaction-mode'])
-    return this.#read(name, schema, this.values[name], () => undefined)
-  }
-
-  /** @throws MetastoreError `configuration-invalid` if any setting is invalid */
-  throwProblems(): void {
-    if (this.#problems.length > 0) throw configurationError(this.#problems.join('\n'))
-  }
-
-  #read<T>(name: SettingName, schema: ValueSchema<T>, defaultText: string, fallback: () => T): T {
-    const text = this.#raw.get(name)?.text ?? defaultText
-    const read = readValue(schema, text)
-    if ('value' in read) return read.value
-    this.#add(name, `${read.problem}, not ${quote(text)}`)
-    return fallback()
-  }
-
-  #add(name: SettingName, problem: string): void {
-    this.#wrong.add(name)
-    this.#problems.push(`${this.originOf(name)}: ${problem}`)
   }
 }
 

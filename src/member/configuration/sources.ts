@@ -39,14 +39,25 @@ export function readConfiguration(sources: ConfigurationSources): ServerSetup {
   const flags = readFlags(sources.flags)
   const { variables, unknown } = readEnvironment(sources.environment)
   const configFile = configFileOf(sources)
-  if (configFile === undefined) {
-    const hint = (variable: string) => suggestion(variable, flagOfVariable.keys(), 'ETCD_')
-    const warnings = unknown.map(
+  const hint = (variable: string) => suggestion(variable, flagOfVariable.keys(), 'ETCD_')
+  const unknownWarnings = () =>
+    unknown.map(
       (variable) => `${excerpt(variable)} has no effect: unknown setting${hint(variable)}`,
     )
-    return setupOf({ values: variables, problems: [], warnings }, flags)
+  if (configFile === undefined) {
+    return setupOf({ values: variables, problems: [], warnings: unknownWarnings() }, flags)
   }
-  const { values, problems, warnings } = readConfigFile(configFile, sources.readFile)
+  const { values, problems, warnings, allowsOverrides } = readConfigFile(
+    configFile,
+    sources.readFile,
+  )
+  if (allowsOverrides) {
+    const merged = new Map([...values, ...variables])
+    return setupOf(
+      { values: merged, problems, warnings: [...unknownWarnings(), ...warnings] },
+      flags,
+    )
+  }
   const overridden = [...flags.values(), ...variables.values()]
     .map(({ origin }) => origin)
     .concat(unknown.map(excerpt))

@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { systemFileSystem } from '../../base/disk/file-system.js'
 import { platformFiles } from '../../base/disk/platform-files.js'
 import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
-import { issueCertificate } from './issue-certificate.js'
+import { issueCertificate } from './certificates.js'
 
 export interface OwnCertificate {
   readonly certificatePath: string
@@ -25,7 +25,13 @@ export async function provideOwnCertificate(wanted: OwnCertificate): Promise<voi
   const notBefore = new Date()
   const notAfter = new Date(notBefore)
   notAfter.setFullYear(notAfter.getFullYear() + validityYears)
-  const { cert, key } = issueCertificate({ commonName, hosts, notBefore, notAfter })
+  const { cert, key } = await issueCertificate({
+    commonName,
+    purpose: 'peer',
+    hosts,
+    notBefore,
+    notAfter,
+  })
   await makeSyncedDirectory(systemFileSystem, dirname(keyPath))
   await writeAtomically(keyPath, key, 0o600)
   await writeAtomically(certificatePath, cert, 0o644)

@@ -98,6 +98,10 @@ export const securitySettings = {
     isList: true,
     schema: emptyOr(cipherSuites()),
   }),
+  'initial-auth': security.boolean(
+    false,
+    'Enable authentication before a new cluster serves clients; root logs in with a client certificate named root',
+  ),
   'auth-token': security.setting<AuthTokenConfiguration>({
     placeholder: '<kind>',
     description:

@@ -1,0 +1,93 @@
+// Stores a cluster's plan and CAs in the administrator's folder.
+
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import * as v from 'valibot'
+import { publishFile } from '../../../base/disk/publish-file.js'
+import { readTextFile } from '../../../base/disk/text-file.js'
+import { messageOf } from '../../../base/errors/errors.js'
+import type { Identity } from '../../../net/tls/certificates.js'
+import { adminFolder, type ClusterPlan, parseMember, parseSans } from './cluster-plan.js'
+import { type Cluster, endpointsLine, type Folder, identityFiles } from './folder-contents.js'
+
+const planFile = 'cluster.json'
+export const maxFileBytes = 1024 * 1024
+
+const sansSchema = v.pipe(
+  v.optional(v.array(v.string()), []),
+  v.transform((names) => parseSans(names)),
+)
+
+/** Users edit the file to drop a removed member, so its values get the checks of the arguments. */
+const planSchema = v.object({
+  version: v.literal(1),
+  token: v.pipe(v.string(), v.regex(/^[\w-]+$/)),
+  members: v.array(
+    v.pipe(
+      v.object({ name: v.string(), host: v.string(), port: v.number(), sans: sansSchema }),
+      v.transform(({ name, host, port, sans }) => {
+        const address = host.includes(':') ? `[${host}]` : host
+        return { ...parseMember(`${name}=${address}:${port}`), sans }
+      }),
+    ),
+  ),
+  hasInitialMembers: v.boolean(),
+  sans: sansSchema,
+  backupUrl: v.optional(v.string()),
+})
+
+export function clusterFiles({ plan, ca, peerCa }: Cluster): Folder {
+  return {
+    [planFile]: planText(plan),
+    ...identityFiles('ca', ca),
+    ...identityFiles('peer-ca', peerCa),
+  }
+}
+
+function planText(plan: ClusterPlan): string {
+  return `${JSON.stringify({ version: 1, ...plan }, undefined, 2)}\n`
+}
+
+export function readCluster(directory: string): Cluster {
+  const read = <T>(name: string, parse: (text: string) => T): T => {
+    const path = join(directory, adminFolder, name)
+    try {
+      return parse(readTextFile(path, maxFileBytes))
+    } catch (error) {
+      const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
+      const problem = isMissing
+        ? 'does not exist; run this command where "metastore init" wrote admin/, or pass --dir'
+        : `is unusable: ${messageOf(error)}`
+      throw new Error(`${path} ${problem}`, { cause: error })
+    }
+  }
+  const readCa = (name: string): Identity => {
+    const certificate = read(`${name}.crt`, (text) => new X509Certificate(text))
+    const key = read(`${name}.key`, (text) => {
+      if (certificate.checkPrivateKey(createPrivateKey(text))) return text
+      throw new Error(`it does not match ${name}.crt`)
+    })
+    return { cert: certificate.toString(), key }
+  }
+  return { plan: read(planFile, parsePlan), ca: readCa('ca'), peerCa: readCa('peer-ca') }
+}
+
+function parsePlan(text: string): ClusterPlan {
+  const { success, output, issues } = v.safeParse(planSchema, JSON.parse(text))
+  if (success) return output
+  throw new Error(`${v.getDotPath(issues[0]) ?? 'its content'}: ${issues[0].message}`)
+}
+
+/** Records a change of members. Endpoints that the administrator has edited in `env` stay. */
+export async function updatePlan(
+  directory: string,
+  before: ClusterPlan,
+  after: ClusterPlan,
+): Promise<void> {
+  await publishFile(join(directory, adminFolder, planFile), planText(after))
+  const path = join(directory, adminFolder, 'env')
+  const script = await readFile(path, 'utf8').catch(() => '')
+  const updated = script.replace(endpointsLine(before), endpointsLine(after))
+  if (updated !== script) await publishFile(path, updated)
+}

@@ -1,0 +1,160 @@
+// The `cert` commands that issue new keys.
+
+import { randomBytes, X509Certificate } from 'node:crypto'
+import { join, resolve } from 'node:path'
+import { shellWord } from '../../../base/encoding/quoting.js'
+import { printLine, printProblem } from '../../output/printing.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { readCluster, updatePlan } from './admin-folder.js'
+import {
+  adminFolder,
+  type ClusterPlan,
+  checkMembers,
+  checkName,
+  initialClusterOf,
+  parseMember,
+  parseSans,
+  urlOf,
+} from './cluster-plan.js'
+import {
+  clientIdentity,
+  configFileName,
+  envScript,
+  identityFiles,
+  memberFolder,
+} from './folder-contents.js'
+import { describeMember, startCommand } from './init-command.js'
+import { createEntries } from './new-files.js'
+import { dateOf, parseDays, validityFor } from './validity.js'
+
+type Issuing = Subcommand<'cert member' | 'cert client' | 'cert browser'>
+
+function openCluster({ flags }: Issuing) {
+  const directory = flags.dir || '.'
+  const nowMs = Date.now()
+  const validity = validityFor(parseDays(flags.days), nowMs)
+  const cluster = readCluster(directory)
+  for (const { cert } of [cluster.ca, cluster.peerCa]) {
+    if (Date.parse(new X509Certificate(cert).validTo) > nowMs) continue
+    throw new Error('the CA has expired; run "metastore cert renew" on admin and all other folders')
+  }
+  return { directory, validity, cluster }
+}
+
+function report(
+  { flags }: Issuing,
+  { stdout }: CommandProcess,
+  result: { readonly path: string; readonly expires: Date },
+  nextSteps: readonly string[],
+): void {
+  const lines = flags.json
+    ? [JSON.stringify(result)]
+    : [`Wrote ${result.path}, valid until ${dateOf(result.expires)}.`, ...nextSteps]
+  for (const line of lines) printLine(stdout, line)
+}
+
+/** Runs `metastore cert member`. */
+export async function issueMember(
+  command: Subcommand<'cert member'>,
+  process: CommandProcess,
+): Promise<void> {
+  const given = parseMember(command.operands[0] ?? '')
+  const sans = parseSans(command.flags.san)
+  const { directory, validity, cluster } = openCluster(command)
+  const before = cluster.plan
+  const known = before.members.find(({ name }) => name === given.name)
+  const member = { ...given, sans: sans.length > 0 ? sans : (known?.sans ?? []) }
+  const isMoved = known !== undefined && urlOf(known, 'peer') !== urlOf(member, 'peer')
+  const plan: ClusterPlan = {
+    ...before,
+    members: known
+      ? before.members.map((each) => (each === known ? member : each))
+      : [...before.members, member],
+    hasInitialMembers: before.hasInitialMembers && known !== undefined && !isMoved,
+  }
+  checkMembers([...plan.members.filter((each) => each !== member), member])
+  const folder = await memberFolder({ ...cluster, plan }, member, validity)
+  await createEntries(directory, new Map([[member.name, folder]]))
+  await updatePlan(directory, before, plan)
+
+  if (isMoved && plan.backupUrl !== undefined) {
+    printProblem(
+      process.stderr,
+      `warning: an automatic restore waits for the old address of ${member.name} until every ${configFileName} has:\n` +
+        `  initial-cluster: ${initialClusterOf(plan)}\n  initial-cluster-state: new`,
+    )
+  }
+  const result = { ...describeMember(directory, member), expires: validity.notAfter }
+  const start = `  ${startCommand(directory, member)}`
+  const nextSteps = known
+    ? [
+        `To replace ${member.name}, copy the folder to ${member.host} and start it there:`,
+        `${start} --replace ${member.name}`,
+      ]
+    : [
+        'Add the member to the cluster:',
+        `  metastore member add ${member.name} --peer-urls ${shellWord(result.peerUrl)}`,
+        `Then copy the folder to ${member.host} and start it there:`,
+        start,
+      ]
+  report(command, process, result, nextSteps)
+}
+
+async function issueUser(command: Subcommand<'cert client' | 'cert browser'>) {
+  const user = checkName('user', command.operands[0] ?? '')
+  const { directory, validity, cluster } = openCluster(command)
+  const identity = await clientIdentity(cluster, user, validity)
+  return { user, directory, cluster, identity, expires: validity.notAfter }
+}
+
+function warnOfRoot(user: string, path: string, { stderr }: CommandProcess): void {
+  if (user === 'root') printProblem(stderr, `warning: ${path} gives every permission, as root`)
+}
+
+/** Runs `metastore cert client`. */
+export async function issueClient(
+  command: Subcommand<'cert client'>,
+  process: CommandProcess,
+): Promise<void> {
+  const { user, directory, cluster, identity, expires } = await issueUser(command)
+  const path = join(directory, user)
+  const folder = {
+    'ca.crt': cluster.ca.cert,
+    ...identityFiles('client', identity),
+    env: envScript(cluster.plan, { user, identity: 'client', folder: user, path: resolve(path) }),
+  }
+  await createEntries(directory, new Map([[user, folder]]))
+  warnOfRoot(user, path, process)
+  const grant = [
+    'If the user is new, give it access:',
+    `  metastore user add ${user} --cert-only --write ${user}/`,
+  ]
+  const result = { user, path, expires }
+  report(command, process, result, [
+    ...(user === 'root' ? [] : grant),
+    `To connect as ${user}:`,
+    `  . ${shellWord(join(path, 'env'))}`,
+  ])
+}
+
+/** Runs `metastore cert browser`. */
+export async function issueBrowser(
+  command: Subcommand<'cert browser'>,
+  process: CommandProcess,
+): Promise<void> {
+  const { user, directory, cluster, identity, expires } = await issueUser(command)
+  const { token, members } = cluster.plan
+  const password = randomBytes(12).toString('hex')
+  const { pkcs12 } = await import('./pkcs12.js')
+  const file = await pkcs12(identity, `${user} (metastore ${token})`, password)
+  const name = `${user}.p12`
+  await createEntries(directory, new Map([[name, file]]))
+  const result = { user, path: join(directory, name), password, expires }
+  warnOfRoot(user, result.path, process)
+  report(command, process, result, [
+    `Password: ${password}`,
+    `Import it into your browser, trust the CA in ${join(directory, adminFolder, 'ca.crt')}, and open:`,
+    ...members.slice(0, 1).map((member) => `  ${urlOf(member, 'client')}/`),
+  ])
+}

@@ -1,0 +1,144 @@
+// The files in the folders of members, clients and the administrator.
+
+import { isIP } from 'node:net'
+import { shellWord } from '../../../base/encoding/quoting.js'
+import { type Identity, issueCertificate, type Validity } from '../../../net/tls/certificates.js'
+import { type ClusterPlan, initialClusterOf, type PlannedMember, urlOf } from './cluster-plan.js'
+
+/** Text by file name. */
+export type Folder = Readonly<Record<string, string>>
+
+/** A cluster and its CAs. The peer port trusts only `peerCa`, so no client can act as a peer. */
+export interface Cluster {
+  readonly plan: ClusterPlan
+  readonly ca: Identity
+  readonly peerCa: Identity
+}
+
+export const configFileName = 'metastore.yaml'
+
+/** For tunnels and port forwarding. */
+const loopbackNames = ['localhost', '127.0.0.1', '::1']
+
+export function identityFiles(name: string, { cert, key }: Identity): Folder {
+  return { [`${name}.crt`]: cert, [`${name}.key`]: key }
+}
+
+export async function memberFolder(
+  { plan, ca, peerCa }: Cluster,
+  member: PlannedMember,
+  validity: Validity,
+): Promise<Folder> {
+  const hosts = [...new Set([member.host, ...plan.sans, ...member.sans])]
+  const server = await issueCertificate({
+    // With the space, it is no name that `cert client` accepts for a user.
+    commonName: `member ${member.name}`,
+    purpose: 'server',
+    hosts: [...new Set([...hosts, ...loopbackNames])],
+    issuer: ca,
+    ...validity,
+  })
+  const peer = await issueCertificate({
+    commonName: member.name,
+    purpose: 'peer',
+    hosts,
+    issuer: peerCa,
+    ...validity,
+  })
+  return {
+    [configFileName]: configurationOf(plan, member),
+    'ca.crt': ca.cert,
+    'peer-ca.crt': peerCa.cert,
+    ...identityFiles('server', server),
+    ...identityFiles('peer', peer),
+  }
+}
+
+export function clientIdentity(
+  { ca }: Cluster,
+  user: string,
+  validity: Validity,
+): Promise<Identity> {
+  return issueCertificate({ commonName: user, purpose: 'client', issuer: ca, ...validity })
+}
+
+function configurationOf(plan: ClusterPlan, member: PlannedMember): string {
+  const isBindable = isIP(member.host) !== 0 || member.host === 'localhost'
+  const listening = isBindable ? member : { ...member, host: '0.0.0.0' }
+  const backup = `
+# Back up every change, and restore the backup if all members have lost their data.
+backup-directory: ${JSON.stringify(plan.backupUrl)}
+backup-continuous: true
+restore-if-empty: true
+`
+  return `# Start this member with: metastore --config-file ${configFileName}
+paths-relative-to-file: true
+flags-override-file: true
+
+name: "${member.name}"
+data-dir: data
+listen-client-urls: ${urlOf(listening, 'client')}
+advertise-client-urls: ${urlOf(member, 'client')}
+listen-peer-urls: ${urlOf(listening, 'peer')}
+initial-advertise-peer-urls: ${urlOf(member, 'peer')}
+# Serves only health checks and metrics, and needs no certificate.
+listen-metrics-urls: ${urlOf(listening, 'metrics')}
+
+initial-cluster: ${initialClusterOf(plan)}
+initial-cluster-state: ${plan.hasInitialMembers ? 'new' : 'existing'}
+initial-cluster-token: ${JSON.stringify(plan.token)}
+initial-auth: true
+auto-replace: true
+auto-promote: true
+auto-compaction-retention: 168h
+
+client-transport-security:
+  cert-file: server.crt
+  key-file: server.key
+  client-cert-auth: true
+  trusted-ca-file: ca.crt
+peer-transport-security:
+  cert-file: peer.crt
+  key-file: peer.key
+  client-cert-auth: true
+  trusted-ca-file: peer-ca.crt
+${plan.backupUrl === undefined ? '' : backup}`
+}
+
+export function endpointsLine({ members }: ClusterPlan): string {
+  const urls = members.map((member) => urlOf(member, 'client'))
+  return `export ETCDCTL_ENDPOINTS=${shellWord(urls.join())}\n`
+}
+
+interface EnvOptions {
+  readonly user: string
+  /** The name of the certificate and key files, without the extension. */
+  readonly identity: string
+  /** The folder's name, and its absolute path on this machine. */
+  readonly folder: string
+  readonly path: string
+}
+
+/**
+ * A script that points metastore and etcdctl at the cluster, wherever its folder is. A POSIX shell
+ * does not tell a sourced file its path, so it tries the likely ones and compares the first line.
+ */
+export function envScript(plan: ClusterPlan, { user, identity, folder, path }: EnvOptions): string {
+  const title = `# Source this file to use cluster ${plan.token} as ${user}.`
+  return `${title}
+metastore_file=\${BASH_SOURCE:-$0}
+for metastore_dir in "\${metastore_file%/*}" . ${shellWord(`./${folder}`)} ${shellWord(path)} ''; do
+  [ -f "$metastore_dir/env" ] && read -r metastore_file < "$metastore_dir/env" &&
+    [ "$metastore_file" = ${shellWord(title)} ] && break
+done
+if [ -z "$metastore_dir" ]; then
+  echo 'cannot find the folder of this env file: change to it and run ". ./env"' >&2
+  return 1
+fi
+metastore_dir=$(CDPATH= cd -- "$metastore_dir" > /dev/null && pwd)
+${endpointsLine(plan)}export ETCDCTL_CACERT="$metastore_dir/ca.crt"
+export ETCDCTL_CERT="$metastore_dir/${identity}.crt"
+export ETCDCTL_KEY="$metastore_dir/${identity}.key"
+unset metastore_file metastore_dir
+`
+}

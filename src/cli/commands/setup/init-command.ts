@@ -1,0 +1,146 @@
+import { randomBytes } from 'node:crypto'
+import { mkdir } from 'node:fs/promises'
+import { join, resolve, sep } from 'node:path'
+import { isS3Url, parseS3Url, rejectUnsupportedUrl } from '../../../archive/target/index.js'
+import { shellWord } from '../../../base/encoding/quoting.js'
+import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import { issueCertificate } from '../../../net/tls/certificates.js'
+import { formatTable, printLine, printProblem } from '../../output/printing.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { clusterFiles } from './admin-folder.js'
+import {
+  adminFolder,
+  type ClusterPlan,
+  checkMembers,
+  isLoopback,
+  type PlannedMember,
+  parseMember,
+  parseSans,
+  urlOf,
+} from './cluster-plan.js'
+import {
+  clientIdentity,
+  configFileName,
+  envScript,
+  type Folder,
+  identityFiles,
+  memberFolder,
+} from './folder-contents.js'
+import { createEntries } from './new-files.js'
+import { caDays, dateOf, parseDays, validityFor } from './validity.js'
+
+/** Runs `metastore init`. */
+export async function runInit(
+  { operands, flags }: Subcommand<'init'>,
+  { stdout, stderr }: CommandProcess,
+): Promise<void> {
+  const directory = flags.dir || '.'
+  const members = operands.map(parseMember)
+  checkMembers(members)
+  const names = [...members.map(({ name }) => name), adminFolder]
+  const folders = names.map((name) => resolve(directory, name))
+  const plan: ClusterPlan = {
+    token: randomBytes(8).toString('hex'),
+    members,
+    hasInitialMembers: true,
+    sans: parseSans(flags.san),
+    backupUrl: parseBackupUrl(flags['backup-url'], folders),
+  }
+  const nowMs = Date.now()
+  const validity = validityFor(parseDays(flags.days), nowMs)
+  const createCa = (kind: string) =>
+    issueCertificate({
+      commonName: `metastore ${kind} ${plan.token}`,
+      purpose: 'ca',
+      ...validityFor(caDays, nowMs),
+    })
+  const cluster = { plan, ca: await createCa('CA'), peerCa: await createCa('peer CA') }
+  const entries = new Map<string, Folder>()
+  const path = resolve(directory, adminFolder)
+  entries.set(adminFolder, {
+    ...clusterFiles(cluster),
+    ...identityFiles('root', await clientIdentity(cluster, 'root', validity)),
+    env: envScript(plan, { user: 'root', identity: 'root', folder: adminFolder, path }),
+  })
+  for (const member of members)
+    entries.set(member.name, await memberFolder(cluster, member, validity))
+  await createEntries(directory, entries)
+
+  for (const warning of [...memberWarnings(members), ...(await prepareBackup(plan))]) {
+    printProblem(stderr, `warning: ${warning}`)
+  }
+  const result = {
+    members: members.map((member) => describeMember(directory, member)),
+    adminPath: join(directory, adminFolder),
+    backupUrl: plan.backupUrl,
+    expires: validity.notAfter,
+  }
+  if (flags.json) return printLine(stdout, JSON.stringify(result))
+  const lines = [
+    "Copy each member's folder to its host, and start it there:",
+    ...formatTable(members.map((each) => [`  ${each.host}`, startCommand(directory, each)])),
+    'Then connect as root:',
+    `  . ${shellWord(join(result.adminPath, 'env'))} && metastore status`,
+    `Keep ${result.adminPath}${sep} secret, and keep a copy: it has the CA keys.`,
+    `Run "metastore cert renew" before ${dateOf(result.expires)}, when the certificates expire.`,
+  ]
+  for (const line of lines) printLine(stdout, line)
+}
+
+/** What `--json` prints for a member. */
+export function describeMember(directory: string, member: PlannedMember) {
+  return {
+    name: member.name,
+    path: join(directory, member.name),
+    clientUrl: urlOf(member, 'client'),
+    peerUrl: urlOf(member, 'peer'),
+    metricsUrl: urlOf(member, 'metrics'),
+  }
+}
+
+export function startCommand(directory: string, { name }: PlannedMember): string {
+  return `metastore --config-file ${shellWord(join(directory, name, configFileName))}`
+}
+
+/** A directory becomes absolute, because all members must use the same one. */
+function parseBackupUrl(text: string | undefined, folders: readonly string[]): string | undefined {
+  if (text === undefined) return undefined
+  try {
+    if (text === '') throw new Error('must not be empty')
+    if (/^~(?:\/|$)/.test(text)) throw new Error('"~" is not expanded; use an absolute path')
+    rejectUnsupportedUrl(text)
+    if (isS3Url(text)) return parseS3Url(text) && text
+    const path = resolve(text)
+    const folder = folders.find((each) => `${path}${sep}`.startsWith(`${each}${sep}`))
+    if (folder !== undefined) throw new Error(`must be outside ${folder}`)
+    return path
+  } catch (error) {
+    throw configurationError(`--backup-url: ${messageOf(error)}`, error)
+  }
+}
+
+function memberWarnings(members: readonly PlannedMember[]): string[] {
+  const local = members.find(isLoopback)
+  return [
+    ...(members.length === 2 ? ['two members tolerate no failure; use three'] : []),
+    ...(local !== undefined && !members.every(isLoopback)
+      ? [`members on other machines cannot reach ${local.name} at ${local.host}`]
+      : []),
+  ]
+}
+
+/**
+ * Creates the backup directory if the members run on this machine, and returns warnings. Elsewhere
+ * it is a mount, and creating it would hide that the mount is missing.
+ */
+async function prepareBackup({ backupUrl, members }: ClusterPlan): Promise<string[]> {
+  if (backupUrl === undefined) return ['the cluster has no backup, because --backup-url is not set']
+  if (isS3Url(backupUrl)) return []
+  const need = `the members wait until ${backupUrl} exists and is writable`
+  if (!members.every(isLoopback)) return [`${need}; it must be one directory that they all share`]
+  return mkdir(backupUrl, { recursive: true, mode: 0o700 }).then(
+    () => [],
+    (error) => [`${need}: ${messageOf(error)}`],
+  )
+}

@@ -1,0 +1,66 @@
+import { type CommandDefinition, resultJsonFlag } from './command-definition.js'
+import { flag, repeatable } from './flag.js'
+
+const sanFlag = repeatable(
+  flag('--san <host>', "Additional DNS name or IP address in a member's certificates; repeatable"),
+)
+
+const sharedFlags = [
+  flag('--days <number>', 'Validity of the certificates, from 1 to 3650 (default: 365)'),
+  flag('--dir <path>', 'Where admin/ and the other folders are (default: the working directory)'),
+  resultJsonFlag,
+] as const
+
+const init = {
+  name: 'init',
+  summary: 'Write the certificates and configuration for a secure cluster',
+  details:
+    'Example: metastore init a=10.0.0.1 b=10.0.0.2 c=10.0.0.3. Writes a folder to copy to each ' +
+    "member's machine, and admin/ with the CA keys and a certificate for root. Clients use PORT " +
+    '(default: 2379), peers the next port, and health checks and metrics the one after that.',
+  operands: [['<members...>', 'Members as NAME=HOST or NAME=HOST:PORT']],
+  flags: [
+    flag(
+      '--backup-url <url>',
+      'Shared directory or s3://bucket/prefix for continuous backup and automatic restore',
+    ),
+    sanFlag,
+    ...sharedFlags,
+  ],
+} as const satisfies CommandDefinition
+
+const user = ['<user>', 'User name', 'not-empty'] as const
+
+const cert = {
+  name: 'cert',
+  summary: 'Issue and renew certificates with the CAs that init created',
+  commands: [
+    {
+      name: 'member',
+      summary: 'Write the folder for a new or replacement member',
+      operands: [['<member>', 'Member as NAME=HOST or NAME=HOST:PORT']],
+      flags: [sanFlag, ...sharedFlags],
+    },
+    {
+      name: 'client',
+      summary: 'Write a folder with a client certificate for a user',
+      operands: [user],
+      flags: sharedFlags,
+    },
+    {
+      name: 'browser',
+      summary: "Write a user's client certificate as a PKCS#12 file, and print its password",
+      operands: [user],
+      flags: sharedFlags,
+    },
+    {
+      name: 'renew',
+      summary: 'Renew certificates, keeping their keys and names',
+      details: 'Only .crt files change. A running member uses a new file without a restart.',
+      operands: [['<paths...>', 'Folders or .crt files', 'not-empty']],
+      flags: sharedFlags,
+    },
+  ],
+} as const satisfies CommandDefinition
+
+export const setupCommands = [init, cert] as const
