@@ -36,6 +36,7 @@ export type {
   LockOptions,
   MemberStatus,
   PointInTime,
+  Problem,
   PutOptions,
   PutResult,
   RangeOptions,

@@ -9,7 +9,9 @@ import { hasPresence, messageOf, propertyName } from './field-kind.js'
 const addedFields: Record<string, readonly string[]> = {
   AddedMember: ['membershipId'],
   AppendRequest: ['topicId'],
+  BackupStatus: ['overdue'],
   BrokerRequest: ['acceptLoss', 'exportRecords', 'impairments', 'roomBytes', 'wait'],
+  CertificateStatus: ['caValidFrom', 'caValidUntil', 'validFrom'],
   CommandHeader: [
     'allRights',
     'bypassesQuota',
@@ -18,8 +20,9 @@ const addedFields: Record<string, readonly string[]> = {
     'mayUseReservedPrefix',
     'requiredVersion',
   ],
+  GetClusterStatusResponse: ['problems'],
   Introduction: ['bootstrapId', 'lastWriteMs', 'restoredHash', 'revision'],
-  MemberStatus: ['archive', 'problems'],
+  MemberStatus: ['archive', 'hasMemoryAlarm', 'links', 'problems', 'version'],
   Partition: ['impaired', 'isOffline', 'isUnderReplicated'],
   PeerAcknowledgement: ['protocolVersion'],
   PeerCluster: ['restoredRevision', 'seedOffer'],

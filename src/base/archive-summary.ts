@@ -54,7 +54,10 @@ export function summarizeArchive(reports: readonly ArchiveReport[]): ArchiveSumm
 /** Returns the facts worth showing, such as `3 s behind` and `writer: a`. */
 export function describeArchive(summary: ArchiveSummary): string[] {
   const { lagSeconds, revision, writer, failing, failures, gaps } = summary
-  const lag = lagSeconds > 0 ? `${formatSeconds(Math.ceil(lagSeconds))} behind` : 'up to date'
+  // An idle cluster has no lag even if the target is gone.
+  const isBroken = failing.length > 0 && (writer === undefined || failing.includes(writer))
+  const idle = isBroken ? 'not working' : 'up to date'
+  const lag = lagSeconds > 0 ? `${formatSeconds(Math.ceil(lagSeconds))} behind` : idle
   return [
     ...(revision > 0 || lagSeconds > 0 ? [lag] : []),
     revision > 0 ? `revision ${revision}` : 'no archived revision known',

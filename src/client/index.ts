@@ -1,4 +1,5 @@
 export type { ArchiveSummary } from '../base/archive-summary.js'
+export type { Problem } from '../base/problems/kinds.js'
 export {
   type Change,
   type Client,

@@ -106,18 +106,9 @@ export async function openData(
   space.start(() => store.storedBytes)
   cleanup.defer(() => space.close())
   await directory?.minVersion.settled()
-  const backups = configuration.backups && work
   const activity = new ActivityLog(clock)
   cleanup.defer(async () => activity.close())
-  const statuses = new ProcessStatuses({
-    activity,
-    store,
-    tls,
-    backups,
-    dateMs: clock.dateMs,
-    peers: peers.bootstrapCheck,
-    problems: () => peers.problems,
-  })
+  const statuses = new ProcessStatuses({ ...storeOptions, store, activity })
   await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   return { ...storeOptions, store, statuses }

@@ -10,6 +10,8 @@ export interface MemberSpace {
   readonly log: SpaceGuard
   /** The storage engine. */
   readonly data: SpaceGuard
+  /** Each disk once, the data directory's first. Empty without a data directory. */
+  readonly disks: readonly DiskGuard[]
   /** Smaller than the defaults on a small disk, where those alone would fill it. */
   readonly snapshotThresholdBytes: number
   readonly writeBufferSizeBytes: number
@@ -24,17 +26,18 @@ export async function openSpace(startup: Startup): Promise<MemberSpace> {
   const isOnDisk = dataDirectory !== undefined && startup.environment.disk.logStorage === undefined
   const data = isOnDisk ? await openGuard(startup, dataDirectory) : undefined
   const log = isOnDisk && walDirectory !== undefined ? await openGuard(startup, walDirectory) : data
-  const guards = [...new Set([data, log])]
+  const disks = [...new Set([data, log])].filter((guard) => guard !== undefined)
   return {
     log: log ?? unguarded,
     data: data ?? unguarded,
+    disks,
     snapshotThresholdBytes: shareOf(log, 64 * mebibyte),
     writeBufferSizeBytes: shareOf(data, 16 * mebibyte),
     start(storedBytes) {
-      for (const guard of guards) guard?.start(storedBytes)
+      for (const guard of disks) guard.start(storedBytes)
     },
     async close() {
-      for (const guard of guards) await guard?.close()
+      for (const guard of disks) await guard.close()
     },
   }
 }

@@ -3,6 +3,7 @@ import type { MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import { CancelSource } from '../base/cancel-signal.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logging/logger.js'
+import { type Problem, problem } from '../base/problems/kinds.js'
 import { randomPositiveId } from '../base/random.js'
 import type { Transport } from '../consensus/driver/index.js'
 import {
@@ -19,12 +20,7 @@ import {
   PeerClusterRequest,
   type SeedOffer,
 } from '../wire/index.js'
-import {
-  Admission,
-  type AdmissionOptions,
-  awaitedConfirmation,
-  confirmationHint,
-} from './admission/admission.js'
+import { Admission, type AdmissionOptions, awaitedConfirmation } from './admission/admission.js'
 import { GatedTransport } from './admission/gated-transport.js'
 import { type Identities, newIdentities } from './admission/identities.js'
 import { type IdentitiesFolder, writeIdentities } from './admission/identities-file.js'
@@ -177,10 +173,10 @@ export class PeerHost {
   }
 
   /** What keeps members from taking part, for `metastore status`. */
-  get problems(): string[] {
+  get problems(): Problem[] {
     return this.#admission.waiting.map((id) => {
       const name = this.members.find((member) => member.id === id)?.name || toHexId(id)
-      return `member ${name}: ${awaitedConfirmation}; ${confirmationHint}`
+      return problem('member-unconfirmed', `member ${name}: ${awaitedConfirmation}`)
     })
   }
 

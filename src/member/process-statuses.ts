@@ -1,35 +1,46 @@
 import {
   type ActivityLog,
+  clusterStatus,
   type MemberActivities,
   type MemberStatuses,
   statusOf,
+  statusTimeoutMs,
 } from '../api/grpc/index.js'
-import type { WorkCounts } from '../api/http/index.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
-import { etcdApiVersion, etcdStorageVersion } from '../base/version.js'
+import { toHexId } from '../base/ids.js'
+import { type ClockReading, clockSkewOf } from '../base/problems/clocks.js'
+import { findProblems } from '../base/problems/find-problems.js'
+import { hintFor, type Problem, problem } from '../base/problems/kinds.js'
+import { nameOf, type Observation } from '../base/problems/observation.js'
+import { withDeadline } from '../base/time/clock.js'
+import { etcdApiVersion, etcdStorageVersion, metastoreVersion } from '../base/version.js'
+import type { LoadedCredentials } from '../net/tls/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import {
   type BackupStatus,
   CertificateStatus,
   type GetClientActivityRequest,
   type GetClientActivityResponse,
+  type GetClusterStatusResponse,
   MemberStatus,
 } from '../wire/index.js'
-import type { BackupCounts } from './backup/scheduled-backups.js'
-import type { BootstrapCheck } from './bootstrap/bootstrap-check.js'
-import type { MemberTls } from './environment.js'
+import { diskProblems, memoryProblems, partitionProblems } from './local-problems.js'
+import type { MemberStoreOptions } from './open-store.js'
 
 export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
 
-export interface ProcessStatusesOptions {
+/** Time for a snapshot to be saved, and for another member to take over. */
+const backupGraceMs = 5 * 60_000
+/** The reported problems that make `status` fail even without `--check`. */
+const unhealthyKinds = ['member-unconfirmed', 'backup-unused'] as const
+
+export interface ProcessStatusesOptions
+  extends Pick<
+    MemberStoreOptions,
+    'configuration' | 'environment' | 'tls' | 'peers' | 'space' | 'work'
+  > {
   readonly store: ReplicatedStore
-  readonly tls: MemberTls
-  readonly dateMs: () => number
-  readonly peers: Pick<BootstrapCheck, 'statusOf' | 'activityOf'>
   readonly activity: ActivityLog
-  readonly problems: () => string[]
-  /** Undefined if scheduled backups are disabled. */
-  readonly backups: (BackupCounts & Pick<WorkCounts, 'archive'>) | undefined
 }
 
 /**
@@ -39,38 +50,84 @@ export interface ProcessStatusesOptions {
 export class ProcessStatuses implements MemberStatuses, MemberActivities {
   readonly activity: ActivityLog
   readonly #options: ProcessStatusesOptions
-  readonly #reported = new Set<string>()
+  readonly #reported = new Map<string, { readonly found: Problem; readonly untilMs: number }>()
+  readonly #startMs: number
 
   constructor(options: ProcessStatusesOptions) {
     this.#options = options
     this.activity = options.activity
+    this.#startMs = options.environment.clock.nowMs()
   }
 
-  /** Adds a problem, with its remedy, to the status for the life of the process. */
-  report(problem: string): void {
-    this.#reported.add(problem)
+  /** Adds a problem to the status, by default for the life of the process. It replaces one of its kind. */
+  report(found: Problem, durationMs = Number.POSITIVE_INFINITY): void {
+    const untilMs = this.#options.environment.clock.nowMs() + durationMs
+    this.#reported.set(found.id, { found, untilMs })
   }
 
   own(): MemberStatus {
-    const { store, tls, backups, dateMs } = this.#options
-    const certificates = Object.entries(tls).flatMap(([shownTo, options]) => {
-      const validUntilMs = options?.credentials.current.validUntilMs
-      if (validUntilMs === undefined) return []
-      return CertificateStatus.create({ shownTo, validUntil: Math.floor(validUntilMs / 1000) })
-    })
+    const { configuration, environment, store, tls, peers, space, work } = this.#options
+    const { name } = configuration
     const memberId = store.getRaftStatus().nodeId
+    const memory = store.memoryStatus()
+    const credentials = Object.entries(tls).flatMap(([shownTo, options]) =>
+      options === undefined ? [] : { shownTo, ...options.credentials.current },
+    )
+    const nowMs = environment.clock.nowMs()
+    const findings = [
+      ...peers.problems,
+      ...[...this.#reported.values()].flatMap(({ found, untilMs }) =>
+        nowMs < untilMs ? found : [],
+      ),
+      ...partitionProblems(work.topics.unhealthy()),
+      ...credentials
+        .filter(({ isStale }) => isStale)
+        .map(({ shownTo }) =>
+          problem('certificate-unusable', `member ${name} keeps its previous files for ${shownTo}`),
+        ),
+      ...diskProblems(name, space.disks),
+      ...memoryProblems(name, memory),
+    ]
+    const descriptions = unhealthyKinds.flatMap((kind) =>
+      findings.filter(({ id }) => id === kind).map(({ detail }) => `${detail}; ${hintFor(kind)}`),
+    )
+    const peerIds = peers.members.map(({ id }) => id).filter((id) => id !== memberId)
     return MemberStatus.create({
       memberId,
       status: statusOf(store, versions),
-      certificates,
-      backups: backups && backupStatus(backups, dateMs()),
-      archive: backups?.archive?.(),
-      problems: { descriptions: [...this.#options.problems(), ...this.#reported] },
+      certificates: credentials.flatMap(certificateStatus),
+      backups: this.#backupStatus(),
+      archive: work.archive?.(),
+      problems: { descriptions, findings },
+      version: environment.tuning?.release?.version ?? metastoreVersion,
+      hasMemoryAlarm: memory.alarms > 0,
+      links: { down: peerIds.filter((id) => !peers.isConnected(id)).map(toHexId) },
     })
   }
 
+  async survey(signal?: CancelSignal): Promise<GetClusterStatusResponse> {
+    const { store, environment } = this.#options
+    const { clock } = environment
+    const known = await store.members()
+    const [response, clocks] = await Promise.all([
+      clusterStatus({ store, clock, statuses: this }, signal ? { signal } : {}),
+      withDeadline({ clock, timeoutMs: statusTimeoutMs, signal }, (source) =>
+        Promise.all(known.map((member) => this.#readClock(member, source))),
+      ),
+    ])
+    const members = response.members.map((each) =>
+      MemberStatus.create({ ...each, version: each.version ?? store.versionOf(each.memberId) }),
+    )
+    const observations = known.map((member) => {
+      const details = members.find(({ memberId }) => memberId === member.id)
+      return { member, status: details?.status, details }
+    })
+    const findings = findProblems(observations, clock.dateMs(), clockSkewOf(clocks.flat()))
+    return { members, problems: { descriptions: [], findings } }
+  }
+
   ask(memberId: bigint, signal: CancelSignal): Promise<MemberStatus> {
-    return this.#options.peers.statusOf(memberId, signal)
+    return this.#options.peers.bootstrapCheck.statusOf(memberId, signal)
   }
 
   askActivity(
@@ -78,15 +135,47 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities {
     request: GetClientActivityRequest,
     signal: CancelSignal,
   ): Promise<GetClientActivityResponse> {
-    return this.#options.peers.activityOf(memberId, request, signal)
+    return this.#options.peers.bootstrapCheck.activityOf(memberId, request, signal)
+  }
+
+  /** Returns nothing if the member does not respond. */
+  async #readClock(member: Observation['member'], signal: CancelSignal): Promise<ClockReading[]> {
+    const { store, peers, environment } = this.#options
+    const name = nameOf({ member })
+    if (member.id === store.getRaftStatus().nodeId) return [{ name, atLeastMs: 0, atMostMs: 0 }]
+    const sentMs = environment.clock.dateMs()
+    const dateMs = await peers.bootstrapCheck.dateOf(member.id, signal).catch(() => undefined)
+    if (dateMs === undefined) return []
+    return [{ name, atLeastMs: dateMs - environment.clock.dateMs(), atMostMs: dateMs - sentMs }]
+  }
+
+  #backupStatus(): BackupStatus | undefined {
+    const { configuration, environment, work } = this.#options
+    if (configuration.backups === undefined) return undefined
+    const { clock } = environment
+    const { lastBackupMs, isBackupFailing: failing } = work
+    // The member that wrote it may have a clock that is ahead.
+    const ageMs =
+      lastBackupMs === undefined ? undefined : Math.max(0, clock.dateMs() - lastBackupMs)
+    const waitedMs = ageMs ?? clock.nowMs() - this.#startMs
+    const overdue = waitedMs > 2 * configuration.backups.everyMs + backupGraceMs
+    return { ageSeconds: ageMs === undefined ? -1 : seconds(ageMs), failing, overdue }
   }
 }
 
-function backupStatus(
-  { lastBackupMs, isBackupFailing: failing }: BackupCounts,
-  nowMs: number,
-): BackupStatus {
-  if (lastBackupMs === undefined) return { ageSeconds: -1, failing }
-  // The member that wrote it may have a clock that is ahead.
-  return { ageSeconds: Math.max(0, Math.floor((nowMs - lastBackupMs) / 1000)), failing }
+function certificateStatus(loaded: LoadedCredentials & { shownTo: string }): CertificateStatus[] {
+  const { shownTo, validity, authorityValidity: ca } = loaded
+  if (validity === undefined) return []
+  const status = CertificateStatus.create({
+    shownTo,
+    validFrom: seconds(validity.fromMs),
+    validUntil: seconds(validity.untilMs),
+    caValidFrom: ca && seconds(ca.fromMs),
+    caValidUntil: ca && seconds(ca.untilMs),
+  })
+  return [status]
+}
+
+function seconds(ms: number): number {
+  return Math.floor(ms / 1000)
 }

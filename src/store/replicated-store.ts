@@ -448,12 +448,15 @@ export class ReplicatedStore implements Store {
     return this.#parts.isForcedStart
   }
 
+  /** The metastore version that a member last published, if any. */
+  versionOf(memberId: bigint): string | undefined {
+    return recordedMember(this.#parts.engine, memberId)?.version || undefined
+  }
+
   /** Whether no member has published a release older than `version`. */
   allMembersRun(version: string): boolean {
-    const { engine, members } = this.#parts
-    return members
-      .list()
-      .every(({ id }) => !isOlder(recordedMember(engine, id)?.version || version, version))
+    const members = this.#parts.members.list()
+    return members.every(({ id }) => !isOlder(this.versionOf(id) ?? version, version))
   }
 
   /** Hashes for a backup to record. */

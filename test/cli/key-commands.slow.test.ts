@@ -149,7 +149,7 @@ test('status prints a table, and fails while an alarm is active', async () => {
   expect(await run('status')).toEqual([
     1,
     expect.stringMatching(/ NOSPACE\n$/),
-    'metastore: alarm NOSPACE is active on member one\n',
+    expect.stringMatching(/\(quota-full\)\n.* alarm NOSPACE is active on member one\n.*compact/),
   ])
   await server.store.alarm({ ...alarm, action: AlarmAction.DEACTIVATE })
 })

@@ -49,6 +49,12 @@ const differences: readonly Difference[] = [
       '"commitIndex":6,"appliedIndex":6,"revision":2,"sizeBytes":311',
     ],
   },
+  // Added fields.
+  {
+    releases: ['cf88cca', 'e39657e'],
+    line: /^status --json$/,
+    rewrite: ['}]}\n', ',"metastoreVersion":"<version>"}],"findings":[]}\n'],
+  },
   // A wrong result.
   {
     releases: ['cf88cca'],

@@ -26,7 +26,7 @@ export { auditedStore } from './audit/audit-store.js'
 export { callCosts } from './call-costs.js'
 export { errorMapping, statusNumbers } from './error-mapping.js'
 export { lacksLeader } from './interceptors.js'
-export { clusterStatus, type MemberStatuses } from './services/admin.js'
+export { clusterStatus, type MemberStatuses, statusTimeoutMs } from './services/admin.js'
 export type { MemberActivities } from './services/cluster-activity.js'
 export {
   alarmNames,

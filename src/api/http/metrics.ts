@@ -6,8 +6,9 @@ import type { CallCounts } from '../../net/rpc/call-counts.js'
 import type { CallStarter, CountedMethod } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { ArchiveStatus } from '../../wire/index.js'
-import { reportedSizes, statusNumbers } from '../grpc/index.js'
+import { type MemberStatuses, reportedSizes, statusNumbers } from '../grpc/index.js'
 import type { Responder } from './exchange.js'
+import { certificateExpiries, problemSampler } from './problem-metrics.js'
 import type { PeerCounts, WorkCounts } from './work-counts.js'
 
 export interface MetricsSources {
@@ -28,6 +29,7 @@ export interface MetricsSources {
   readonly versions: { readonly api: string }
   readonly calls: Pick<CallStarter, 'methods'>
   readonly work: WorkCounts
+  readonly statuses: MemberStatuses
 }
 
 type NumberField<T> = { [Key in keyof T]: T[Key] extends number ? Key : never }[keyof T]
@@ -43,6 +45,8 @@ interface Sample {
   readonly metricName?: string
 }
 
+type Reading = number | readonly Sample[]
+
 /** Matches etcd exactly, because some scrapers compare it. */
 const contentType = 'text/plain; version=0.0.4; charset=utf-8; escaping=underscores'
 
@@ -54,7 +58,7 @@ const codeNames: ReadonlyMap<number, string> = new Map([
 
 /**
  * Serves `/metrics` with etcd's names, types and labels. A scrape reads the member's existing state
- * and counters.
+ * and counters, and asks its peers for their status.
  */
 export class MetricsEndpoint {
   readonly #registry = new Registry()
@@ -62,6 +66,7 @@ export class MetricsEndpoint {
 
   constructor(sources: MetricsSources) {
     this.#sources = sources
+    this.#addProblems()
     this.#addRaft()
     this.#addStorage()
     this.#addArchive()
@@ -77,6 +82,21 @@ export class MetricsEndpoint {
   async serve(exchange: Responder): Promise<void> {
     const registry = Registry.merge([this.#registry, processMetrics()])
     exchange.respond(200, { 'content-type': contentType }, await registry.metrics())
+  }
+
+  #addProblems(): void {
+    const { statuses } = this.#sources
+    const gauge = this.#adder('gauge')
+    gauge(
+      'metastore_problem',
+      'Whether a problem is present (1) or not (0).',
+      problemSampler(statuses),
+    )
+    gauge(
+      'metastore_certificate_expiry_timestamp_seconds',
+      "When this member's certificates and their CAs expire, as Unix time.",
+      () => certificateExpiries(statuses.own()),
+    )
   }
 
   #addRaft(): void {
@@ -486,9 +506,9 @@ export class MetricsEndpoint {
    * Returns a function that registers metric families of one type, which are read on each scrape.
    */
   #adder(type: 'gauge' | 'counter' | 'histogram') {
-    return (name: string, help: string, read: () => number | readonly Sample[]): void => {
+    return (name: string, help: string, read: () => Reading | Promise<Reading>): void => {
       const get = async () => {
-        const found = read()
+        const found = await read()
         const values = typeof found === 'number' ? [{ value: found }] : found
         return { name, help, type, values, aggregator: 'sum' }
       }

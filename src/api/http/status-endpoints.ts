@@ -1,6 +1,7 @@
 import { lazy } from '../../base/lazy.js'
 import type { CallStarter } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
+import type { MemberStatuses } from '../grpc/index.js'
 import { debugVariables } from './debug-variables.js'
 import type { Responder } from './exchange.js'
 import { HealthEndpoints } from './health.js'
@@ -9,6 +10,7 @@ import type { WorkCounts } from './work-counts.js'
 export interface StatusSources {
   readonly store: ReplicatedStore
   readonly work: WorkCounts
+  readonly statuses: MemberStatuses
   readonly calls: CallStarter
   /** Reported by `/version`. */
   readonly versions: { readonly api: string; readonly storage: string }

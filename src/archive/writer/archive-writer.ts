@@ -66,6 +66,8 @@ export interface ArchiveWriterOptions {
   /** Called before this member writes to a history that exists. */
   readonly onTakeover: (predecessor: Origin) => void
   readonly onFailure: (error: unknown) => void
+  /** Called when part of the history can no longer be restored. */
+  readonly onGap?: () => void
   readonly compress: Compress
   /** The number of segments after which a run is full. */
   readonly runSegments: number
@@ -401,7 +403,7 @@ export class ArchiveWriter {
     else {
       // Until the new period has a base, further attempts only widen the same gap.
       const { hasBase, position } = start.tip
-      if (hasBase && position.index !== this.#countedGapIndex) this.#gaps++
+      if (hasBase && position.index !== this.#countedGapIndex) this.#countGap()
       this.#countedGapIndex = position.index
       logger.warn(
         'the continuous backup has a gap, because the log has moved on; starting a new period',
@@ -432,7 +434,7 @@ export class ArchiveWriter {
     }
     tenure.runCheckAtMs = nowMs + runCheckMs
     if (size !== undefined) return true
-    this.#gaps++
+    this.#countGap()
     this.#archived = { index: 0, revision: 0 }
     logger.error('files of the continuous backup have disappeared; was it deleted or unmounted?', {
       location: target.locate(),
@@ -446,7 +448,7 @@ export class ArchiveWriter {
     const { start, manifest } = tenure.run
     tenure.isNew = false
     if (lastGap === undefined || lastGap.after.index >= start.index) return
-    this.#gaps++
+    this.#countGap()
     logger.warn('the continuous backup has a gap, because two members started its timeline', {
       location: target.locate(),
       timeline: manifest.timeline,
@@ -484,6 +486,11 @@ export class ArchiveWriter {
     call: (signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
     return this.#calls.run(allowedMs * 2 ** Math.min(3, this.#failuresInRow), call)
+  }
+
+  #countGap(): void {
+    this.#gaps++
+    this.#options.onGap?.()
   }
 
   #succeeded(): void {

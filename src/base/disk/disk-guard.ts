@@ -15,6 +15,8 @@ const maxReserveBytes = 32 * mebibyte
 const maxMarginBytes = 128 * mebibyte
 /** The most that one LevelDB compaction writes before it removes its inputs. */
 const maxCompactionBytes = 64 * mebibyte
+/** A tenth of a large disk lasts far longer than it takes to react. */
+const maxWarningBytes = 2048 * mebibyte
 /** Data is written to a log, and then to its final place. */
 const copies = 2
 
@@ -112,6 +114,12 @@ export class DiskGuard implements SpaceGuard {
     )
     const beyondMargin = Math.max(0, compactionBytes - this.#marginBytes)
     return this.#space.freeBytes - unmeasured - owed - beyondMargin
+  }
+
+  /** Whether an operator should act, before any data has to stop growing. */
+  get isNearlyFull(): boolean {
+    const tenthBytes = Math.min(this.totalBytes / 10, maxWarningBytes)
+    return this.freeBytes < Math.max(tenthBytes, (margins.records + 1) * this.#marginBytes)
   }
 
   /** Starts maintaining the reserves. They grow with `storedBytes`, so a small store stays small. */

@@ -1,6 +1,8 @@
 import { describeArchive } from '../../base/archive-summary.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
+import { byKind } from '../../base/problems/kinds.js'
 import { systemClock } from '../../base/time/clock.js'
+import { formatSeconds } from '../../base/time/durations.js'
 import { type ClusterStatus, readStatus } from '../../client/index.js'
 import { drained, formatTable, printLine, printProblem } from '../output/printing.js'
 import type { Subcommand } from '../parsing/subcommands.js'
@@ -20,7 +22,13 @@ const header = [
   'ALARMS',
 ]
 
-/** Runs `metastore status`, and returns exit code 1 if the cluster is unhealthy. */
+/** A short-lived certificate is no problem, but someone has to renew it within days. */
+const certificateNoteMs = 14 * 86_400_000
+
+/**
+ * Runs `metastore status`. Returns exit code 1 if the cluster is unhealthy or, with `--check`, has
+ * any problem.
+ */
 export async function runStatus(
   command: Subcommand<'status'>,
   process: CommandProcess,
@@ -29,16 +37,44 @@ export async function runStatus(
     const timeoutMs = flags.duration('command-timeout') ?? flags.duration('dial-timeout')
     return readStatus({ rpc, clock: systemClock }, { timeoutMs })
   })
-  const lines = command.flags.json
+  const { json, check = false } = command.flags
+  const problems = problemLines(status)
+  const lines = json
     ? [JSON.stringify(status)]
-    : [...tableOf(status), ...archiveLines(status)]
+    : [...tableOf(status, check), ...archiveLines(status)]
+  // Scripts read the output without --check, so it cannot gain lines or columns.
+  if (check && !json)
+    lines.push('', ...(problems.length > 0 ? problems : ['no problems']).map(escapeControls))
   for (const line of lines) printLine(process.stdout, line)
-  for (const problem of status.problems) printProblem(process.stderr, problem)
+  if (!check) {
+    for (const line of [...problems, ...certificateNotes(status)])
+      printProblem(process.stderr, line)
+  }
   await drained(process.stdout)
-  return status.healthy ? 0 : 1
+  return status.healthy && !(check && problems.length > 0) ? 0 : 1
 }
 
-function tableOf({ members }: ClusterStatus): string[] {
+function problemLines({ findings = [] }: ClusterStatus): string[] {
+  return byKind(findings).flatMap(({ id, severity, title, details, remedy }) => [
+    `${severity}: ${title} (${id})`,
+    ...[...details, remedy].map((line) => `  ${line}`),
+  ])
+}
+
+function certificateNotes({ members, findings = [] }: ClusterStatus): string[] {
+  if (findings.some(({ id }) => id.startsWith('certificate-expir'))) return []
+  return members.flatMap(({ name, certificateExpiryMs: expiryMs }) => {
+    if (expiryMs === undefined || expiryMs - Date.now() > certificateNoteMs) return []
+    return `note: a certificate of member ${name} ${describeExpiry(expiryMs)}`
+  })
+}
+
+function describeExpiry(expiryMs: number): string {
+  const seconds = Math.floor((expiryMs - Date.now()) / 1000)
+  return seconds > 0 ? `expires in ${formatSeconds(seconds)}` : 'expired'
+}
+
+function tableOf({ members }: ClusterStatus, isDetailed: boolean): string[] {
   const rows = members.map((member) => [
     member.name,
     member.id,
@@ -50,8 +86,11 @@ function tableOf({ members }: ClusterStatus): string[] {
     member.appliedIndex,
     member.sizeBytes === undefined ? undefined : sizeOf(member.sizeBytes),
     member.alarms.join(),
+    member.metastoreVersion,
+    member.certificateExpiryMs && describeExpiry(member.certificateExpiryMs),
   ])
-  return formatTable([header, ...rows])
+  const table = [[...header, 'VERSION', 'CERTIFICATE'], ...rows]
+  return formatTable(isDetailed ? table : table.map((row) => row.slice(0, header.length)))
 }
 
 function archiveLines({ archive }: ClusterStatus): string[] {

@@ -125,11 +125,15 @@ const mirror = {
 
 const status = {
   name: 'status',
-  summary: 'Show the Raft status of every member',
+  summary: 'Show the status of every member, and any problems',
   details:
     'Exits with code 1 if a member is unreachable or has no leader, if members disagree on the ' +
     'leader, or if an alarm is active.',
-  flags: [flag('--json', 'Print the status as JSON'), ...clientFlags],
+  flags: [
+    flag('--check', 'Also show versions and certificates, and exit with code 1 on any problem'),
+    flag('--json', 'Print the status as JSON'),
+    ...clientFlags,
+  ],
 } as const satisfies CommandDefinition
 
 const top = {

@@ -1,6 +1,11 @@
-import { type ArchiveSummary, summarizeArchive } from '../../base/archive-summary.js'
+import type { ArchiveSummary } from '../../base/archive-summary.js'
 import { toHexId } from '../../base/ids.js'
-import type { ArchiveStatus, Member, StatusResponse } from '../../wire/index.js'
+import { alarmsOf, availabilityProblems } from '../../base/problems/availability.js'
+import { archiveOf } from '../../base/problems/backups.js'
+import { findProblems } from '../../base/problems/find-problems.js'
+import type { Problem } from '../../base/problems/kinds.js'
+import { sortedByName } from '../../base/problems/observation.js'
+import type { MemberStatus as Details, Member, StatusResponse } from '../../wire/index.js'
 
 export interface ClusterStatus {
   /** In hexadecimal, like all IDs here. */
@@ -9,6 +14,11 @@ export interface ClusterStatus {
   readonly healthy: boolean
   /** One line for each reason why the cluster is not healthy. */
   readonly problems: readonly string[]
+  /**
+   * Everything that needs an operator, critical problems first. Most of them, such as a failing
+   * backup or an expiring certificate, do not affect `healthy`. `status()` always sets it.
+   */
+  readonly findings?: readonly Problem[]
   /** Sorted by name. */
   readonly members: readonly MemberStatus[]
   /** Present if continuous backup is on. It does not affect `healthy`. */
@@ -35,62 +45,62 @@ export interface MemberStatus {
   readonly sizeBytes?: number
   /** The etcd API version. */
   readonly version?: string
+  /** The metastore release. Known only if some member of 0.5.0 or later responds. */
+  readonly metastoreVersion?: string
+  /** When the first of its TLS certificates expires, as Unix time in milliseconds. */
+  readonly certificateExpiryMs?: number
 }
 
 /** A member's response, or the reason why there is none. */
 export interface MemberReport {
   readonly member: Member
   readonly status?: StatusResponse
-  readonly archive?: ArchiveStatus | undefined
-  readonly problems?: readonly string[] | undefined
+  /** From the member itself, or else from a peer that reaches it. */
+  readonly details?: Details | undefined
   readonly error?: string
 }
 
-/** Every member lists the alarms of the whole cluster among its errors, in this form. */
-const alarmPattern = /^(?:memberID:(\d+)\s+)?alarm:(\w+)\s*$/
-
+/** @param clockSkew comes from the members, which read each other's clocks */
 export function clusterStatusOf(
   clusterId: bigint,
-  reports: readonly MemberReport[],
+  unsorted: readonly MemberReport[],
+  nowMs = Date.now(),
+  clockSkew?: Problem,
 ): ClusterStatus {
-  const alarms = new Map<string, Set<string>>()
-  for (const text of reports.flatMap(({ status }) => status?.errors ?? [])) {
-    const [, memberId = '0', alarm] = alarmPattern.exec(text) ?? []
-    const id = toHexId(BigInt(memberId))
-    if (alarm !== undefined) alarms.set(id, (alarms.get(id) ?? new Set<string>()).add(alarm))
+  const reports = sortedByName(unsorted)
+  const alarms = alarmsOf(reports)
+  const problems = [
+    ...availabilityProblems(reports).map(({ detail }) => detail),
+    ...new Set(reports.flatMap(({ details }) => details?.problems?.descriptions ?? [])),
+  ]
+  const archive = archiveOf(reports)
+  return {
+    clusterId: toHexId(clusterId),
+    healthy: problems.length === 0,
+    problems,
+    members: reports.map((report) => ({
+      ...memberStatusOf(report, [...(alarms.get(report.member.id) ?? [])]),
+      ...detailsOf(report),
+    })),
+    ...(archive && { archive }),
+    findings: findProblems(reports, nowMs, clockSkew),
   }
-  const members = reports
-    .map((report) => memberStatusOf(report, alarms))
-    .sort((one, other) => one.name.localeCompare(other.name, 'en', { numeric: true }))
-  const nameOf = (id: string) => members.find((each) => each.id === id)?.name || id
-  const problems = members.flatMap(({ id, error, leader }) => {
-    if (error !== undefined) return [`member ${nameOf(id)} is unreachable: ${error}`]
-    return leader === undefined ? [`member ${nameOf(id)} has no leader`] : []
-  })
-  const leaders = new Set(members.flatMap(({ leader }) => leader ?? []))
-  if (leaders.size > 1) {
-    problems.push(`members disagree on the leader: ${[...leaders].map(nameOf).join(', ')}`)
+}
+
+function detailsOf({ details }: MemberReport): Partial<MemberStatus> {
+  const expiries = details?.certificates.map(({ validUntil }) => validUntil * 1000) ?? []
+  return {
+    ...(details?.version && { metastoreVersion: details.version }),
+    ...(expiries.length > 0 && { certificateExpiryMs: Math.min(...expiries) }),
   }
-  for (const [id, names] of alarms) {
-    for (const name of names) problems.push(`alarm ${name} is active on member ${nameOf(id)}`)
-  }
-  problems.push(...new Set(reports.flatMap((report) => report.problems ?? [])))
-  const archive = summarizeArchive(
-    reports.flatMap(({ member, status, archive }) =>
-      archive ? { ...archive, name: nameOf(toHexId(member.id)), hasLeader: !!status?.leader } : [],
-    ),
-  )
-  const healthy = problems.length === 0
-  return { clusterId: toHexId(clusterId), healthy, problems, members, ...(archive && { archive }) }
 }
 
 function memberStatusOf(
   { member, status, error = 'no response' }: MemberReport,
-  alarmsById: ReadonlyMap<string, ReadonlySet<string>>,
+  alarms: readonly string[],
 ): MemberStatus {
   const { name, clientUrls } = member
   const id = toHexId(member.id)
-  const alarms = [...(alarmsById.get(id) ?? [])]
   if (status === undefined) return { id, name, clientUrls, role: 'unreachable', error, alarms }
   const voterRole = status.leader === member.id ? 'leader' : 'follower'
   return {

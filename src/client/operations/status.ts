@@ -1,10 +1,17 @@
 import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { toProblem } from '../../base/problems/kinds.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 import { getClusterStatusMethod } from '../../wire/generated/admin-service.js'
 import { memberListMethod } from '../../wire/generated/cluster-service.js'
 import { statusMethod } from '../../wire/generated/maintenance-service.js'
-import type { Member, MemberListResponse, StatusResponse } from '../../wire/index.js'
+import {
+  type GetClusterStatusResponse,
+  type Member,
+  type MemberListResponse,
+  MemberStatus,
+  type StatusResponse,
+} from '../../wire/index.js'
 import type { Method, Rpc } from '../transport/rpc.js'
 import { checkOptions } from '../values.js'
 import { type ClusterStatus, clusterStatusOf, type MemberReport } from './cluster-status.js'
@@ -44,6 +51,11 @@ export async function readStatus(
   throw readCanceledError(signal?.reason)
 }
 
+interface Found extends MemberReport {
+  /** What this member knows about all members. */
+  readonly view?: GetClusterStatusResponse | undefined
+}
+
 /** One round of status requests. */
 class Survey {
   readonly #rpc: Rpc
@@ -71,8 +83,14 @@ class Survey {
     // A member's advertised URLs may not be reachable from here, as with a mapped port.
     const candidatesOf = ({ id, clientUrls }: Member) =>
       id === header?.memberId ? [source] : [...clientUrls, ...endpoints]
-    const reports = members.map((member) => this.#find(member, clusterId, candidatesOf(member)))
-    return clusterStatusOf(clusterId, await Promise.all(reports))
+    const found = await Promise.all(
+      members.map((member) => this.#find(member, clusterId, candidatesOf(member))),
+    )
+    const reports = found.map((each) => ({ ...each, details: detailsOf(each, found) }))
+    const clockSkew = found
+      .flatMap(({ view }) => view?.problems?.findings ?? [])
+      .find(({ id }) => id === 'clock-skew')
+    return clusterStatusOf(clusterId, reports, Date.now(), clockSkew && toProblem(clockSkew))
   }
 
   stop(): void {
@@ -91,12 +109,12 @@ class Survey {
   }
 
   /** Returns the first response that comes from this member. */
-  async #find(member: Member, clusterId: bigint, candidates: string[]): Promise<MemberReport> {
-    const ask = async (endpoint: string): Promise<MemberReport> => {
+  async #find(member: Member, clusterId: bigint, candidates: string[]): Promise<Found> {
+    const ask = async (endpoint: string): Promise<Found> => {
       const status = await this.#statusAt(endpoint)
       const { header } = status
       if (header?.memberId === member.id && header.clusterId === clusterId)
-        return { member, status, ...(await this.#detailsAt(endpoint, member.id)) }
+        return { member, status, view: await this.#viewAt(endpoint) }
       throw new MetastoreError('unreachable', `another server responds at ${endpoint}`)
     }
     try {
@@ -113,19 +131,9 @@ class Survey {
     return status
   }
 
-  /** Each member is asked about itself, because an older member would drop its peers' field. */
-  async #detailsAt(
-    endpoint: string,
-    id: bigint,
-  ): Promise<Pick<MemberReport, 'archive' | 'problems'>> {
-    try {
-      const { members } = await this.#call(endpoint, getClusterStatusMethod)
-      const own = members.find(({ memberId }) => memberId === id)
-      return { archive: own?.archive, problems: own?.problems?.descriptions }
-    } catch {
-      // etcd lacks the method, and a learner rejects it.
-      return {}
-    }
+  #viewAt(endpoint: string): Promise<GetClusterStatusResponse | undefined> {
+    // etcd lacks the method, and a learner rejects it.
+    return this.#call(endpoint, getClusterStatusMethod).catch(() => undefined)
   }
 
   async #call<Request, Response>(
@@ -153,6 +161,16 @@ class Survey {
       },
     )
   }
+}
+
+/** A member's own account comes first, because an older member drops its peers' newer fields. */
+function detailsOf(subject: Found, all: readonly Found[]): MemberStatus | undefined {
+  const accounts = [subject, ...all].flatMap(
+    ({ view }) => view?.members.find(({ memberId }) => memberId === subject.member.id) ?? [],
+  )
+  const details = accounts.find(({ problems }) => problems) ?? accounts[0]
+  const version = details?.version ?? accounts.find((each) => each.version)?.version
+  return details && MemberStatus.create({ ...details, version })
 }
 
 function isHttps(endpoint: string): boolean {

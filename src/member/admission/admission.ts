@@ -2,6 +2,7 @@ import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-si
 import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
+import { hintFor } from '../../base/problems/kinds.js'
 import { type Clock, type Timer, withDeadline } from '../../base/time/clock.js'
 import type { PeerMessage } from '../../consensus/driver/index.js'
 import { Introduction, type TakenPartResponse } from '../../wire/index.js'
@@ -26,8 +27,6 @@ const maxDirectories = 10_000
 /** What a member that is not admitted waits for, and the ways out. */
 export const awaitedConfirmation =
   'waiting for a majority of the other voters to confirm that this member has not run before'
-export const confirmationHint =
-  'start the members that are down or, if this one has never run in the cluster, restart it with --confirm-first-start'
 
 /** How far a member's data goes. Each field is absent or 0 if it is unknown. */
 export type DataExtent = Pick<Introduction, 'revision' | 'lastWriteMs'>
@@ -293,7 +292,7 @@ export class Admission implements Gate {
       this.#retryLater()
       // The store may have closed or failed, and only an admitted member would read it.
       if (!this.directory.isAdmitted && this.waiting.length > 0)
-        this.#warnings.warn(awaitedConfirmation, { hint: confirmationHint })
+        this.#warnings.warn(awaitedConfirmation, { hint: hintFor('member-unconfirmed') })
       for (const peer of this.#connectedPeers()) {
         if (!this.isOpenTo(peer)) void this.#introduceTo(peer)
       }

@@ -3,10 +3,14 @@ import { compressInThreadPool, maxRunSegments } from '../../archive/format/index
 import type { Target } from '../../archive/target/index.js'
 import { ContinuousBackup } from '../../archive/writer/index.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
+import { problem } from '../../base/problems/kinds.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
 import type { OpenedData } from '../open-data.js'
 import { ScheduledBackups } from './scheduled-backups.js'
+
+/** A gap cannot be repaired, so it is reported only for long enough to be noticed. */
+const gapReportMs = 3_600_000
 
 /** A member's scheduled and continuous backups. Its peers count on it from its creation. */
 export class Backups {
@@ -40,6 +44,7 @@ export class Backups {
       clock,
       dateMs: clock.dateMs,
       clusterStatus: this.#clusterStatus,
+      onGap: this.#onGap,
     })
     this.#continuous?.start()
   }
@@ -55,6 +60,12 @@ export class Backups {
   readonly #clusterStatus = (signal: CancelSignal) => {
     const { store, statuses, environment } = this.#data
     return clusterStatus({ store, statuses, clock: environment.clock }, { signal })
+  }
+
+  readonly #onGap = (): void => {
+    const { statuses, configuration } = this.#data
+    const message = `member ${configuration.name} found that backup files are gone, or left a gap`
+    statuses.report(problem('backup-gap', message), gapReportMs)
   }
 
   #openContinuous(): ContinuousBackup | undefined {
@@ -75,6 +86,7 @@ export class Backups {
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),
       memberStatuses: async (signal) => (await this.#clusterStatus(signal)).members,
+      onGap: this.#onGap,
       compress: tuning?.archive?.compress ?? compressInThreadPool,
       runSegments: tuning?.archive?.runSegments ?? maxRunSegments,
       merge: tuning?.archive?.merge,

@@ -29,7 +29,7 @@ import type { ExportRecordsRequest, GetClusterStatusResponse } from '../../wire/
 import type { BackupConfiguration } from '../configuration/index.js'
 import { uploadBackup } from './upload-backup.js'
 
-export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
+type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
 
 export interface ScheduledBackupsOptions {
   readonly configuration: BackupConfiguration
@@ -45,6 +45,8 @@ export interface ScheduledBackupsOptions {
   readonly dateMs: () => number
   /** Updated with the time of the last successful backup and whether backups are failing. */
   readonly work: BackupCounts
+  /** Called when the backups that were in the target have disappeared. */
+  readonly onGap?: () => void
   readonly logger: Logger
 }
 
@@ -139,6 +141,14 @@ export class ScheduledBackups {
     const { configuration, archive, store, dateMs, work, clusterStatus } = this.#options
     const { signal } = this.#closing
     const last = await this.#findLast()
+    // An archive checks its own files, and each new timeline starts without a backup.
+    if (last === undefined && work.lastBackupMs !== undefined && archive === undefined) {
+      const { logger, target, onGap } = this.#options
+      logger.error('the backups have disappeared; were they deleted or unmounted?', {
+        location: target.locate(),
+      })
+      onGap?.()
+    }
     work.lastBackupMs = last?.dateMs
     // Another member may have written a complete backup since.
     if (last?.files.includes(recordsPathOf(last.snapshot))) this.#lacksRecords = false

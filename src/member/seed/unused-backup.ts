@@ -2,6 +2,7 @@ import { readCatalogue } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { findOwnTimelines } from '../../archive/writer/index.js'
 import { toHexId } from '../../base/ids.js'
+import { hintFor, problem } from '../../base/problems/kinds.js'
 import { pause } from '../../base/time/clock.js'
 import type { OpenedData } from '../open-data.js'
 import { hasWrites } from './choose-timeline.js'
@@ -32,15 +33,13 @@ export async function reportUnusedBackup(
         ? undefined
         : await unusedRevision(data, target, signal)
       if (revision === undefined) return
-      const problem = `this cluster started empty, but its backup at ${target.locate()} holds earlier data up to revision ${revision}`
-      const hint =
-        'to restore it, stop all members, move their data directories away, and start them with --restore-if-empty'
+      const message = `this cluster started empty, but its backup at ${target.locate()} holds earlier data up to revision ${revision}`
       logger.error('this cluster started empty, but its backup holds earlier data', {
         location: target.locate(),
         revision,
-        hint,
+        hint: hintFor('backup-unused'),
       })
-      statuses.report(`${problem}; ${hint}`)
+      statuses.report(problem('backup-unused', message))
       return
     } catch {
       // The writer logs the target's failures.

@@ -48,7 +48,7 @@ export async function listenForClients(
   options: ClientListenerOptions,
   openTracing = loadTracing,
 ): Promise<ClientListener & Pick<Host, 'accept'>> {
-  const { configuration, store, work, audit } = options
+  const { configuration, store, work, statuses, audit } = options
   const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = configuration
   if (configuration.reusesPorts && !canReusePorts()) {
@@ -74,7 +74,7 @@ export async function listenForClients(
     await Promise.all([threads?.close(), ...hosts.map((host) => host.destroy())])
   }
   const memberOf = (pages: Pages, calls: CallStarter) =>
-    siteMember({ store, work, versions, pages, calls }, audit)
+    siteMember({ store, work, statuses, versions, pages, calls }, audit)
   const webServer = (pages: Pages, calls: CallStarter) => {
     const settings = pages === 'all' ? site : monitoringSettings(site)
     return new WebServer({ ...settings, member: memberOf(pages, calls), logger }, calls)

@@ -11,6 +11,7 @@ import {
   TooManyRevocationsError,
 } from './revocation-list.js'
 import { trusting } from './trust.js'
+import { type Validity, validitiesOf } from './validity.js'
 
 /** A file and the setting that specifies it, such as `--cert-file`. */
 export interface CredentialFile {
@@ -45,8 +46,12 @@ export interface LoadedCredentials {
   /** For outgoing connections. */
   readonly clientContext: SecureContextOptions
   readonly revokedSerialNumbers: RevokedSerialNumbers
-  /** Earliest expiry of the local certificates as Unix time in milliseconds, if there are any. */
-  readonly validUntilMs: number | undefined
+  /** Of the local certificate that expires first, if there is any. */
+  readonly validity: Validity | undefined
+  /** Of the first to expire among the CAs that connections depend on, if any is known. */
+  readonly authorityValidity: Validity | undefined
+  /** Whether the files have changed since, and cannot be loaded. */
+  readonly isStale?: boolean
 }
 
 /** Certificates and keys loaded from files that can be replaced at run time. */
@@ -85,6 +90,7 @@ export class Credentials {
     try {
       this.#loaded = this.#load()
     } catch (error) {
+      this.#loaded = { ...this.#loaded, isStale: true }
       this.#logger.warn('failed to reload TLS files; keeping the previous ones', {
         reason: messageOf(error),
       })
@@ -95,27 +101,29 @@ export class Credentials {
   #load(): LoadedCredentials {
     const { certificate, key, clientCertificate, clientKey, authorities, revocationList } =
       this.#files
-    const expiries: number[] = []
+    const chains: Buffer[] = []
+    const trusted = authorities && readAuthorities(authorities)
     const shared: SecureContextOptions = {
       ...this.#protocol,
       // Disable session resumption, which would skip the revocation check.
       secureOptions: constants.SSL_OP_NO_TICKET,
-      ...trusting(authorities && readAuthorities(authorities)),
+      ...trusting(trusted),
     }
     const contextOf = (certificateFile: CredentialFile, keyFile: CredentialFile) => {
       const identity = this.#readIdentity(certificateFile, keyFile)
       const options = { ...shared, ...identity }
       requireUsable(options, certificateFile)
-      expiries.push(Date.parse(toCertificate(identity.cert).validTo))
+      chains.push(identity.cert)
       return options
     }
     const context = certificate && key ? contextOf(certificate, key) : shared
+    const clientContext =
+      clientCertificate && clientKey ? contextOf(clientCertificate, clientKey) : context
     return {
       context,
-      clientContext:
-        clientCertificate && clientKey ? contextOf(clientCertificate, clientKey) : context,
+      clientContext,
       revokedSerialNumbers: revocationList ? readRevocations(revocationList) : new Set(),
-      validUntilMs: expiries.length === 0 ? undefined : Math.min(...expiries),
+      ...validitiesOf(chains, trusted),
     }
   }
 

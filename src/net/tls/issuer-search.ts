@@ -69,12 +69,12 @@ function verifyAgain(
   }
 }
 
-function vouchesFor(authority: X509Certificate, certificate: X509Certificate): boolean {
+export function vouchesFor(authority: X509Certificate, certificate: X509Certificate): boolean {
   if (certificate.raw.equals(authority.raw)) return true
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey)
 }
 
-function authoritiesIn(ca: SecureContextOptions['ca']): readonly X509Certificate[] {
+export function authoritiesIn(ca: SecureContextOptions['ca']): readonly X509Certificate[] {
   const parse = (): X509Certificate[] =>
     [...[ca ?? []].flat().join('\n').matchAll(pemCertificate)].map(
       ([, pem = '']) => new X509Certificate(pem),

@@ -17,6 +17,10 @@ const warningIntervalMs = 3_600_000
 const clearsBelow = 0.9
 const warnsFrom = 0.8
 
+export function isMemoryLow({ usedBytes, budgetBytes }: MemoryStatus): boolean {
+  return usedBytes >= budgetBytes * warnsFrom
+}
+
 export type MemoryWarning = 'history' | 'low' | 'full'
 
 export interface MemoryOptions {
@@ -121,7 +125,7 @@ export class MemoryGuard {
     const isFull = status.usedBytes >= status.budgetBytes
     if (status.needsCompaction) this.#warn('history', status)
     if (isFull) this.#warn('full', status)
-    else if (status.usedBytes >= status.budgetBytes * warnsFrom) this.#warn('low', status)
+    else if (isMemoryLow(status)) this.#warn('low', status)
     if (!isFull) return
     const alarms = state.keyValues.alarms.list(AlarmType.NOSPACE)
     if (alarms.some(({ memberId }) => memberId === this.#alarmId)) return

@@ -1,3 +1,5 @@
+import type { Problem } from '../../base/problems/kinds.js'
+
 /**
  * Protobuf JSON responses: 64-bit integers are strings, bytes are base64, and defaults are omitted.
  */
@@ -52,8 +54,14 @@ export interface CertificateStatus {
   readonly valid_until: string
 }
 
+export interface ClusterStatus {
+  readonly members?: readonly MemberStatus[]
+  readonly problems?: { readonly findings?: readonly Problem[] }
+}
+
 export interface MemberStatus {
   readonly member_id: string
+  readonly version?: string
   /** Undefined if the member is unreachable. */
   readonly status?: Status
   readonly certificates?: readonly CertificateStatus[]

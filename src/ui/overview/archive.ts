@@ -1,9 +1,5 @@
 import { type ArchiveSummary, summarizeArchive } from '../../base/archive-summary.js'
-import { formatSeconds } from '../../base/time/durations.js'
 import { type KnownMember, nameOf } from './members.js'
-
-/** A lag of a few upload intervals is normal. */
-const warningLagSeconds = 60
 
 /** Returns undefined if continuous backup is off. */
 export function archiveOf(members: readonly KnownMember[]): ArchiveSummary | undefined {
@@ -22,12 +18,4 @@ export function archiveOf(members: readonly KnownMember[]): ArchiveSummary | und
     }
   })
   return summarizeArchive(reports)
-}
-
-export function archiveProblems({ lagSeconds, failing }: ArchiveSummary): string[] {
-  const lag = `Continuous backup is ${formatSeconds(Math.ceil(lagSeconds))} behind.`
-  return [
-    ...(lagSeconds > warningLagSeconds ? [lag] : []),
-    ...failing.map((name) => `${name} cannot write the continuous backup. See its log.`),
-  ]
 }

@@ -1,13 +1,19 @@
 import { useState } from 'preact/hooks'
+import type { Problem } from '../../base/problems/kinds.js'
 import { formatSeconds } from '../../base/time/durations.js'
 import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
-import type { CertificateStatus, Member, MemberStatus, Status } from '../base/messages.js'
+import type {
+  CertificateStatus,
+  ClusterStatus,
+  Member,
+  MemberStatus,
+  Status,
+} from '../base/messages.js'
 
 const askIntervalMs = 5000
 /** Lag below this is normal and not shown. */
 const unworthyLag = 1000
-const certificateWarningSeconds = 14 * 24 * 60 * 60
 
 /** A member and its reported status. */
 export interface KnownMember extends Member {
@@ -15,26 +21,35 @@ export interface KnownMember extends Member {
   readonly response: MemberStatus | undefined
 }
 
-/** Returns the members sorted by name. */
-export function useMembers(): readonly KnownMember[] {
+export interface Cluster {
+  /** Sorted by name. */
+  readonly members: readonly KnownMember[]
+  /** Undefined before the first poll, and an error if the last one failed. */
+  readonly problems: readonly Problem[] | Error | undefined
+}
+
+export function useCluster(): Cluster {
   const { server, status } = useSurroundings()
   const { value: members = [] } = useLoaded(async () => {
     const response = await server.call<{ members?: Member[] }>('cluster/member/list')
     return (response.members ?? []).toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1))
   }, [server, status?.leader, status === undefined])
   const [responses, setResponses] = useState<readonly MemberStatus[]>([])
+  const [problems, setProblems] = useState<Cluster['problems']>()
   useRepeated(async () => {
     try {
-      const path = 'metastore/cluster/status'
-      setResponses((await server.call<{ members?: MemberStatus[] }>(path)).members ?? [])
-    } catch {
-      // The banner already reports connection errors.
+      const response = await server.call<ClusterStatus>('metastore/cluster/status')
+      setResponses(response.members ?? [])
+      setProblems(response.problems?.findings ?? [])
+    } catch (error) {
+      setProblems(error as Error)
     }
   }, askIntervalMs)
-  return members.map((member) => ({
+  const known = members.map((member) => ({
     ...member,
     response: responses.find(({ member_id }) => member_id === member.ID),
   }))
+  return { members: known, problems }
 }
 
 export interface MembersProps {
@@ -74,15 +89,6 @@ export function Members({ status, members }: MembersProps) {
   )
 }
 
-export function problemsOf(members: readonly KnownMember[]): string[] {
-  return members.flatMap((member) => [
-    ...(isSilent(member) ? [`${nameOf(member)} is unreachable.`] : []),
-    ...certificatesOf(member)
-      .filter((certificate) => secondsLeft(certificate) < certificateWarningSeconds)
-      .map((certificate) => `${nameOf(member)}: ${describeCertificate(certificate)}.`),
-  ])
-}
-
 export function nameOf({ name, ID }: Member): string {
   return name || formatId(ID)
 }
@@ -92,10 +98,12 @@ function isSilent({ response }: KnownMember): boolean {
 }
 
 function factsOf(member: KnownMember, lastIndex: number): string[] {
-  const status = member.response?.status
-  if (status === undefined) return []
+  const { status, version } = member.response ?? {}
+  const release = version === undefined ? [] : [`metastore ${version}`]
+  if (status === undefined) return release
   const lag = lastIndex - Number(status.raftAppliedIndex ?? 0)
   return [
+    ...release,
     `DB size ${formatBytes(Number(status.dbSize ?? 0))}`,
     ...(lag > unworthyLag ? [`${formatCount(lag)} entries behind`] : []),
     ...certificatesOf(member).map(describeCertificate),

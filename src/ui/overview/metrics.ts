@@ -28,23 +28,6 @@ export class Samples {
     return this.#last?.sums.has(`${request}_count`) ?? false
   }
 
-  /** The latest number of partitions in this state, across the cluster. */
-  partitions(state: 'lost' | 'offline' | 'under_replicated' | 'rebuilding'): number {
-    return this.#last?.sums.get(`metastore_partitions_${state}`) ?? 0
-  }
-
-  /** The number of members that reject new data for lack of memory. */
-  get memoryAlarms(): number {
-    return this.#last?.sums.get('metastore_memory_alarms') ?? 0
-  }
-
-  /** The memory that history takes on this member, if it needs compaction. */
-  get excessHistoryBytes(): number | undefined {
-    const sums = this.#last?.sums
-    if (sums?.get('metastore_history_needs_compaction') !== 1) return undefined
-    return sums.get('metastore_memory_history_bytes')
-  }
-
   add(text: string, atMs: number): void {
     const sums = sumsOf(text)
     // Counters reset when the member restarts.

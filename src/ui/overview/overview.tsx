@@ -1,10 +1,9 @@
 import { useState } from 'preact/hooks'
-import { describeArchive } from '../../base/archive-summary.js'
 import { formatBytes, formatCount, formatMs, formatRate } from '../base/format.js'
 import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
-import type { Member, RangeResponse, Status } from '../base/messages.js'
-import { archiveOf, archiveProblems } from './archive.js'
-import { Members, type MembersProps, nameOf, problemsOf, useMembers } from './members.js'
+import type { RangeResponse, Status } from '../base/messages.js'
+import { Health } from './health.js'
+import { Members, useCluster } from './members.js'
 import type { Sample, Samples } from './metrics.js'
 import { Plot } from './plot.js'
 
@@ -21,82 +20,18 @@ export function Overview({ samples }: { readonly samples: Samples }) {
       // The banner already reports connection errors.
     }
   }, sampleIntervalMs)
-  const members = useMembers()
+  const cluster = useCluster()
   if (status === undefined) return null
   return (
     <>
-      <Health status={status} members={members} samples={samples} />
+      <Health status={status} {...cluster} />
       <Plots samples={samples} />
       <div class="columns">
-        <Members status={status} members={members} />
+        <Members status={status} members={cluster.members} />
         <Storage status={status} />
       </div>
     </>
   )
-}
-
-function Health({ status, members, samples }: MembersProps & { readonly samples: Samples }) {
-  const alarms = (status.errors ?? []).map((error) => describeAlarm(error, members, samples))
-  const archive = archiveOf(members)
-  const problems = [
-    ...alarms,
-    ...problemsOf(members),
-    ...partitionProblems(samples),
-    ...historyProblems(samples),
-    ...(archive ? archiveProblems(archive) : []),
-  ]
-  const leader = members.find(({ ID }) => ID === status.leader)
-  const lead = leader === undefined ? 'no leader' : `leader: ${nameOf(leader)}`
-  const size = members.length === 1 ? '1 member' : `${members.length} members`
-  return (
-    <section class={problems.length === 0 ? 'health good' : 'health bad'}>
-      <h1>{problems.length === 0 ? 'Healthy' : 'Needs attention'}</h1>
-      {problems.map((problem) => (
-        <p key={problem} role="alert">
-          {problem}
-        </p>
-      ))}
-      {/* Reserve the space to avoid a layout shift. */}
-      <p>{members.length === 0 ? '\u00a0' : `${size} · ${lead} · term ${status.raftTerm}`}</p>
-      {archive && <p>Continuous backup: {describeArchive(archive).join(' · ')}</p>}
-    </section>
-  )
-}
-
-const partitionTexts = [
-  ['lost', 'lost: data is missing and cannot be rebuilt'],
-  ['offline', 'offline'],
-  ['under_replicated', 'under-replicated'],
-  ['rebuilding', 'rebuilding a replica'],
-] as const
-
-function partitionProblems(samples: Samples): string[] {
-  return partitionTexts.flatMap(([state, text]) => {
-    const count = samples.partitions(state)
-    if (count === 0) return []
-    return `${formatCount(count)} ${count === 1 ? 'partition is' : 'partitions are'} ${text}.`
-  })
-}
-
-function historyProblems({ excessHistoryBytes: bytes }: Samples): string[] {
-  if (bytes === undefined) return []
-  return [
-    `History takes ${formatBytes(bytes)} of memory, more than the current keys. Set or shorten --auto-compaction-retention, for example to 1h.`,
-  ]
-}
-
-/** The server writes alarms as `memberID:123 alarm:NOSPACE`. */
-function describeAlarm(error: string, members: readonly Member[], samples: Samples): string {
-  const [, id, alarm] = /^(?:memberID:(\d+) )?alarm:(\w+)$/.exec(error) ?? []
-  if (alarm === undefined) return error.replace(/^etcdserver: /, '')
-  const member = members.find(({ ID }) => ID === id)
-  const at = member === undefined ? '' : ` (${nameOf(member)})`
-  if (alarm === 'NOSPACE' && samples.memoryAlarms > 0) {
-    return `Memory is full${at}: new data is rejected. Compact the history (--auto-compaction-retention), delete keys and compact, or add memory.`
-  }
-  if (alarm === 'NOSPACE') return `Storage quota exceeded${at}: new data is rejected.`
-  if (alarm === 'CORRUPT') return `Data inconsistency detected${at}: all writes are rejected.`
-  return `Alarm ${alarm}${at}`
 }
 
 function Plots({ samples }: { readonly samples: Samples }) {

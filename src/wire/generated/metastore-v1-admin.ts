@@ -118,12 +118,14 @@ function readGetClusterStatusRequest(reader: Reader): GetClusterStatusRequest {
 
 export interface GetClusterStatusResponse {
   members: readonly MemberStatus[]
+  problems?: Problems | undefined
 }
 
 export const GetClusterStatusResponse: MessageCodec<GetClusterStatusResponse> = {
   name: 'metastore.v1.GetClusterStatusResponse',
   create: (init = {}) => ({
     members: init.members ?? [],
+    problems: init.problems,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -137,6 +139,7 @@ export const GetClusterStatusResponse: MessageCodec<GetClusterStatusResponse> = 
 
 function readGetClusterStatusResponse(reader: Reader): GetClusterStatusResponse {
   const members: MemberStatus[] = []
+  let problems: Problems | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -146,16 +149,29 @@ function readGetClusterStatusResponse(reader: Reader): GetClusterStatusResponse 
         reader.leave(outer)
         break
       }
+      case 18: {
+        const outer = reader.enter()
+        reader.once(problems)
+        problems = readProblems(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
   }
   return {
     members,
+    problems,
   }
 }
 
 function writeGetClusterStatusResponse(message: GetClusterStatusResponse, writer: Writer): void {
+  if (message.problems !== undefined) {
+    const mark = writer.mark()
+    writeProblems(message.problems, writer)
+    writer.message(18, mark)
+  }
   for (let index = message.members.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writeMemberStatus(message.members[index] as MemberStatus, writer)
@@ -170,6 +186,9 @@ export interface MemberStatus {
   backups: BackupStatus | undefined
   archive?: ArchiveStatus | undefined
   problems?: Problems | undefined
+  version?: string | undefined
+  hasMemoryAlarm?: boolean | undefined
+  links?: PeerLinks | undefined
 }
 
 export const MemberStatus: MessageCodec<MemberStatus> = {
@@ -181,6 +200,9 @@ export const MemberStatus: MessageCodec<MemberStatus> = {
     backups: init.backups,
     archive: init.archive,
     problems: init.problems,
+    version: init.version,
+    hasMemoryAlarm: init.hasMemoryAlarm,
+    links: init.links,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -199,6 +221,9 @@ function readMemberStatus(reader: Reader): MemberStatus {
   let backups: BackupStatus | undefined
   let archive: ArchiveStatus | undefined
   let problems: Problems | undefined
+  let version: string | undefined
+  let hasMemoryAlarm: boolean | undefined
+  let links: PeerLinks | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -239,6 +264,19 @@ function readMemberStatus(reader: Reader): MemberStatus {
         reader.leave(outer)
         break
       }
+      case 58:
+        version = reader.string()
+        break
+      case 64:
+        hasMemoryAlarm = reader.bool()
+        break
+      case 74: {
+        const outer = reader.enter()
+        reader.once(links)
+        links = readPeerLinks(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -250,10 +288,20 @@ function readMemberStatus(reader: Reader): MemberStatus {
     backups,
     archive,
     problems,
+    version,
+    hasMemoryAlarm,
+    links,
   }
 }
 
 function writeMemberStatus(message: MemberStatus, writer: Writer): void {
+  if (message.links !== undefined) {
+    const mark = writer.mark()
+    writePeerLinks(message.links, writer)
+    writer.message(74, mark)
+  }
+  if (message.hasMemoryAlarm !== undefined) writer.bool(64, message.hasMemoryAlarm)
+  if (message.version !== undefined) writer.string(58, message.version)
   if (message.problems !== undefined) {
     const mark = writer.mark()
     writeProblems(message.problems, writer)
@@ -282,14 +330,58 @@ function writeMemberStatus(message: MemberStatus, writer: Writer): void {
   if (message.memberId !== 0n) writer.id(8, message.memberId)
 }
 
+export interface PeerLinks {
+  down: readonly string[]
+}
+
+export const PeerLinks: MessageCodec<PeerLinks> = {
+  name: 'metastore.v1.PeerLinks',
+  create: (init = {}) => ({
+    down: init.down ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePeerLinks(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPeerLinks(new Reader(bytes)),
+  read: readPeerLinks,
+  write: writePeerLinks,
+}
+
+function readPeerLinks(reader: Reader): PeerLinks {
+  const down: string[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        down.push(reader.string())
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    down,
+  }
+}
+
+function writePeerLinks(message: PeerLinks, writer: Writer): void {
+  for (let index = message.down.length - 1; index >= 0; index--) {
+    writer.string(10, message.down[index] as string)
+  }
+}
+
 export interface Problems {
   descriptions: readonly string[]
+  findings: readonly Finding[]
 }
 
 export const Problems: MessageCodec<Problems> = {
   name: 'metastore.v1.Problems',
   create: (init = {}) => ({
     descriptions: init.descriptions ?? [],
+    findings: init.findings ?? [],
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -303,25 +395,110 @@ export const Problems: MessageCodec<Problems> = {
 
 function readProblems(reader: Reader): Problems {
   const descriptions: string[] = []
+  const findings: Finding[] = []
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
       case 10:
         descriptions.push(reader.string())
         break
+      case 18: {
+        const outer = reader.enter()
+        findings.push(readFinding(reader))
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
   }
   return {
     descriptions,
+    findings,
   }
 }
 
 function writeProblems(message: Problems, writer: Writer): void {
+  for (let index = message.findings.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeFinding(message.findings[index] as Finding, writer)
+    writer.message(18, mark)
+  }
   for (let index = message.descriptions.length - 1; index >= 0; index--) {
     writer.string(10, message.descriptions[index] as string)
   }
+}
+
+export interface Finding {
+  id: string
+  severity: string
+  title: string
+  detail: string
+  remedy: string
+}
+
+export const Finding: MessageCodec<Finding> = {
+  name: 'metastore.v1.Finding',
+  create: (init = {}) => ({
+    id: init.id ?? '',
+    severity: init.severity ?? '',
+    title: init.title ?? '',
+    detail: init.detail ?? '',
+    remedy: init.remedy ?? '',
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeFinding(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readFinding(new Reader(bytes)),
+  read: readFinding,
+  write: writeFinding,
+}
+
+function readFinding(reader: Reader): Finding {
+  let id = ''
+  let severity = ''
+  let title = ''
+  let detail = ''
+  let remedy = ''
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        id = reader.string()
+        break
+      case 18:
+        severity = reader.string()
+        break
+      case 26:
+        title = reader.string()
+        break
+      case 34:
+        detail = reader.string()
+        break
+      case 42:
+        remedy = reader.string()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    id,
+    severity,
+    title,
+    detail,
+    remedy,
+  }
+}
+
+function writeFinding(message: Finding, writer: Writer): void {
+  if (message.remedy !== '') writer.string(42, message.remedy)
+  if (message.detail !== '') writer.string(34, message.detail)
+  if (message.title !== '') writer.string(26, message.title)
+  if (message.severity !== '') writer.string(18, message.severity)
+  if (message.id !== '') writer.string(10, message.id)
 }
 
 export interface ArchiveStatus {
@@ -423,6 +600,7 @@ function writeArchiveStatus(message: ArchiveStatus, writer: Writer): void {
 export interface BackupStatus {
   ageSeconds: number
   failing: boolean
+  overdue?: boolean | undefined
 }
 
 export const BackupStatus: MessageCodec<BackupStatus> = {
@@ -430,6 +608,7 @@ export const BackupStatus: MessageCodec<BackupStatus> = {
   create: (init = {}) => ({
     ageSeconds: init.ageSeconds ?? 0,
     failing: init.failing ?? false,
+    overdue: init.overdue,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -444,6 +623,7 @@ export const BackupStatus: MessageCodec<BackupStatus> = {
 function readBackupStatus(reader: Reader): BackupStatus {
   let ageSeconds = 0
   let failing = false
+  let overdue: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -453,6 +633,9 @@ function readBackupStatus(reader: Reader): BackupStatus {
       case 16:
         failing = reader.bool()
         break
+      case 24:
+        overdue = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -460,10 +643,12 @@ function readBackupStatus(reader: Reader): BackupStatus {
   return {
     ageSeconds,
     failing,
+    overdue,
   }
 }
 
 function writeBackupStatus(message: BackupStatus, writer: Writer): void {
+  if (message.overdue !== undefined) writer.bool(24, message.overdue)
   if (message.failing) writer.bool(16, message.failing)
   if (message.ageSeconds !== 0) writer.int64(8, message.ageSeconds)
 }
@@ -471,6 +656,9 @@ function writeBackupStatus(message: BackupStatus, writer: Writer): void {
 export interface CertificateStatus {
   shownTo: string
   validUntil: number
+  validFrom?: number | undefined
+  caValidFrom?: number | undefined
+  caValidUntil?: number | undefined
 }
 
 export const CertificateStatus: MessageCodec<CertificateStatus> = {
@@ -478,6 +666,9 @@ export const CertificateStatus: MessageCodec<CertificateStatus> = {
   create: (init = {}) => ({
     shownTo: init.shownTo ?? '',
     validUntil: init.validUntil ?? 0,
+    validFrom: init.validFrom,
+    caValidFrom: init.caValidFrom,
+    caValidUntil: init.caValidUntil,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -492,6 +683,9 @@ export const CertificateStatus: MessageCodec<CertificateStatus> = {
 function readCertificateStatus(reader: Reader): CertificateStatus {
   let shownTo = ''
   let validUntil = 0
+  let validFrom: number | undefined
+  let caValidFrom: number | undefined
+  let caValidUntil: number | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -501,6 +695,15 @@ function readCertificateStatus(reader: Reader): CertificateStatus {
       case 16:
         validUntil = reader.int64()
         break
+      case 24:
+        validFrom = reader.int64()
+        break
+      case 32:
+        caValidFrom = reader.int64()
+        break
+      case 40:
+        caValidUntil = reader.int64()
+        break
       default:
         reader.skip(tag)
     }
@@ -508,10 +711,16 @@ function readCertificateStatus(reader: Reader): CertificateStatus {
   return {
     shownTo,
     validUntil,
+    validFrom,
+    caValidFrom,
+    caValidUntil,
   }
 }
 
 function writeCertificateStatus(message: CertificateStatus, writer: Writer): void {
+  if (message.caValidUntil !== undefined) writer.int64(40, message.caValidUntil)
+  if (message.caValidFrom !== undefined) writer.int64(32, message.caValidFrom)
+  if (message.validFrom !== undefined) writer.int64(24, message.validFrom)
   if (message.validUntil !== 0) writer.int64(16, message.validUntil)
   if (message.shownTo !== '') writer.string(10, message.shownTo)
 }

@@ -47,6 +47,11 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       reason: 'A warning on standard error now suggests --exact; --key works as before',
     },
     {
+      file: 'cli/key-commands.slow.test.ts',
+      test: 'status prints a table',
+      reason: 'Standard error now has the kind and the remedy of each problem too',
+    },
+    {
       file: 'cli/transfer-commands.slow.test.ts',
       test: 'warns before it uses several transactions',
       reason: 'An import of 130 changes is now one revision, so standard error has no warning',

@@ -15,6 +15,8 @@ export interface MemberStatuses {
    * @throws MetastoreError if it does not respond
    */
   ask(memberId: bigint, signal: CancelSignal): Promise<MemberStatus>
+  /** The statuses of all members, and the cluster's problems. */
+  survey(signal?: CancelSignal): Promise<GetClusterStatusResponse>
 }
 
 export interface AdminOptions {
@@ -25,13 +27,16 @@ export interface AdminOptions {
 }
 
 /** Timeout for another member's status. */
-const statusTimeoutMs = 1000
+export const statusTimeoutMs = 1000
 
 /** metastore.v1.Admin. */
 export function adminRoutes(options: AdminOptions): Route[] {
   return [
     unary(AdminService.getRaftStatus, () => options.store.getRaftStatus()),
-    storeRoute(AdminService.getClusterStatus, (_request, call) => clusterStatus(options, call)),
+    storeRoute(AdminService.getClusterStatus, async (_request, { signal }) => {
+      if (options.statuses === undefined) throw new MetastoreError('unimplemented')
+      return options.statuses.survey(signal)
+    }),
     storeRoute(AdminService.getPrefixSizes, (request, call) =>
       options.store.prefixSizes(request, call),
     ),
@@ -41,10 +46,9 @@ export function adminRoutes(options: AdminOptions): Route[] {
 
 /** Queries all members. A member that does not respond in time has no `status`. */
 export async function clusterStatus(
-  { store, clock, statuses }: AdminOptions,
+  { store, clock, statuses }: AdminOptions & { readonly statuses: MemberStatuses },
   { signal, ...call }: CallOptions,
 ): Promise<GetClusterStatusResponse> {
-  if (statuses === undefined) throw new MetastoreError('unimplemented')
   const own = statuses.own()
   const all = await store.members(call)
   const members = await withDeadline({ clock, timeoutMs: statusTimeoutMs, signal }, (source) => {

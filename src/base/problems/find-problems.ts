@@ -1,0 +1,71 @@
+// The one judgement of a cluster's health. The client makes it for `status`, so that it works against
+// etcd and earlier releases, and a member makes it for the web UI and its metrics.
+
+import { availabilityProblems, quorumProblems, replicationProblems } from './availability.js'
+import { backupProblems } from './backups.js'
+import { certificateProblems } from './certificates.js'
+import { type Problem, problem, toProblem } from './kinds.js'
+import { nameOf, type Observation, type ObservedDetails, sortedByName } from './observation.js'
+
+const quotaWarningShare = 0.8
+
+/** Returns critical problems first. */
+export function findProblems(
+  unsorted: readonly Observation[],
+  nowMs: number,
+  clockSkew?: Problem,
+): Problem[] {
+  const observations = sortedByName(unsorted)
+  const all = [
+    ...availabilityProblems(observations),
+    ...quorumProblems(observations),
+    ...replicationProblems(observations),
+    ...reportedProblems(observations, nowMs),
+    ...backupProblems(observations),
+    ...quotaProblems(observations),
+    ...(clockSkew ? [clockSkew] : []),
+    ...releaseProblems(observations),
+  ]
+  const distinct = [...new Map(all.map((each) => [`${each.id} ${each.detail}`, each])).values()]
+  const rank = ({ severity }: Problem) => (severity === 'critical' ? 0 : 1)
+  return distinct.sort((one, other) => rank(one) - rank(other))
+}
+
+/** What follows from one member's details alone. */
+export function memberProblems(name: string, details: ObservedDetails, nowMs: number): Problem[] {
+  return [
+    ...(details.problems?.findings.map(toProblem) ?? []),
+    ...certificateProblems(name, details.certificates, nowMs),
+  ]
+}
+
+function reportedProblems(observations: readonly Observation[], nowMs: number): Problem[] {
+  // Every member counts all partitions, and one that is cut off takes them for offline.
+  const reporting = observations.filter(({ details }) => details?.problems)
+  const counter =
+    reporting.find(({ member, status }) => status?.leader === member.id) ??
+    reporting.find(({ status }) => status?.leader) ??
+    reporting[0]
+  return observations.flatMap((each) =>
+    (each.details ? memberProblems(nameOf(each), each.details, nowMs) : []).filter(
+      ({ id }) => each === counter || !id.startsWith('partitions-'),
+    ),
+  )
+}
+
+function quotaProblems(observations: readonly Observation[]): Problem[] {
+  const statuses = observations.flatMap(({ status }) => status ?? [])
+  if (statuses.some(({ errors }) => errors.some((text) => text.includes('NOSPACE')))) return []
+  const share = Math.max(
+    ...statuses.map(({ dbSize, dbSizeQuota: quota }) => (quota > 0 ? dbSize / quota : 0)),
+  )
+  if (share < quotaWarningShare) return []
+  return [problem('quota-low', `${Math.floor(share * 100)}% of the storage quota is used`)]
+}
+
+function releaseProblems(observations: readonly Observation[]): Problem[] {
+  const known = observations.filter(({ details }) => details?.version)
+  if (new Set(known.map(({ details }) => details?.version)).size < 2) return []
+  const releases = known.map((each) => `${nameOf(each)} runs ${each.details?.version}`)
+  return [problem('mixed-releases', releases.join(', '))]
+}

@@ -1,0 +1,44 @@
+// The problems that only a member itself can notice. `base/problems/` judges the rest.
+
+import type { DiskGuard } from '../base/disk/disk-guard.js'
+import { type Problem, problem } from '../base/problems/kinds.js'
+import { isMemoryLow, type MemoryStatus } from '../store/index.js'
+import type { TopicCounts } from '../topics/controller/index.js'
+
+const mebibytes = (bytes: number): string => `${Math.max(0, Math.round(bytes / 2 ** 20))} MiB`
+
+type Disk = Pick<DiskGuard, 'isLow' | 'isNearlyFull' | 'freeBytes'>
+
+/** Names no path, because every user may read the status. */
+export function diskProblems(name: string, disks: readonly Disk[]): Problem[] {
+  return disks.flatMap((disk, at) => {
+    const room = `member ${name} has ${mebibytes(disk.freeBytes)} free on its ${at === 0 ? 'data' : 'WAL'} disk`
+    if (disk.isLow('keys')) return problem('disk-full', `${room}, and rejects new data`)
+    if (disk.isLow('records')) return problem('disk-full', `${room}, and rejects topic records`)
+    return disk.isNearlyFull ? problem('disk-low', room) : []
+  })
+}
+
+export function memoryProblems(name: string, memory: MemoryStatus): Problem[] {
+  const { usedBytes, budgetBytes, historyBytes, needsCompaction, alarms } = memory
+  const used = `member ${name} uses ${mebibytes(usedBytes)} of its ${mebibytes(budgetBytes)} for data`
+  const history = `history takes ${mebibytes(historyBytes)} of member ${name}'s memory`
+  return [
+    ...(isMemoryLow(memory) && alarms === 0 ? [problem('memory-low', used)] : []),
+    ...(needsCompaction ? [problem('history-large', history)] : []),
+  ]
+}
+
+export function partitionProblems(totals: ReturnType<TopicCounts['unhealthy']>): Problem[] {
+  const counts = [
+    ['lost', totals.lost],
+    ['offline', totals.offline],
+    ['under-replicated', totals.underReplicated],
+    ['rebuilding', totals.rebuilding],
+  ] as const
+  return counts.flatMap(([state, count]) => {
+    if (count === 0) return []
+    const subject = count === 1 ? '1 partition is' : `${count} partitions are`
+    return problem(`partitions-${state}`, `${subject} ${state}`)
+  })
+}
