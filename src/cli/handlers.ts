@@ -12,6 +12,8 @@ type Handler<Name extends CommandName> = (
 
 const keys = () => import('./commands/key-commands.js')
 const cert = () => import('./commands/setup/cert-command.js')
+const member = () => import('./commands/admin/member-command.js')
+const user = () => import('./commands/admin/user-command.js')
 const topic = async () => (await import('./commands/topic-command.js')).runTopic
 
 const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } = {
@@ -34,6 +36,16 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   status: async () => (await import('./commands/status-command.js')).runStatus,
   top: async () => (await import('./commands/top-command.js')).runTop,
   healthcheck: async () => (await import('./commands/health-check.js')).runHealthCheck,
+  'member list': async () => (await member()).listMembers,
+  'member add': async () => (await member()).addMember,
+  'member promote': async () => (await member()).promoteMember,
+  'member remove': async () => (await member()).removeMember,
+  'user list': async () => (await user()).listUsers,
+  'user add': async () => (await user()).addUser,
+  'user remove': async () => (await user()).removeUser,
+  'user passwd': async () => (await user()).changePassword,
+  'auth enable': async () => (await import('./commands/admin/auth-command.js')).enableAuth,
+  compact: async () => (await import('./commands/admin/compact-command.js')).runCompact,
   'snapshot save': async () => (await import('./commands/snapshot-save.js')).saveSnapshot,
   'snapshot status': async () => (await import('./commands/snapshot-command.js')).printStatus,
   'snapshot restore': async () => (await import('./commands/snapshot-restore.js')).restoreSnapshot,

@@ -31,6 +31,7 @@ async function run(line: string, { endpoints } = server) {
 
 async function state() {
   const reads = ['get a/ --prefix --json', 'topic list', 'topic describe t', 'topic read t']
+  reads.push('member list', 'user list', 'get a/1 --rev 2')
   const files = readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), 'hex')])
   return [files, await Promise.all(reads.map((line) => run(line)))]
 }
@@ -45,6 +46,7 @@ beforeAll(async () => {
     'snapshot save ~/db',
     'topic create t --partitions 2',
     'topic append t first',
+    'user add u --read a/ --cert-only',
     'export a/ --output ~/same.json',
   ]
   for (const line of lines) expect((await run(line)).code).toBe(0)
@@ -74,6 +76,14 @@ const previews = [
   ['topic append t', 'would append 2 records to partition 0'],
   ['topic reassign t a', 'would assign a to partition 0'],
   ['topic elect t', 'would change the leader of 0 partitions'],
+  ['member add b --peer-urls http://127.0.0.1:1', 'would add "b" as a learner'],
+  ['member promote a', 'would keep member "a"'],
+  ['user add v --write a/', 'would create user "v": write "a/"'],
+  ['user remove u', 'would remove user "u"'],
+  ['user remove u --read a/', 'would revoke read "a/"'],
+  ['user passwd u', 'would change the password'],
+  ['auth enable', 'enable authentication'],
+  ['compact 3', 'would delete the history before revision 3'],
 ] as const
 
 const failures = [
@@ -87,6 +97,8 @@ const failures = [
   ['snapshot restore ~/in.json --data-dir ~/data', 'in.json'],
   ['snapshot restore --from ~ --data-dir ~/data', 'no continuous backup'],
   ['mirror', 'pass --overwrite'],
+  ['member remove a', 'is the only voter'],
+  ['compact 1000', 'future revision'],
 ] as const
 
 test.each(previews)('%s --dry-run changes nothing', async (line, text) => {
@@ -114,9 +126,9 @@ test('every other command only reads', () => {
     ({ name, commands }) => commands?.map((each) => `${name} ${each.name}`) ?? name,
   )
   const isTested = (name: string) =>
-    [...previews, ...failures].some(([line]) => line.startsWith(`${name} `))
+    [...previews, ...failures].some(([line]) => `${line} `.startsWith(`${name} `))
   expect(names.filter((name) => !isTested(name)).join(', ')).toBe(
-    'get, ls, watch, history, diff, run, status, top, healthcheck, snapshot status, snapshot list, ' +
+    'get, ls, watch, history, diff, run, status, top, healthcheck, member list, user list, snapshot status, snapshot list, ' +
       'topic list, topic describe, topic read, topic reassignments, topic quorum, completion, help, version',
   )
 })

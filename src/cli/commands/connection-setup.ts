@@ -1,6 +1,5 @@
 // Completes a command's connection flags from DNS or the terminal, and says which ones are missing.
 
-import { createInterface } from 'node:readline'
 import { endpointOf } from '../../base/address.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
@@ -13,6 +12,7 @@ import { type FlagValue, isGiven } from '../parsing/flag.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags } from './client-flags.js'
+import { askPasswords } from './prompts.js'
 import { chooseEndpoints } from './repeated-endpoints.js'
 
 type ServiceResolver = Pick<NameResolver, 'servicesOf'>
@@ -43,7 +43,7 @@ export async function completeConnection(
   for (const prefix of ['', 'from-', 'to-'] as const) {
     if (takes(`${prefix}user`) && flags.lacksPassword(prefix) && process.stdin?.isTTY) {
       const prompt = `Password for ${quote(flags.get(`${prefix}user`) ?? '')}: `
-      values[`${prefix}password`] = await askPassword(prompt, process)
+      values[`${prefix}password`] = (await askPasswords([prompt], process))[0]
     }
   }
   const completed = { ...command, flags: values } as Subcommand
@@ -93,17 +93,4 @@ async function discover(
   const causes = results.flatMap((each) => ('reason' in each ? [messageOf(each.reason)] : []))
   const problem = `--discovery-srv: found no SRV records for ${quote(domain)}`
   throw new MetastoreError('unreachable', [problem, ...causes].join('; '))
-}
-
-/** Reads a line without echo: readline puts the terminal in raw mode and has no output. */
-function askPassword(prompt: string, { stdin, stderr }: CommandProcess): Promise<string> {
-  const lines = createInterface({ input: stdin, terminal: true, historySize: 0 })
-  stderr.write(prompt)
-  return new Promise<string>((resolve, reject) => {
-    lines.once('line', resolve)
-    lines.once('close', () => reject(new MetastoreError('request-canceled', 'no password entered')))
-  }).finally(() => {
-    lines.close()
-    stderr.write('\n')
-  })
 }

@@ -23,6 +23,8 @@ const readers: readonly CommandName[] = [
   'run',
   'status',
   'top',
+  'member list',
+  'user list',
   'snapshot save',
   'topic list',
   'topic describe',

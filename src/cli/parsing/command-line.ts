@@ -11,7 +11,12 @@ import {
 } from '../../member/configuration/index.js'
 import { type CommandDefinition, clientFlags, type ParsedCommand } from './command-definition.js'
 import { completionScript } from './completion.js'
-import { etcdctlAdvice, fromEtcdctlSyntax, outputFlags } from './etcdctl-syntax.js'
+import {
+  etcdctlAdvice,
+  etcdctlPasswordFlags,
+  fromEtcdctlSyntax,
+  outputFlags,
+} from './etcdctl-syntax.js'
 import { valueOfFlag } from './flag.js'
 import { fromGoSyntax } from './go-flags.js'
 import { groupFlag, overview, serverHelpFooter, serverTopic } from './help.js'
@@ -173,6 +178,7 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   status: ['health'],
   list: ['ls'],
   delete: ['del', 'rm'],
+  remove: ['delete', 'del', 'rm'],
 }
 
 function unknownCommand(word: string, names: readonly string[]): string {
@@ -222,9 +228,8 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
   if (command.commands.length > 0) {
     if (operands[0] === undefined) return printHelp(command)
     const names = command.commands.map((each) => each.name())
-    throw configurationError(
-      `${command.name()} ${excerpt(operands[0])}: ${unknownCommand(operands[0], names)}`,
-    )
+    const problem = etcdctlAdvice(`${name} ${operands[0]}`) ?? unknownCommand(operands[0], names)
+    throw configurationError(`${name} ${excerpt(operands[0])}: ${problem}`)
   }
   const definition = definitionsOf(path).at(-1)
   for (const [index, [, description, rule]] of (definition?.operands ?? []).entries()) {
@@ -330,6 +335,9 @@ function problemOf({ code, message }: CommanderError, command: Command): string 
   if (optionOf(command, flag)?.isBoolean()) return `${flag}: does not take a value`
   if (takesServerFlags(command) && addressFlags.has(flag)) {
     return `${flag}: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)`
+  }
+  if (etcdctlPasswordFlags.includes(flag) && optionOf(command, '--cert-only')) {
+    return `${flag}: unknown flag (use --password-stdin, or --cert-only for no password)`
   }
   if (outputFlags.includes(flag) && optionOf(command, '--json')) {
     return `${flag}: unknown flag (did you mean --json?)`

@@ -3,13 +3,28 @@ import { clientFlags } from './command-definition.js'
 /** etcdctl's flags for the output format, which `--json` replaces. */
 export const outputFlags: readonly string[] = ['-w', '--write-out', '--hex']
 
+/** etcdctl's flags for a new user's password. */
+export const etcdctlPasswordFlags: readonly string[] = [
+  '--new-user-password',
+  '--no-password',
+  '--interactive',
+]
+
 /** The etcdctl commands that have no command of the same name here, and the nearest one, if any. */
 const etcdctlCommands: ReadonlyMap<string, string | undefined> = new Map([
-  ...'alarm auth check compaction defrag downgrade elect lease lock move-leader role txn user'
+  ...'alarm check defrag downgrade elect lease lock move-leader txn'
     .split(' ')
     .map((name) => [name, undefined] as const),
   ['endpoint', 'status'],
-  ['member', 'status'],
+  ['compaction', 'compact'],
+  ['role', 'user'],
+  ['member update', undefined],
+  ['user get', 'user list'],
+  ['user delete', 'user remove'],
+  ['user grant-role', 'user add'],
+  ['user revoke-role', 'user remove'],
+  ['auth disable', undefined],
+  ['auth status', undefined],
   ['make-mirror', 'mirror'],
 ])
 

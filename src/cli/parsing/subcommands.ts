@@ -1,4 +1,5 @@
 import { Option } from 'commander'
+import { adminCommands } from './admin-definitions.js'
 import {
   type CommandDefinition,
   clientFlags,
@@ -210,6 +211,7 @@ export const commandSections = [
     commands: setupCommands,
   },
   { title: 'Cluster', summary: 'Check health and load', commands: [status, top, healthcheck] },
+  { title: 'Admin', summary: 'Manage members, users and history', commands: adminCommands },
   { title: 'Backup', summary: 'Save, restore or copy a cluster', commands: [snapshot, mirror] },
   { title: 'Topics', summary: topic.summary, commands: [topic] },
   {

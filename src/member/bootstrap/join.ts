@@ -69,7 +69,7 @@ export async function findCluster(
         }
         const flag = `--peer-urls=${ownUrls.join(',')}`
         problems.add(
-          `the cluster has no member with these URLs; run: etcdctl member add ${name} ${flag}`,
+          `the cluster has no member with these URLs; run: metastore member add ${name} ${flag}`,
         )
       } catch (error) {
         problems.add(messageOf(error))

@@ -92,7 +92,7 @@ test.each(['voter', 'learner'])(
     cluster.kill('a')
     await cluster.start('a', ['--force-new-cluster'])
     for (const name of ['b', 'c']) {
-      const advice = `etcdctl member add ${name} --peer-urls=${peerUrlOf(name)}`
+      const advice = `metastore member add ${name} --peer-urls=${peerUrlOf(name)}`
       await expect(cluster.start(name)).rejects.toThrow(advice)
       await add(cluster, name, role === 'learner')
       await cluster.start(name)

@@ -8,6 +8,7 @@ export interface Exception {
 }
 
 const parsedFlags = "Uses the parser's private result, whose flags are no longer a Map"
+const newCommand = 'Expects "unknown command" for a command that has been added'
 
 /** The tests of each release that must fail against the current build. */
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
@@ -24,6 +25,8 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
     },
     { file: 'cli/run.test.ts', reason: 'Imports a private helper that split repeated flags' },
     { file: 'cli/command-line.test.ts', test: 'parses ', reason: parsedFlags },
+    { file: 'cli/command-line.test.ts', test: 'rejects member list', reason: newCommand },
+    { file: 'cli/command-line.test.ts', test: 'rejects help user add', reason: newCommand },
     {
       file: 'cli/command-line.test.ts',
       test: 'help lists every command',

@@ -1,4 +1,3 @@
-import { createInterface } from 'node:readline'
 import { fromByteString } from '../../../base/encoding/bytes.js'
 import { quote, shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
@@ -18,6 +17,7 @@ import { reasonOf, requiredPointOf, revisionOf } from '../../parsing/request-fla
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
+import { confirm } from '../prompts.js'
 import { changeOf, readDiff } from './diff-command.js'
 import { PrefixCheck, type Scope, scopeOf } from './diff-scope.js'
 
@@ -74,7 +74,11 @@ export function runRollback(
     if (dryRun) return finish(`${summary} (dry run: nothing was written)`, count.toJSON())
     await report(summary)
     if (!flags.yes) {
-      await confirm(`Roll back ${quote(scope.name)} to revision ${targetRevision}?`, process)
+      await confirm(
+        'rollback',
+        `Roll back ${quote(scope.name)} to revision ${targetRevision}?`,
+        process,
+      )
     }
     const ifUnchangedSince = flags.force ? 0 : preview.revision
     const request = { ...scope.range, targetRevision, ifUnchangedSince }
@@ -153,21 +157,6 @@ async function emptyTarget(
     ? `${quote(name)} did not exist at revision ${revision}, so this rollback deletes it`
     : `${quote(name)} had no keys at revision ${revision}, so this rollback deletes the whole prefix`
   return `warning: ${problem}; the target may be before the first write`
-}
-
-/** Throws unless a person at a terminal answers yes. */
-async function confirm(question: string, { stdin, stderr }: CommandProcess): Promise<void> {
-  if (!stdin.isTTY) {
-    throw configurationError(
-      'rollback: nothing was changed, because standard input is not a terminal; add --yes to confirm',
-    )
-  }
-  stderr.write(`${question} [y/N] `)
-  const lines = createInterface({ input: stdin, terminal: false })
-  const { value: answer = '', done } = await lines[Symbol.asyncIterator]().next()
-  lines.close()
-  if (done) stderr.write('\n')
-  if (!/^y(es)?$/i.test(answer.trim())) throw new Error('rollback canceled; nothing was changed')
 }
 
 /** Repeats the endpoints, so that the command reaches the same cluster, but no credentials. */

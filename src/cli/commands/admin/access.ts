@@ -1,0 +1,78 @@
+// Converts between `--read` and `--write` prefixes and etcd's permissions.
+
+import { prefixRange, toByteString } from '../../../base/encoding/bytes.js'
+import { quote } from '../../../base/encoding/quoting.js'
+import { configurationError } from '../../../base/errors/errors.js'
+import { type Permission, PermissionType } from '../../../wire/index.js'
+import { dataField } from '../../output/key-output.js'
+import { rangeOf } from '../../parsing/request-flags.js'
+
+interface AccessFlags {
+  readonly read: readonly string[]
+  readonly write: readonly string[]
+}
+
+/** Writing includes reading, which transactions, locks and elections need. */
+export function permissionsOf({ read, write }: AccessFlags): Permission[] {
+  return [...new Set([...read, ...write])].map((prefix) => ({
+    permType: write.includes(prefix) ? PermissionType.READWRITE : PermissionType.READ,
+    ...rangeOf(prefix),
+  }))
+}
+
+/** Rejects a prefix that probably covers more than was meant, unless a flag allows it. */
+export function checkPrefixes(flags: AccessFlags & { force: boolean; all: boolean }): void {
+  for (const prefix of [...flags.read, ...flags.write]) {
+    // These two are what an unset variable leaves of "$APP" and "$APP/".
+    if (prefix === '' || prefix === '/') {
+      if (flags.all) continue
+      throw configurationError(
+        `user add: the prefix ${quote(prefix)} can cover every key; add --all to confirm`,
+      )
+    }
+    if (prefix.endsWith('/') || flags.force) continue
+    const problem = prefix.endsWith('*')
+      ? 'is not a pattern'
+      : `also covers keys such as ${quote(`${prefix}-other/key`)}`
+    const meant = quote(prefix.replace(/\/?\**$/, '/'))
+    throw configurationError(
+      `user add: the prefix ${quote(prefix)} ${problem}; use ${meant}, or add --force`,
+    )
+  }
+}
+
+export function hasSameKeys(one: Permission, other: Permission): boolean {
+  return one.key.equals(other.key) && one.rangeEnd.equals(other.rangeEnd)
+}
+
+const accessNames: Readonly<Record<number, string>> = {
+  [PermissionType.READ]: 'read',
+  [PermissionType.WRITE]: 'write-only',
+  [PermissionType.READWRITE]: 'write',
+}
+
+/** Returns undefined for a single key or an arbitrary range, which etcdctl can grant. */
+function prefixOf({ key, rangeEnd }: Permission): Buffer | undefined {
+  if (`${key}` === '\0' && `${rangeEnd}` === '\0') return Buffer.alloc(0)
+  return prefixRange(toByteString(key)).rangeEnd.equals(rangeEnd) ? key : undefined
+}
+
+export function describePermission(permission: Permission): string {
+  const { permType, key, rangeEnd } = permission
+  const prefix = prefixOf(permission)
+  const [access, start] = [accessNames[permType], quote(`${key}`)]
+  if (prefix !== undefined) return `${access} ${prefix.length > 0 ? start : 'all keys'}`
+  if (rangeEnd.length === 0) return `${access} key ${start}`
+  return `${access} from ${start}${`${rangeEnd}` === '\0' ? '' : ` to ${quote(`${rangeEnd}`)}`}`
+}
+
+export function permissionJson(permission: Permission): object {
+  const { permType, key, rangeEnd } = permission
+  const [access, prefix] = [accessNames[permType], prefixOf(permission)]
+  if (prefix !== undefined) return { access, ...dataField('prefix', prefix) }
+  return {
+    access,
+    ...dataField('key', key),
+    ...(rangeEnd.length > 0 && dataField('rangeEnd', rangeEnd)),
+  }
+}

@@ -1,0 +1,81 @@
+import {
+  configurationError,
+  hasCode,
+  MetastoreError,
+  messageOf,
+} from '../../../base/errors/errors.js'
+import { systemClock } from '../../../base/time/clock.js'
+import { type PointInTime, parsePointInTime } from '../../../base/time/point-in-time.js'
+import { type RemoteStore, readStatus } from '../../../client/index.js'
+import { KvService } from '../../../wire/generated/services.js'
+import { printPreview } from '../../output/dry-run.js'
+import { counted } from '../../output/printing.js'
+import { revisionOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { withStore } from '../client-flags.js'
+import { confirm } from '../prompts.js'
+import { ignoring, printResult } from './results.js'
+
+/** Runs `metastore compact`. */
+export function runCompact(command: Subcommand<'compact'>, process: CommandProcess): Promise<void> {
+  const { flags } = command
+  const point = pointOf(command.operands[0] ?? '')
+  return withStore(command, process, async (store) => {
+    const current = await readRevision(store)
+    const revision = await resolve(store, point ?? { revision: current })
+    if (revision === undefined) {
+      const line = 'Nothing to compact: no earlier history is left'
+      return printResult([line], { changed: false }, command, process)
+    }
+    if (!flags.force) await requireWorkingBackup(store)
+    const kept = counted(Math.max(0, current - revision), 'later revision')
+    const history = `the history before revision ${revision}, keeping ${kept}`
+    const fields = { changed: true, revision }
+    if (flags['dry-run']) {
+      return printPreview({ action: `delete ${history}`, fields }, command, process)
+    }
+    if (!flags.yes) await confirm('compact', `Permanently delete ${history}?`, process)
+    const response = await store.call(KvService.compact, { revision }).catch(ignoring('compacted'))
+    const line = `The history before revision ${revision} is deleted`
+    await printResult([line], { ...fields, changed: response !== undefined }, command, process)
+  })
+}
+
+/** Returns undefined for `now`, which needs no recorded times and so works with etcd. */
+function pointOf(text: string): PointInTime | undefined {
+  try {
+    return /^now$/i.test(text) ? undefined : parsePointInTime(text, Date.now())
+  } catch (error) {
+    throw configurationError(`compact: ${messageOf(error)}`, error)
+  }
+}
+
+/** Returns undefined if the point has already been compacted. */
+async function resolve(store: RemoteStore, point: PointInTime): Promise<number | undefined> {
+  try {
+    const revision = await revisionOf(store, point)
+    await readRevision(store, revision)
+    return revision
+  } catch (error) {
+    if (!hasCode(error, 'unimplemented')) return ignoring('compacted')(error)
+    const message = 'this server does not record times; pass a revision, or now'
+    throw new MetastoreError(error.code, message, { cause: error })
+  }
+}
+
+/** Returns the current revision. Fails if `revision` is compacted or in the future. */
+async function readRevision(store: RemoteStore, revision = 0): Promise<number> {
+  const { header } = await store.range({ key: Buffer.of(0), countOnly: true, revision })
+  return header?.revision ?? 0
+}
+
+/** A backup does not read the history, but while it fails, the history is the only way back. */
+async function requireWorkingBackup(store: RemoteStore): Promise<void> {
+  const { findings = [] } = await readStatus({ rpc: store, clock: systemClock })
+  const problem = findings.find(({ id }) => id === 'backup-failing' || id === 'backup-behind')
+  if (problem === undefined) return
+  throw new Error(
+    `the history may have no other copy: ${problem.detail}\nrepair the backup first, or add --force`,
+  )
+}

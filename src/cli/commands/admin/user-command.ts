@@ -1,0 +1,275 @@
+// etcd changes users and roles one request at a time. Each command orders its requests so that
+// running it again finishes an interrupted run.
+
+import { quote, shellWord } from '../../../base/encoding/quoting.js'
+import { configurationError, hasCode } from '../../../base/errors/errors.js'
+import { connectStore, extraCredentials, type RemoteStore } from '../../../client/index.js'
+import { AuthService } from '../../../wire/generated/services.js'
+import { type Permission, PermissionType } from '../../../wire/index.js'
+import { printPreview } from '../../output/dry-run.js'
+import { formatTable, printProblem } from '../../output/printing.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { ClientFlags, withStore } from '../client-flags.js'
+import {
+  checkPrefixes,
+  describePermission,
+  hasSameKeys,
+  permissionJson,
+  permissionsOf,
+} from './access.js'
+import { grantRootRole, isAuthEnabled, root } from './auth-command.js'
+import { readNewPassword } from './new-password.js'
+import { ignoring, printResult } from './results.js'
+
+const asRead = { repeatable: true }
+const parallelReads = 32
+
+/** Runs `metastore user list`. */
+export function listUsers(
+  command: Subcommand<'user list'>,
+  process: CommandProcess,
+): Promise<void> {
+  return withStore(command, process, async (store) => {
+    const users = await readUsers(store)
+    const names = [...new Set(users.flatMap(({ roles }) => roles))]
+    const byRole = new Map(
+      await readEach(names, async (role) => [role, (await readRole(store, role)) ?? []] as const),
+    )
+    byRole.set(root, permissionsOf({ read: [], write: [''] }))
+    const accessOf = (roles: readonly string[]) => roles.flatMap((role) => byRole.get(role) ?? [])
+    const rows = users.map(({ name, roles }) => [name, roles.join(), describe(accessOf(roles))])
+    const json = users.map((user) => ({
+      ...user,
+      permissions: accessOf(user.roles).map(permissionJson),
+    }))
+    await printResult(formatTable([['NAME', 'ROLES', 'ACCESS'], ...rows]), json, command, process)
+  })
+}
+
+/** Runs `metastore user add`. It never takes access away or changes a password. */
+export function addUser(command: Subcommand<'user add'>, process: CommandProcess): Promise<void> {
+  const { flags } = command
+  const [name = ''] = command.operands
+  checkAddition(command, process)
+  const [role, wanted] = [ownRole(name), permissionsOf(flags)]
+  return withStore(command, process, async (store) => {
+    const created = (await readRoles(store, name)) === undefined
+    const held = await readRole(store, role)
+    const [sharer] = held === undefined ? [] : await sharersOf(store, name)
+    if (sharer !== undefined && wanted.length > 0) throw sharedRoleError(name, sharer)
+    const fields = { name, created, permissions: wanted.map(permissionJson) }
+    const access = wanted.length > 0 ? `: ${describe(wanted)}` : ''
+    if (flags['dry-run']) {
+      const action = `${created ? 'create' : 'update'} user ${quote(name)}${access}`
+      return printPreview({ action, fields }, command, process)
+    }
+    if (created) {
+      const noPassword = flags['cert-only']
+      const password = noPassword ? '' : await readNewPassword(name, command, process)
+      // The role of an earlier user with this name must not pass to the new one.
+      if (held !== undefined && sharer === undefined) {
+        await store.call(AuthService.roleDelete, { role })
+      }
+      await store.call(AuthService.userAdd, { name, password, options: { noPassword } })
+    } else if (flags['password-stdin'] || flags['cert-only']) {
+      printProblem(process.stderr, `${quote(name)} already exists; how it logs in is unchanged`)
+    }
+    if (name === root) await grantRootRole(store)
+    await grant(store, name, wanted, (!created && held) || [])
+    if (!(await isAuthEnabled(store))) {
+      const warning = 'warning: every client has full access until you run `metastore auth enable`'
+      printProblem(process.stderr, warning)
+    }
+    const line = `${created ? 'Created' : 'Updated'} user ${quote(name)}${access}`
+    await printResult([line], fields, command, process)
+  })
+}
+
+function checkAddition(command: Subcommand<'user add'>, process: CommandProcess): void {
+  const { flags, operands } = command
+  const [name = ''] = operands
+  const fail = (problem: string) => configurationError(`user add: ${problem}`)
+  checkPrefixes(flags)
+  rejectLoginPassword(command, process)
+  if (flags['cert-only'] && flags['password-stdin']) {
+    throw fail('--cert-only cannot be combined with --password-stdin')
+  }
+  // Not quoted, because it is probably etcdctl's NAME:PASSWORD.
+  if (name.includes(':') && !flags['cert-only']) {
+    throw fail('a name with ":" needs --cert-only; to set a password, use --password-stdin')
+  }
+  if (name === root && permissionsOf(flags).length > 0) {
+    throw fail('root has access to every key, so it takes no --read or --write')
+  }
+}
+
+async function grant(
+  store: RemoteStore,
+  user: string,
+  wanted: readonly Permission[],
+  held: readonly Permission[],
+): Promise<void> {
+  if (wanted.length === 0) return
+  const role = ownRole(user)
+  await store.call(AuthService.roleAdd, { name: role }).catch(ignoring('role-exists'))
+  for (const each of wanted) {
+    const before = held.find((other) => hasSameKeys(each, other))?.permType
+    if (before === each.permType || before === PermissionType.READWRITE) continue
+    // A grant replaces the earlier one for the same keys.
+    const perm = before === undefined ? each : { ...each, permType: PermissionType.READWRITE }
+    await store.call(AuthService.roleGrantPermission, { name: role, perm })
+  }
+  await store.call(AuthService.userGrantRole, { user, role })
+}
+
+/** Runs `metastore user remove`. Of all roles, it only changes the user's own. */
+export function removeUser(
+  command: Subcommand<'user remove'>,
+  process: CommandProcess,
+): Promise<void> {
+  const [name = ''] = command.operands
+  if (name === root) throw configurationError('user remove: root cannot be removed or restricted')
+  const [role, revoked] = [ownRole(name), permissionsOf(command.flags)]
+  return withStore(command, process, async (store) => {
+    await requireUser(store, name)
+    const held = await readRole(store, role)
+    const [sharer] = held === undefined ? [] : await sharersOf(store, name)
+    if (revoked.length > 0) {
+      if (sharer !== undefined) throw sharedRoleError(name, sharer)
+      return revoke(store, held ?? [], command, process)
+    }
+    const fields = { name }
+    if (command.flags['dry-run']) {
+      return printPreview({ action: `remove user ${quote(name)}`, fields }, command, process)
+    }
+    if (sharer !== undefined) {
+      printProblem(process.stderr, `keeping role ${quote(role)}, which ${quote(sharer)} also has`)
+    } else if (held !== undefined) await store.call(AuthService.roleDelete, { role })
+    await store.call(AuthService.userDelete, { name })
+    await printResult([`Removed user ${quote(name)}`], fields, command, process)
+  })
+}
+
+/** Revokes what it can before it reports a permission that the user does not have. */
+async function revoke(
+  store: RemoteStore,
+  held: readonly Permission[],
+  command: Subcommand<'user remove'>,
+  process: CommandProcess,
+): Promise<void> {
+  const [name = ''] = command.operands
+  const isDryRun = command.flags['dry-run']
+  const isHeld = (each: Permission) =>
+    held.some((other) => hasSameKeys(each, other) && each.permType === other.permType)
+  const revoked = permissionsOf(command.flags)
+  for (const { key, rangeEnd } of isDryRun ? [] : revoked.filter(isHeld)) {
+    await store.call(AuthService.roleRevokePermission, { role: ownRole(name), key, rangeEnd })
+  }
+  const missing = revoked.filter((each) => !isHeld(each))
+  if (missing.length > 0) {
+    throw new Error(
+      `role ${quote(ownRole(name))} does not grant ${describe(missing)}; see \`metastore user list\``,
+    )
+  }
+  const fields = { name, permissions: revoked.map(permissionJson) }
+  const change = `${describe(revoked)} from user ${quote(name)}`
+  if (isDryRun) return printPreview({ action: `revoke ${change}`, fields }, command, process)
+  await printResult([`Revoked ${change}`], fields, command, process)
+}
+
+/** Runs `metastore user passwd`. */
+export function changePassword(
+  command: Subcommand<'user passwd'>,
+  process: CommandProcess,
+): Promise<void> {
+  const [name = ''] = command.operands
+  rejectLoginPassword(command, process)
+  return withStore(command, process, async (store, flags) => {
+    await requireUser(store, name)
+    const [fields, subject] = [{ name }, `the password of user ${quote(name)}`]
+    if (command.flags['dry-run']) {
+      return printPreview({ action: `change ${subject}`, fields }, command, process)
+    }
+    const password = await readNewPassword(name, command, process)
+    // The server reports success for a user that cannot have a password, so only a login tells.
+    const login = { ...flags.connectOptions(), [extraCredentials]: {}, user: name, password }
+    const asUser = connectStore(store.endpoints, login)
+    try {
+      await store.call(AuthService.userChangePassword, { name, password })
+      await readRoles(asUser, name).catch((error: unknown) => {
+        throw hasCode(error, 'login-failed') ? noPasswordError(name) : error
+      })
+    } catch (error) {
+      throw hasCode(error, 'no-password-user') ? noPasswordError(name) : error
+    } finally {
+      asUser.close()
+    }
+    await printResult([`Changed ${subject}`], fields, command, process)
+  })
+}
+
+function noPasswordError(name: string): Error {
+  const remedy = name === root ? '' : '; to give it a password, remove it and add it again'
+  return new Error(`user ${quote(name)} logs in only by certificate${remedy}`)
+}
+
+/** Without a user to log in as, `--password` was meant as the new password. */
+function rejectLoginPassword(
+  { name, flags }: Subcommand<'user add' | 'user passwd'>,
+  { env }: CommandProcess,
+): void {
+  if (flags.password === undefined || new ClientFlags<never>(flags, env).get('user')) return
+  throw configurationError(`${name}: --password belongs to --user; use --password-stdin`)
+}
+
+function ownRole(user: string): string {
+  return `user:${user}`
+}
+
+/** Returns the other users that have this user's own role. */
+async function sharersOf(store: RemoteStore, user: string): Promise<string[]> {
+  const holders = (await readUsers(store)).filter(({ roles }) => roles.includes(ownRole(user)))
+  return holders.map(({ name }) => name).filter((name) => name !== user)
+}
+
+function sharedRoleError(user: string, sharer: string): Error {
+  const revocation = `etcdctl user revoke-role ${shellWord(sharer)} ${shellWord(ownRole(user))}`
+  return new Error(
+    `this would also change the access of ${quote(sharer)}, which has the role ${quote(ownRole(user))}; first run: ${revocation}`,
+  )
+}
+
+async function requireUser(store: RemoteStore, name: string): Promise<void> {
+  if ((await readRoles(store, name)) !== undefined) return
+  throw new Error(`user ${quote(name)} does not exist; see \`metastore user list\``)
+}
+
+async function readUsers(store: RemoteStore) {
+  const { users } = await store.call(AuthService.userList, {}, asRead)
+  return readEach(users, async (name) => ({ name, roles: (await readRoles(store, name)) ?? [] }))
+}
+
+/** Returns undefined if the user does not exist. */
+async function readRoles(store: RemoteStore, name: string) {
+  const request = store.call(AuthService.userGet, { name }, asRead)
+  return (await request.catch(ignoring('user-not-found')))?.roles
+}
+
+/** Returns undefined if the role does not exist. */
+async function readRole(store: RemoteStore, role: string) {
+  const request = store.call(AuthService.roleGet, { role }, asRead)
+  return (await request.catch(ignoring('role-not-found')))?.perm
+}
+
+async function readEach<T>(names: readonly string[], read: (name: string) => Promise<T>) {
+  const results: T[] = []
+  for (let start = 0; start < names.length; start += parallelReads) {
+    results.push(...(await Promise.all(names.slice(start, start + parallelReads).map(read))))
+  }
+  return results
+}
+
+function describe(permissions: readonly Permission[]): string {
+  return permissions.map(describePermission).join(', ')
+}

@@ -1,0 +1,124 @@
+import {
+  type CommandDefinition,
+  clientFlags,
+  dryRunFlag,
+  resultJsonFlag,
+} from './command-definition.js'
+import { flag, repeatable } from './flag.js'
+
+const listFlags = [resultJsonFlag, ...clientFlags]
+const changeFlags = [dryRunFlag, ...listFlags]
+
+const existingMember = ['<member>', 'Member name, ID or peer URL', 'not-empty'] as const
+
+const member = {
+  name: 'member',
+  summary: 'List, add, promote and remove members',
+  commands: [
+    { name: 'list', summary: 'List the members', flags: listFlags },
+    {
+      name: 'add',
+      summary: 'Add a member as a learner, and print the flags to start it with',
+      details: 'A learner does not count towards the quorum. Start it, then promote it.',
+      operands: [['<name>', 'Member name', 'not-empty']],
+      flags: [
+        flag('--peer-urls <urls>', 'Its peer URLs, such as https://10.0.0.4:2380 (required)'),
+        flag('--learner', 'Has no effect').hideHelp(),
+        ...changeFlags,
+      ],
+    },
+    {
+      name: 'promote',
+      summary: 'Make a learner a voting member',
+      details: 'Waits for it to start and catch up, for 60 s or --command-timeout.',
+      operands: [existingMember],
+      flags: changeFlags,
+    },
+    {
+      name: 'remove',
+      summary: 'Remove a member permanently',
+      details: 'Fails if too few of the other voters respond to form a quorum.',
+      operands: [existingMember],
+      flags: [flag('--force', 'Leave the quorum check to the server'), ...changeFlags],
+    },
+  ],
+} as const satisfies CommandDefinition
+
+const userName = ['<name>', 'User name', 'not-empty'] as const
+const passwordStdinFlag = flag(
+  '--password-stdin',
+  'Read the new password from standard input, instead of asking on the terminal',
+)
+
+const user = {
+  name: 'user',
+  summary: 'Manage users and their access to prefixes',
+  commands: [
+    { name: 'list', summary: 'List the users and what they can access', flags: listFlags },
+    {
+      name: 'add',
+      summary: 'Create a user, or give an existing one more access',
+      details: 'The permissions are kept in a role named user:<name>.',
+      operands: [userName],
+      flags: [
+        repeatable(flag('--read <prefix>', 'Allow reading and watching this prefix; repeatable')),
+        repeatable(flag('--write <prefix>', 'Allow reading and writing this prefix; repeatable')),
+        flag(
+          '--cert-only',
+          'Set no password: the user logs in with a certificate that has its name',
+        ),
+        passwordStdinFlag,
+        flag('--force', 'Allow a prefix that does not end with "/"'),
+        flag('--all', 'Allow the prefixes "" and "/", which can cover every key'),
+        ...changeFlags,
+      ],
+    },
+    {
+      name: 'remove',
+      summary: 'Remove a user, or with --read or --write only that access',
+      operands: [userName],
+      flags: [
+        repeatable(flag('--read <prefix>', 'Revoke what add --read gave; repeatable')),
+        repeatable(flag('--write <prefix>', 'Revoke what add --write gave; repeatable')),
+        ...changeFlags,
+      ],
+    },
+    {
+      name: 'passwd',
+      summary: "Change a user's password",
+      operands: [userName],
+      flags: [passwordStdinFlag, ...changeFlags],
+    },
+  ],
+} as const satisfies CommandDefinition
+
+const auth = {
+  name: 'auth',
+  summary: 'Enable authentication',
+  commands: [
+    {
+      name: 'enable',
+      summary: 'Set a password for the user root, and enable authentication',
+      details: 'Changes nothing if authentication is already enabled.',
+      flags: [passwordStdinFlag, ...changeFlags],
+    },
+  ],
+} as const satisfies CommandDefinition
+
+const compact = {
+  name: 'compact',
+  summary: 'Delete the history before a time or revision',
+  details:
+    'Current keys are kept. Asks first, because history, diff and rollback need what it deletes.',
+  operands: [
+    ['<time>', 'Time or revision, such as 7d (ago), 2026-03-01, 1234 or now', 'not-empty'],
+  ],
+  flags: [
+    flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),
+    flag('--force', 'Compact even if the backup is failing or behind'),
+    ...changeFlags,
+  ],
+} as const satisfies CommandDefinition
+
+/** The commands that change members, users and history. */
+export const adminCommands = [member, user, auth, compact] as const
