@@ -5,6 +5,8 @@ import { apiPage, apiPagePath } from './generate/api-page.js'
 import { errorCodesPage, errorCodesPagePath } from './generate/error-codes-page.js'
 import { flagsPage, flagsPagePath } from './generate/flags-page.js'
 import { generate, generatedDirectories } from './generate/generate.js'
+import { alertsFile, alertsPath } from './generate/monitoring/alerts.js'
+import { dashboardFile, dashboardPath } from './generate/monitoring/dashboard.js'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const files = generate(join(root, 'proto'))
@@ -19,6 +21,8 @@ for (const [path, text] of files) {
   await mkdir(join(root, dirname(path)), { recursive: true })
   await writeFile(join(root, path), text)
 }
+await writeFile(join(root, alertsPath), alertsFile())
+await writeFile(join(root, dashboardPath), dashboardFile())
 await writeFile(join(root, flagsPagePath), flagsPage())
 await writeFile(join(root, errorCodesPagePath), errorCodesPage())
 await writeFile(join(root, apiPagePath), apiPage())

@@ -57,6 +57,8 @@ test('the checksum matches', async () => {
 test('the archive has licenses, and no development tools or foreign binaries', async () => {
   const files = (await project.run('find', unpacked, '-type', 'f', '-printf', '%P\n')).split('\n')
   expect(files).toEqual(expect.arrayContaining(['LICENSE', 'deploy/metastore.service']))
+  const monitoring = ['prometheus.yml', 'alerts.yml', 'grafana-dashboard.json']
+  expect(files).toEqual(expect.arrayContaining(monitoring.map((file) => `deploy/${file}`)))
   expect(files).toContainEqual(expect.stringMatching(/^runtime\/(licenses\/nodejs\/)?LICENSE$/))
   expect(readFileSync(join(unpacked, 'THIRD-PARTY.md'), 'utf8')).toContain('leveldb-1.20/LICENSE')
   expect(files.filter((file) => /^node_modules\/(@?typescript|vitest)\//.test(file))).toEqual([])

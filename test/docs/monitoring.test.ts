@@ -1,0 +1,37 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { alertsFile, alertsPath } from '../../scripts/generate/monitoring/alerts.js'
+import { dashboardFile, dashboardPath } from '../../scripts/generate/monitoring/dashboard.js'
+import { problemKinds } from '../../src/base/problems/kinds.js'
+import { alertRules } from '../support/alert-rules.js'
+import { projectRoot } from '../tidy/source-tree.js'
+
+const read = (path: string): string => readFileSync(join(projectRoot, path), 'utf8')
+
+test('the alerts and the dashboard are up to date (run `npm run generate`)', () => {
+  expect(read(alertsPath)).toBe(alertsFile())
+  expect(read(dashboardPath)).toBe(dashboardFile())
+})
+
+test('every problem has an alert with its severity and remedy', () => {
+  const alerts = alertRules
+    .filter(({ labels, expr }) => expr.includes(`problem="${labels.problem}"`))
+    .map(({ labels, annotations }) => [labels.problem, labels.severity, annotations.description])
+  const kinds = Object.entries(problemKinds).map(([id, kind]) => [id, kind.severity, kind.remedy])
+  expect(alerts).toEqual(kinds)
+})
+
+test('the manual lists every problem, the critical ones in bold, and every other alert', () => {
+  const page = read('docs/monitor.md')
+  const [, section = ''] = page.split(/^## (?:Problems|Scrape metrics)$/m)
+  const listed = (section.match(/^\| [*`][^|]+/gm) ?? []).flatMap((cell) =>
+    cell.slice(2).trim().split(', '),
+  )
+  const ids = Object.entries(problemKinds).map(([id, { severity }]) =>
+    severity === 'critical' ? `**\`${id}\`**` : `\`${id}\``,
+  )
+  expect(listed.sort()).toEqual(ids.sort())
+  const others = alertRules.filter(({ labels }) => labels.problem === undefined)
+  expect(others.filter(({ alert }) => !page.includes(`\`${alert}\``))).toEqual([])
+})
