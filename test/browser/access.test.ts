@@ -11,8 +11,8 @@ import { grant, turnOnAuth } from '../support/users.js'
 import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'metastore-access-'))
-const authority = new Authority()
-const own = writeIdentity(folder, 'member', authority.issue())
+const authority = await Authority.create()
+const own = writeIdentity(folder, 'member', await authority.issue())
 let browser: Browser
 
 beforeAll(async () => {
@@ -79,7 +79,7 @@ test.each([
     '--bcrypt-cost=4',
   )
   await turnOnAuth(served.member.store)
-  const { cert, key } = writeIdentity(folder, commonName, authority.issue({ commonName }))
+  const { cert, key } = writeIdentity(folder, commonName, await authority.issue({ commonName }))
   await using visitor = await visit(browser, `${served.url}/#/keys`, {
     ignoreHTTPSErrors: true,
     clientCertificates: [{ origin: served.url, certPath: cert, keyPath: key }],

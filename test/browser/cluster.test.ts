@@ -18,7 +18,7 @@ afterAll(() => browser?.close())
 
 test('the overview shows cluster health', async () => {
   await using folder = await temporaryFolder('browser')
-  const identity = selfSigned({ notAfter: daysFromNow(30.5) })
+  const identity = await selfSigned({ notAfter: daysFromNow(30.5) })
   const { cert, key } = writeIdentity(folder.path, 'north', identity)
   const urls = 'http://127.0.0.1:0,https://127.0.0.1:0'
   const tls = ['--listen-client-urls', urls, '--cert-file', cert, '--key-file', key]

@@ -114,17 +114,17 @@ test("a role is not changed while it is shared, and does not pass to a new user 
 
 test('a certificate user can use config, run, watches and locks under its prefix', async () => {
   await using folder = await temporaryFolder('admin')
-  const authority = new Authority()
+  const authority = await Authority.create()
   const ca = writeIdentity(folder.path, 'ca', authority.identity).cert
-  const issue = (commonName) =>
-    writeIdentity(folder.path, commonName, authority.issue({ commonName }))
+  const issue = async (commonName) =>
+    writeIdentity(folder.path, commonName, await authority.issue({ commonName }))
   await using server = await startMember({
     engine: 'memory',
     dataDirectory: `${folder.path}/data`,
-    identity: issue('server'),
+    identity: await issue('server'),
     flags: ['--client-cert-auth', '--trusted-ca-file', ca],
   })
-  const [root, shop] = [issue('root'), issue('shop')]
+  const [root, shop] = [await issue('root'), await issue('shop')]
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_CACERT: ca }
   const run = ({ cert, key }, line) =>
     runLine(line, { ...env, ETCDCTL_CERT: cert, ETCDCTL_KEY: key }, 'secret')

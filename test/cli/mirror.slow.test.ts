@@ -157,9 +157,9 @@ test('warns of the leased keys that it leaves at the destination', async () => {
 
 test('copies a prefix over TLS with credentials, and overwrites only with --overwrite', async () => {
   await using folder = await temporaryFolder('mirror')
-  const authority = new Authority()
+  const authority = await Authority.create()
   const root = writeIdentity(folder.path, 'root', authority.identity)
-  const own = writeIdentity(folder.path, 'server', authority.issue())
+  const own = writeIdentity(folder.path, 'server', await authority.issue())
   await using source = await createMetastore({
     tls: { certFile: own.cert, keyFile: own.key },
     auth: { users: { root: { password: 'a:b' } }, bcryptCost: 4 },

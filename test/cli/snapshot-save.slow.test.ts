@@ -8,9 +8,9 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 
 test('only root can save a snapshot over TLS with authentication enabled', async () => {
   await using folder = await temporaryFolder('save')
-  const authority = new Authority()
+  const authority = await Authority.create()
   const root = writeIdentity(folder.path, 'root', authority.identity)
-  const own = writeIdentity(folder.path, 'server', authority.issue())
+  const own = writeIdentity(folder.path, 'server', await authority.issue())
   const users = { root: { password: 'a:b' }, ann: { password: 'hers' } }
   await using server = await createMetastore({
     tls: { certFile: own.cert, keyFile: own.key },

@@ -95,25 +95,25 @@ describe('certificate files', () => {
     const temporary = await temporaryFolder('client-tls')
     onTestFinished(() => temporary[Symbol.asyncDispose]())
     const folder = temporary.path
-    const authority = new Authority()
+    const authority = await Authority.create()
     const caFile = join(folder, 'ca.crt')
     writeFileSync(caFile, authority.identity.cert)
-    const { cert: certFile, key: keyFile } = writeIdentity(folder, 'app', authority.issue())
+    const { cert: certFile, key: keyFile } = writeIdentity(folder, 'app', await authority.issue())
     return { folder, authority, warning, tls: { caFile, certFile, keyFile } }
   }
 
   test('a client and a command connect with the files as they are now', async () => {
     const { folder, authority, tls } = await createFiles()
-    const { cert, key } = writeIdentity(folder, 'server', authority.issue())
+    const { cert, key } = writeIdentity(folder, 'server', await authority.issue())
     await using server = await createMetastore({
       tls: { certFile: cert, keyFile: key, trustedCaFile: tls.caFile },
     })
-    writeIdentity(folder, 'app', new Authority('unknown').issue())
+    writeIdentity(folder, 'app', await (await Authority.create('unknown')).issue())
     await using client = connect(server.endpoints, { tls })
     const flags = new ClientFlags({ cacert: tls.caFile, cert: tls.certFile, key: tls.keyFile }, {})
     const store = connectStore(server.endpoints, flags.connectOptions())
     onTestFinished(() => store.close())
-    writeIdentity(folder, 'app', authority.issue())
+    writeIdentity(folder, 'app', await authority.issue())
     await client.put('k', 'v')
     expect((await store.range({ key: Buffer.from('k') })).count).toBe(1)
   })
@@ -125,17 +125,21 @@ describe('certificate files', () => {
       'half a certificate',
       ({ certFile }) => writeFileSync(certFile, readFileSync(certFile).subarray(0, 200)),
     ],
-    ['the old key', ({ certFile }) => writeFileSync(certFile, new Authority().issue().cert)],
+    [
+      'the old key',
+      async ({ certFile }) =>
+        writeFileSync(certFile, (await (await Authority.create()).issue()).cert),
+    ],
   ])('%s keeps the previous set in use, with one warning', async (_name, damage) => {
     const { folder, authority, warning, tls } = await createFiles()
     const source = new TlsSource(tls)
     const first = source.current()
-    damage(tls)
+    await damage(tls)
     expect(source.current()).toBe(first)
     expect(source.current()).toBe(first)
     expect(warning).toHaveBeenCalledOnce()
     writeFileSync(tls.caFile, authority.identity.cert)
-    writeIdentity(folder, 'app', authority.issue())
+    writeIdentity(folder, 'app', await authority.issue())
     expect(source.current()).not.toBe(first)
   })
 

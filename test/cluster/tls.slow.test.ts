@@ -24,8 +24,12 @@ async function expectToShareData(cluster: ClusterProcesses): Promise<void> {
 
 test('members with mutual TLS form a cluster that rejects other peers', async () => {
   await using folder = await temporaryFolder('tls-cluster')
-  const authority = new Authority()
-  const files = writeIdentity(folder.path, 'member', authority.issue({ commonName: 'member' }))
+  const authority = await Authority.create()
+  const files = writeIdentity(
+    folder.path,
+    'member',
+    await authority.issue({ commonName: 'member' }),
+  )
   const root = writeIdentity(folder.path, 'root', authority.identity)
   const specs = await allocateSecureSpecs(folder.path)
   await using cluster = await ClusterProcesses.start({
@@ -48,10 +52,12 @@ test('members with mutual TLS form a cluster that rejects other peers', async ()
 
   const port = Number(new URL(specs[0]?.peerUrl ?? '').port)
   const ca = authority.identity.cert
-  expect(await connectTls(port, { ca, ...authority.issue({ commonName: 'member' }) })).toBe(
+  expect(await connectTls(port, { ca, ...(await authority.issue({ commonName: 'member' })) })).toBe(
     'served',
   )
-  expect(await connectTls(port, { ca, ...authority.issue({ commonName: 'other' }) })).toBe('closed')
+  expect(await connectTls(port, { ca, ...(await authority.issue({ commonName: 'other' })) })).toBe(
+    'closed',
+  )
   expect(await connectTls(port, { ca })).toBe('closed')
 })
 

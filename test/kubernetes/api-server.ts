@@ -36,9 +36,9 @@ export class ApiServer implements AsyncDisposable {
   }
 
   static async start(folder: string, cluster: KubeadmCluster): Promise<ApiServer> {
-    const authority = new Authority('kubernetes')
-    const serving = writeIdentity(folder, 'apiserver', authority.issue())
-    const signing = writeIdentity(folder, 'service-accounts', authority.issue())
+    const authority = await Authority.create('kubernetes')
+    const serving = writeIdentity(folder, 'apiserver', await authority.issue())
+    const signing = writeIdentity(folder, 'service-accounts', await authority.issue())
     const [port, token, tokenFile] = [await freePort(), randomUUID(), join(folder, 'tokens.csv')]
     writeFileSync(tokenFile, `${token},admin,admin,system:masters\n`)
     const started = await StartedProcess.start({

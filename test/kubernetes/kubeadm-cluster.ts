@@ -30,13 +30,19 @@ export class KubeadmCluster implements AsyncDisposable {
   readonly caFile: string
   readonly client: CertificateFiles
   readonly #folder: string
-  readonly #authority = new Authority('etcd-ca')
+  readonly #authority: Authority
   readonly #running = new Map<KubeadmMember, StartedProcess>()
 
-  private constructor(folder: string, ports: readonly number[]) {
+  private constructor(
+    folder: string,
+    ports: readonly number[],
+    authority: Authority,
+    client: CertificateFiles,
+  ) {
+    this.#authority = authority
     this.#folder = folder
     this.caFile = writeIdentity(folder, 'etcd-ca', this.#authority.identity).cert
-    this.client = this.#issue('kube-apiserver-etcd-client')
+    this.client = client
     this.members = [0, 1, 2].map((index) => ({
       name: `control-plane-${index}`,
       clientUrl: `https://127.0.0.1:${ports[3 * index]}`,
@@ -46,7 +52,9 @@ export class KubeadmCluster implements AsyncDisposable {
   }
 
   static async start(folder: string, program: Program = 'metastore'): Promise<KubeadmCluster> {
-    const cluster = new KubeadmCluster(folder, await freePorts(9))
+    const authority = await Authority.create('etcd-ca')
+    const client = await issue(folder, authority, 'kube-apiserver-etcd-client')
+    const cluster = new KubeadmCluster(folder, await freePorts(9), authority, client)
     await Promise.all(cluster.members.map((member) => cluster.start(member, program)))
     return cluster
   }
@@ -68,8 +76,8 @@ export class KubeadmCluster implements AsyncDisposable {
 
   /** Starts a member and waits until it passes kubeadm's probes. The first has the old flags. */
   async start(member: KubeadmMember, program: Program = 'metastore'): Promise<void> {
-    const server = this.#issue(`${member.name}-server`)
-    const peer = this.#issue(`${member.name}-peer`)
+    const server = await issue(this.#folder, this.#authority, `${member.name}-server`)
+    const peer = await issue(this.#folder, this.#authority, `${member.name}-peer`)
     const isEtcd = program === 'etcd'
     const started = await StartedProcess.start({
       command: isEtcd ? 'etcd' : process.execPath,
@@ -148,10 +156,10 @@ export class KubeadmCluster implements AsyncDisposable {
       `--initial-cluster=${this.members.map((member) => `${member.name}=${member.peerUrl}`)}`,
     ]
   }
+}
 
-  #issue(commonName: string): CertificateFiles {
-    return writeIdentity(this.#folder, commonName, this.#authority.issue({ commonName }))
-  }
+async function issue(folder: string, authority: Authority, commonName: string) {
+  return writeIdentity(folder, commonName, await authority.issue({ commonName }))
 }
 
 async function snapshot(...args: string[]): Promise<void> {

@@ -36,7 +36,7 @@ test('one request reports the status of all members, including unreachable ones'
 test('a member reports its certificate expiry', async () => {
   await using folder = await temporaryFolder('certificate')
   const notAfter = daysFromNow(7)
-  const { cert, key } = writeIdentity(folder.path, 'server', selfSigned({ notAfter }))
+  const { cert, key } = writeIdentity(folder.path, 'server', await selfSigned({ notAfter }))
   const urls = 'https://127.0.0.1:0,http://127.0.0.1:0'
   const flags = ['--listen-client-urls', urls, '--cert-file', cert, '--key-file', key]
   await using served = await serveMember(...flags)

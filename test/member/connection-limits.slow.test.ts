@@ -36,7 +36,7 @@ test.each([
 
 test.each(hostKinds)('TLS connections count from accept to close (%s)', async (kind) => {
   await using folder = await temporaryFolder('connection-limits')
-  const identity = selfSigned()
+  const identity = await selfSigned()
   const files = writeIdentity(folder.path, 'server', identity)
   await using served = await serveMember(
     '--grpc-server',

@@ -146,8 +146,8 @@ test('a unixs listener completes concurrent handshakes', async () => {
 })
 
 test.each(['unix', 'unixs'])('a member joins and replicates over %s peer URLs', async (scheme) => {
-  const authority = new Authority()
-  const own = writeIdentity(folder.path, 'peer', authority.issue({ commonName: 'peer' }))
+  const authority = await Authority.create()
+  const own = writeIdentity(folder.path, 'peer', await authority.issue({ commonName: 'peer' }))
   const ca = writeIdentity(folder.path, 'ca', authority.identity)
   const tls = [
     `--peer-cert-file=${own.cert}`,
@@ -170,8 +170,8 @@ test.each(['unix', 'unixs'])('a member joins and replicates over %s peer URLs', 
 })
 
 test('http and https share a port, where only TLS requires a certificate', async () => {
-  const authority = new Authority()
-  const identity = authority.issue({ commonName: 'own' })
+  const authority = await Authority.create()
+  const identity = await authority.issue({ commonName: 'own' })
   const own = writeIdentity(folder.path, 'own', identity)
   const ca = writeIdentity(folder.path, 'ca', authority.identity)
   const tls = [`--cert-file=${own.cert}`, `--key-file=${own.key}`, `--trusted-ca-file=${ca.cert}`]

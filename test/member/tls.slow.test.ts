@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect } from '../../src/index.js'
-import type { Identity } from '../../src/net/tls/issue-certificate.js'
+import type { Identity } from '../../src/net/tls/certificates.js'
 import {
   Authority,
   daysFromNow,
@@ -21,9 +21,9 @@ import { type TemporaryFolder, temporaryFolder } from '../support/temporary-fold
 import { connectTls, type Reception } from '../support/tls-client.js'
 import { waitFor } from '../support/wait-for.js'
 
-const authority = new Authority()
-const revoked = authority.issue({ commonName: 'revoked' })
-const alice = authority.issue({ commonName: 'alice' })
+const authority = await Authority.create()
+const revoked = await authority.issue({ commonName: 'revoked' })
+const alice = await authority.issue({ commonName: 'alice' })
 /** grpc-js sends an IP address as the TLS server name, which Node 26 rejects. */
 const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' }
 
@@ -35,7 +35,11 @@ let clientFlags: readonly string[]
 
 beforeAll(async () => {
   folder = await temporaryFolder('tls')
-  const server = writeIdentity(folder.path, 'server', authority.issue({ commonName: 'server' }))
+  const server = writeIdentity(
+    folder.path,
+    'server',
+    await authority.issue({ commonName: 'server' }),
+  )
   const root = writeIdentity(folder.path, 'root', authority.identity)
   serverFlags = ['--cert-file', server.cert, '--key-file', server.key]
   clientFlags = ['--client-cert-auth', '--trusted-ca-file', root.cert]
@@ -74,12 +78,12 @@ test('clients connect to an https URL without a client certificate', async () =>
   client.close()
 })
 
-describe('with --client-cert-auth', () => {
+describe('with --client-cert-auth', async () => {
   let server: Served
 
   beforeAll(async () => {
     const list = join(folder.path, 'revoked.crl')
-    writeFileSync(list, authority.revoke(revoked))
+    writeFileSync(list, await authority.revoke(revoked))
     const allowed = ['--client-cert-allowed-hostname', 'other.example,127.0.0.1']
     server = await serve(...serverFlags, ...clientFlags, '--client-crl-file', list, ...allowed)
   })
@@ -94,28 +98,28 @@ describe('with --client-cert-auth', () => {
     ['none', undefined, 'the client sent no certificate'],
     [
       'an expired one',
-      authority.issue({ commonName: 'expired', notAfter: daysFromNow(-0.5) }),
+      await authority.issue({ commonName: 'expired', notAfter: daysFromNow(-0.5) }),
       "the client's certificate has expired",
     ],
     [
       'one that is not valid yet',
-      authority.issue({ commonName: 'early', notBefore: daysFromNow(0.5) }),
+      await authority.issue({ commonName: 'early', notBefore: daysFromNow(0.5) }),
       "the client's certificate is not valid yet; check for clock skew",
     ],
     [
       'one that it has signed itself',
-      selfSigned({ commonName: 'self' }),
+      await selfSigned({ commonName: 'self' }),
       "the client's certificate is self-signed and not trusted",
     ],
     [
       'one of another authority',
-      new Authority('stranger').issue({ commonName: 'strange' }),
+      await (await Authority.create('stranger')).issue({ commonName: 'strange' }),
       "the client's certificate is signed by an untrusted CA",
     ],
     ['a revoked one', revoked, "the client's certificate has been revoked"],
     [
       'one for another host',
-      authority.issue({ commonName: 'elsewhere', hosts: ['elsewhere.example'] }),
+      await authority.issue({ commonName: 'elsewhere', hosts: ['elsewhere.example'] }),
       "the client's certificate is not valid for any of the allowed hosts",
     ],
   ])('rejects a client that presents %s, and logs the reason', async (_, identity, reason) => {
@@ -162,8 +166,8 @@ test('reloaded files apply to new connections without breaking existing ones', a
     writeFileSync(certFile, cert)
     writeFileSync(keyFile, key)
   }
-  write(authority.issue())
-  writeFileSync(listFile, revocationPem(authority.revoke(revoked)))
+  write(await authority.issue())
+  writeFileSync(listFile, revocationPem(await authority.revoke(revoked)))
   const identityFlags = ['--cert-file', certFile, '--key-file', keyFile]
   await using server = await serve(...identityFlags, ...clientFlags, '--client-crl-file', listFile)
   const credentials = {
@@ -174,9 +178,9 @@ test('reloaded files apply to new connections without breaking existing ones', a
   const client = new Etcd3({ hosts: server.url, credentials, grpcOptions })
   await client.put('greeting').value('hello')
 
-  const stranger = new Authority('new authority')
+  const stranger = await Authority.create('new authority')
   const earlierKey = readFileSync(keyFile)
-  write(stranger.issue())
+  write(await stranger.issue())
   expect(await connectTls(server.port, { ...alice, ca: stranger.identity.cert })).toBe('served')
   writeFileSync(keyFile, earlierKey)
   expect(await connectTls(server.port, { ...alice, ca: stranger.identity.cert })).toBe('served')
@@ -186,8 +190,8 @@ test('reloaded files apply to new connections without breaking existing ones', a
     fields: { reason: `--key-file ${keyFile}: does not match the certificate in --cert-file` },
   })
 
-  write(authority.issue())
-  writeFileSync(listFile, authority.revoke(revoked, alice))
+  write(await authority.issue())
+  writeFileSync(listFile, await authority.revoke(revoked, alice))
   expect(await server.connect(alice)).toBe('closed')
   expect(await client.get('greeting')).toBe('hello')
   client.close()

@@ -1,33 +1,24 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto'
+import 'reflect-metadata'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { AsnConvert } from '@peculiar/asn1-schema'
 import {
-  CertificateList,
-  RevokedCertificate,
-  TBSCertList,
-  Time,
-  Version,
-} from '@peculiar/asn1-x509'
+  PemConverter,
+  X509Certificate,
+  X509CertificateGenerator,
+  X509CrlGenerator,
+} from '@peculiar/x509'
 import {
   type CertificateOptions,
-  ecdsaWithSha256,
   type Identity,
   issueCertificate,
-  pem,
-  signatureOf,
-  subjectOf,
-} from '../../src/net/tls/issue-certificate.js'
+  signingKeyOf,
+} from '../../src/net/tls/certificates.js'
 
 const dayMs = 86_400_000
-const loopback = ['127.0.0.1', 'localhost']
+
+const signingAlgorithm = { name: 'ECDSA', hash: 'SHA-256' }
 
 type Wishes = Partial<CertificateOptions>
-
-function issue(wishes: Wishes): Identity {
-  const [notBefore, notAfter] = [daysFromNow(-1), daysFromNow(1)]
-  return issueCertificate({ commonName: 'test', hosts: loopback, notBefore, notAfter, ...wishes })
-}
 
 export function daysFromNow(days: number): Date {
   return new Date(Date.now() + days * dayMs)
@@ -35,47 +26,66 @@ export function daysFromNow(days: number): Date {
 
 /**
  * Creates a self-signed certificate for 127.0.0.1 and localhost, valid from yesterday until
- * tomorrow.
+ * tomorrow. It has no key identifiers, so that CAs with one subject are as hard to tell apart as
+ * those that users make.
  */
-export function selfSigned(wishes: Wishes = {}): Identity {
-  return issue(wishes)
+export async function selfSigned(wishes: Wishes = {}): Promise<Identity> {
+  const { cert, key } = await issueCertificate({
+    commonName: 'test',
+    purpose: 'peer',
+    hosts: ['127.0.0.1', 'localhost'],
+    notBefore: daysFromNow(-1),
+    notAfter: daysFromNow(1),
+    ...wishes,
+  })
+  const issued = new X509Certificate(cert)
+  const stripped = await X509CertificateGenerator.create({
+    subject: issued.subjectName,
+    issuer: issued.issuerName,
+    notBefore: issued.notBefore,
+    notAfter: issued.notAfter,
+    publicKey: issued.publicKey,
+    extensions: issued.extensions.filter((each) => !('keyId' in each)),
+    signingKey: await signingKeyOf(wishes.issuer?.key ?? key),
+    signingAlgorithm,
+  })
+  return { cert: `${stripped.toString('pem')}\n`, key }
 }
 
 /** A certificate authority. */
 export class Authority {
   readonly identity: Identity
 
-  constructor(commonName = 'test authority') {
-    this.identity = issue({ commonName, hosts: [], isAuthority: true })
+  private constructor(identity: Identity) {
+    this.identity = identity
+  }
+
+  static async create(commonName = 'test authority'): Promise<Authority> {
+    return new Authority(await selfSigned({ commonName, purpose: 'ca' }))
   }
 
   /** Like {@link selfSigned}, but signed by this CA. */
-  issue(wishes: Wishes = {}): Identity {
-    return issue({ ...wishes, issuer: this.identity })
+  issue(wishes: Wishes = {}): Promise<Identity> {
+    return selfSigned({ ...wishes, issuer: this.identity })
   }
 
   /** Returns a DER-encoded CRL that revokes these certificates. */
-  revoke(...identities: readonly Identity[]): Buffer {
-    const now = new Date()
-    const content = new TBSCertList({
-      version: Version.v2,
-      signature: ecdsaWithSha256,
-      issuer: subjectOf(this.identity),
-      thisUpdate: new Time(now),
-      nextUpdate: new Time(daysFromNow(1)),
-      revokedCertificates: identities.map((identity) => {
-        const serialNumber = Buffer.from(new X509Certificate(identity.cert).serialNumber, 'hex')
-        const userCertificate = Uint8Array.from(serialNumber).buffer
-        return new RevokedCertificate({ userCertificate, revocationDate: new Time(now) })
-      }),
+  async revoke(...identities: readonly Identity[]): Promise<Buffer> {
+    const list = await X509CrlGenerator.create({
+      issuer: new X509Certificate(this.identity.cert).subjectName,
+      nextUpdate: daysFromNow(1),
+      entries: identities.map(({ cert }) => ({
+        serialNumber: new X509Certificate(cert).serialNumber,
+      })),
+      signingKey: await signingKeyOf(this.identity.key),
+      signingAlgorithm,
     })
-    const list = new CertificateList({
-      tbsCertList: content,
-      signatureAlgorithm: ecdsaWithSha256,
-      signature: signatureOf(content, createPrivateKey(this.identity.key)),
-    })
-    return Buffer.from(AsnConvert.serialize(list))
+    return Buffer.from(list.rawData)
   }
+}
+
+export function pem(label: string, bytes: Buffer): string {
+  return `${PemConverter.encode(Uint8Array.from(bytes), label)}\n`
 }
 
 /** Converts a CRL to PEM. */

@@ -94,7 +94,7 @@ export async function renewCertificate(
 }
 
 /** Imports a PEM private key for the library. */
-function signingKeyOf(key: string): Promise<webcrypto.CryptoKey> {
+export function signingKeyOf(key: string): Promise<webcrypto.CryptoKey> {
   const bytes = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' })
   return webcrypto.subtle.importKey('pkcs8', bytes, algorithm, false, ['sign'])
 }

@@ -35,7 +35,7 @@ test.each([
 
 test('responds after a half-close over TLS', async () => {
   await using folder = await temporaryFolder('half-close')
-  const { cert, key } = writeIdentity(folder.path, 'server', selfSigned())
+  const { cert, key } = writeIdentity(folder.path, 'server', await selfSigned())
   await using secure = await serveHttp(
     '--listen-client-urls=https://127.0.0.1:0',
     `--cert-file=${cert}`,

@@ -12,8 +12,8 @@ import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-f
 import { waitFor } from '../../support/wait-for.js'
 import { type HttpMember, readAll, serveHttp } from './http-member.js'
 
-const authority = new Authority()
-const alice = authority.issue({ commonName: 'alice' })
+const authority = await Authority.create()
+const alice = await authority.issue({ commonName: 'alice' })
 const ca = authority.identity.cert
 
 let folder: TemporaryFolder
@@ -22,7 +22,11 @@ let secure: HttpMember
 
 beforeAll(async () => {
   folder = await temporaryFolder('protocols')
-  const server = writeIdentity(folder.path, 'server', authority.issue({ commonName: 'server' }))
+  const server = writeIdentity(
+    folder.path,
+    'server',
+    await authority.issue({ commonName: 'server' }),
+  )
   const root = writeIdentity(folder.path, 'root', authority.identity)
   plain = await serveHttp()
   secure = await serveHttp(

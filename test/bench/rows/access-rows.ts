@@ -152,7 +152,7 @@ export async function onServer<Result>(
   measure: (server: RunningServer) => Promise<Result>,
 ): Promise<Result> {
   await using folder = await temporaryFolder('bench')
-  const identity = tls ? writeIdentity(folder.path, 'server', selfSigned()) : undefined
+  const identity = tls ? writeIdentity(folder.path, 'server', await selfSigned()) : undefined
   const server = await subject.start(folder.path, { flags, ...(identity && { identity }) })
   try {
     return await measure(server)

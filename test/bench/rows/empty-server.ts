@@ -13,7 +13,7 @@ export async function openEmptyServer(
   { tls = false, puts = 1 } = {},
 ): Promise<EmptyServer> {
   const { subject, folder, generator } = setup
-  const options = tls ? { identity: writeIdentity(folder, 'server', selfSigned()) } : {}
+  const options = tls ? { identity: writeIdentity(folder, 'server', await selfSigned()) } : {}
   const { port, pid, stop } = await subject.start(folder, options)
   try {
     const firstKey = fillOf({ kind: 'scattered puts', keys: 1 }, puts)

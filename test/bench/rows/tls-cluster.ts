@@ -27,9 +27,9 @@ export async function startTlsCluster(
   { subject, folder }: Setup,
   { mutual = false, delays }: TlsClusterOptions = {},
 ): Promise<TlsCluster> {
-  const authority = new Authority()
+  const authority = await Authority.create()
   const ca = writeIdentity(folder, 'ca', authority.identity).cert
-  const identity = writeIdentity(folder, 'member', authority.issue())
+  const identity = writeIdentity(folder, 'member', await authority.issue())
   const tlsFlags = [
     `--peer-cert-file=${identity.cert}`,
     `--peer-key-file=${identity.key}`,

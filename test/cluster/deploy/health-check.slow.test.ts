@@ -20,10 +20,14 @@ async function start(line: string, variables: Record<string, string> = {}) {
   onTestFinished(() => folder.remove())
   const ports = await freePorts(3)
   const fill = (text: string) => text.replace(/PORT(\d)/g, (_, at) => String(ports[at - 1]))
-  const authority = new Authority()
+  const authority = await Authority.create()
   writeIdentity(folder.path, 'ca', authority.identity)
-  writeIdentity(folder.path, 'server', authority.issue({ hosts: ['db.example'] }))
-  const client = writeIdentity(folder.path, 'client', authority.issue({ commonName: 'client' }))
+  writeIdentity(folder.path, 'server', await authority.issue({ hosts: ['db.example'] }))
+  const client = writeIdentity(
+    folder.path,
+    'client',
+    await authority.issue({ commonName: 'client' }),
+  )
   writeFileSync(
     join(folder.path, 'etcd.yml'),
     fill(

@@ -233,8 +233,8 @@ function collect(watcher: Watcher, count: number): Promise<string[]> {
 
 test('etcd3 connects over TLS and authenticates with a password', async () => {
   await using folder = await temporaryFolder('etcd3-tls')
-  const authority = new Authority()
-  const { cert, key } = writeIdentity(folder.path, 'server', authority.issue())
+  const authority = await Authority.create()
+  const { cert, key } = writeIdentity(folder.path, 'server', await authority.issue())
   await using member = await startMember({
     engine: 'memory',
     dataDirectory: `${folder.path}/data`,

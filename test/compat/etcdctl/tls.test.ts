@@ -6,10 +6,10 @@ import { Etcdctl } from './etcdctl.js'
 
 test('etcdctl connects over TLS as the user named in its certificate', async () => {
   await using folder = await temporaryFolder('etcdctl-tls')
-  const authority = new Authority()
-  const write = (name: string) =>
-    writeIdentity(folder.path, name, authority.issue({ commonName: name }))
-  const server = write('server')
+  const authority = await Authority.create()
+  const write = async (name: string) =>
+    writeIdentity(folder.path, name, await authority.issue({ commonName: name }))
+  const server = await write('server')
   const root = writeIdentity(folder.path, 'authority', authority.identity)
   await using member = await startMember({
     engine: 'memory',
@@ -29,11 +29,11 @@ test('etcdctl connects over TLS as the user named in its certificate', async () 
     ],
   })
   const [url = ''] = /https:\/\/127\.0\.0\.1:\d+/.exec(member.process.output) ?? []
-  const as = (name: string) => {
-    const { cert, key } = write(name)
+  const as = async (name: string) => {
+    const { cert, key } = await write(name)
     return new Etcdctl(url, ['--cacert', root.cert, '--cert', cert, '--key', key])
   }
-  const admin = as('root')
+  const admin = await as('root')
   for (const command of [
     'user add root --no-password',
     'user grant-role root root',
@@ -45,7 +45,7 @@ test('etcdctl connects over TLS as the user named in its certificate', async () 
   ]) {
     await admin.run(command.split(' '))
   }
-  const alice = as('alice')
+  const alice = await as('alice')
   await alice.run(['put', 'alice', 'hello'])
   await alice.run(['put', 'other', 'hello'])
   expect(admin.transcript.map(({ errors }) => errors)).toEqual(admin.transcript.map(() => ''))

@@ -9,7 +9,7 @@ import {
   type RequestHeaders,
   type StreamListener,
 } from '../../../src/net/http2/index.js'
-import type { Identity } from '../../../src/net/tls/issue-certificate.js'
+import type { Identity } from '../../../src/net/tls/certificates.js'
 import { selfSigned } from '../../support/certificates.js'
 import { FrameClient } from '../../support/frame-client.js'
 
@@ -102,7 +102,7 @@ export class TestServer implements AsyncDisposable {
   }
 
   static async start(options: TestServerOptions = {}): Promise<TestServer> {
-    const identity = options.overTls ? selfSigned() : undefined
+    const identity = options.overTls ? await selfSigned() : undefined
     const server =
       identity === undefined
         ? createServer({ noDelay: true })

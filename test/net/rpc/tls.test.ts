@@ -17,7 +17,7 @@ import {
   type UnaryHandler,
   unary,
 } from '../../../src/net/rpc/method.js'
-import type { Identity } from '../../../src/net/tls/issue-certificate.js'
+import type { Identity } from '../../../src/net/tls/certificates.js'
 import { selfSigned } from '../../support/certificates.js'
 import { hostKinds, newHost, runningCalls } from '../../support/hosts.js'
 import {
@@ -35,7 +35,7 @@ import { waitFor } from '../../support/wait-for.js'
 const megabyte = 1024 * 1024
 const askPath = '/test.Text/Ask'
 const talkPath = '/test.Text/Talk'
-const identity = selfSigned()
+const identity = await selfSigned()
 
 describe.each(hostKinds)('the %s host over TLS', (kind) => {
   let answer: UnaryHandler<string, string>
@@ -114,7 +114,7 @@ describe.each(hostKinds)('the %s host over TLS', (kind) => {
     await client.unary(askPath, '')
     const pem = (each: Identity) =>
       [identity.cert, each.key, each.cert].map((text) => Buffer.from(text))
-    for (const shown of [identity, selfSigned()]) {
+    for (const shown of [identity, await selfSigned()]) {
       const [root, key, cert] = pem(shown)
       const known = new TextClient(port, credentials.createSsl(root, key, cert))
       await known.unary(askPath, '')

@@ -17,8 +17,8 @@ import {
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
 // The CA file starts with another CA of the same name, which must not change any outcome.
-const [previous, authority] = [new Authority(), new Authority()]
-const revoked = authority.issue()
+const [previous, authority] = [await Authority.create(), await Authority.create()]
+const revoked = await authority.issue()
 const ca = previous.identity.cert + authority.identity.cert
 
 let folder: TemporaryFolder
@@ -29,7 +29,7 @@ const listener = createServer((socket) => server.accept(socket))
 
 beforeAll(async () => {
   folder = await temporaryFolder('alerts')
-  const own = writeIdentity(folder.path, 'server', previous.issue())
+  const own = writeIdentity(folder.path, 'server', await previous.issue())
   const file = (name: string, content: string | Buffer) => {
     writeFileSync(`${folder.path}/${name}`, content)
     return { setting: name, path: `${folder.path}/${name}` }
@@ -38,7 +38,7 @@ beforeAll(async () => {
     certificate: { setting: 'cert', path: own.cert },
     key: { setting: 'key', path: own.key },
     authorities: file('ca', ca),
-    revocationList: file('crl', authority.revoke(revoked)),
+    revocationList: file('crl', await authority.revoke(revoked)),
   }
   const options = {
     credentials: await Credentials.open(files, defaultProtocol, silentLogger),
@@ -57,17 +57,25 @@ afterAll(async () => {
   expect(served).toBe(0)
 })
 
-describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
+describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', async (maxVersion) => {
   const rejected = 'the remote side rejected the local certificate: '
   test.each<readonly [string, ConnectionOptions, string]>([
     ['is missing', {}, 'the remote side requires a client certificate'],
-    ['is self-signed', selfSigned(), `${rejected}it is signed by an untrusted CA`],
-    ['is from another CA', new Authority().issue(), `${rejected}it is signed by an untrusted CA`],
-    ['has expired', authority.issue({ notAfter: daysFromNow(-0.5) }), `${rejected}it has expired`],
+    ['is self-signed', await selfSigned(), `${rejected}it is signed by an untrusted CA`],
+    [
+      'is from another CA',
+      await (await Authority.create()).issue(),
+      `${rejected}it is signed by an untrusted CA`,
+    ],
+    [
+      'has expired',
+      await authority.issue({ notAfter: daysFromNow(-0.5) }),
+      `${rejected}it has expired`,
+    ],
     ['is revoked', revoked, `${rejected}it has been revoked`],
     [
       'has another name',
-      authority.issue({ commonName: 'x' }),
+      await authority.issue({ commonName: 'x' }),
       `${rejected}its name is not allowed`,
     ],
   ])('a peer whose certificate %s learns why', async (_, identity, expected) => {

@@ -5,12 +5,12 @@ import { commonNameOf } from '../../../src/net/tls/certificate-fields.js'
 import { Authority } from '../../support/certificates.js'
 import { oddCertificate } from './odd-certificates.js'
 
-const authority = new Authority()
+const authority = await Authority.create()
 
 test.each(['root', 'a, b + c', 'x\nCN=root', ' #"<;>\\2B ', 'zoë 数'])(
   'the common name %j is read exactly',
-  (commonName) => {
-    const { cert } = authority.issue({ commonName })
+  async (commonName) => {
+    const { cert } = await authority.issue({ commonName })
     expect(commonNameOf(new X509Certificate(cert))).toBe(commonName)
   },
 )

@@ -9,8 +9,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { freePort } from '../../../src/embed/testing/free-ports.js'
 import { problemOf } from '../../../src/net/tls/certificate-check.js'
+import type { Identity } from '../../../src/net/tls/certificates.js'
 import { Credentials, connectionOptions, connectTls } from '../../../src/net/tls/index.js'
-import type { Identity } from '../../../src/net/tls/issue-certificate.js'
 import { readRevocationList } from '../../../src/net/tls/revocation-list.js'
 import { Authority, defaultProtocol, writeIdentity } from '../../support/certificates.js'
 import { cases } from '../../support/effort.js'
@@ -20,10 +20,10 @@ import { serveMember } from '../../support/served-member.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 import { oddCertificate, randomOddities, singleOddities } from './odd-certificates.js'
 
-const authority = new Authority()
+const authority = await Authority.create()
 const ca = authority.identity.cert
 /** The first CA has the same subject, so that each certificate is verified twice. */
-const bothCas = new Authority().identity.cert + ca
+const bothCas = (await Authority.create()).identity.cert + ca
 const usual = oddCertificate({}, authority.identity)
 const random = seededRandom(Number(process.env.METASTORE_TEST_SEED ?? 1))
 
@@ -51,7 +51,7 @@ beforeEach(async () => {
     ca: writeIdentity(folder.path, 'ca', { cert: bothCas, key: '' }).cert,
     crl: join(folder.path, 'crl'),
   }
-  writeFileSync(files.crl, authority.revoke(authority.issue()))
+  writeFileSync(files.crl, await authority.revoke(await authority.issue()))
 })
 
 afterEach(() => folder[Symbol.asyncDispose]())
@@ -199,9 +199,9 @@ test('the loaded certificate stays in use when its file becomes unusable', async
   expect(credentials.current).toBe(loaded)
 })
 
-test('a certificate with a negative serial number can be revoked', () => {
+test('a certificate with a negative serial number can be revoked', async () => {
   const { cert } = oddCertificate({ serialNumber: 'negative' }, authority.identity)
-  const list = authority.revoke(usual).toString('hex')
+  const list = (await authority.revoke(usual)).toString('hex')
   // Replace serial number 0x1234 with -5, padded to the same length.
   const revoked = readRevocationList(Buffer.from(list.replace('02021234', '0202fffb'), 'hex'))
   expect(problemOf(new X509Certificate(cert), {}, revoked)).toBe('has been revoked')

@@ -1,7 +1,9 @@
+import 'reflect-metadata'
 import { createPrivateKey, generateKeyPairSync, sign } from 'node:crypto'
-import { AsnConvert } from '@peculiar/asn1-schema'
+import { X509Certificate } from '@peculiar/x509'
 import type { Random } from '../../../src/base/random.js'
-import { type Identity, pem, subjectOf } from '../../../src/net/tls/issue-certificate.js'
+import type { Identity } from '../../../src/net/tls/certificates.js'
+import { pem } from '../../support/certificates.js'
 
 /** Encodes DER by hand, because the library cannot produce most of these variants. */
 function der(tag: number, ...parts: readonly (Buffer | string)[]): Buffer {
@@ -103,7 +105,9 @@ export function oddCertificate(oddities: Oddities, issuer?: Identity): Identity 
     der(0xa0, der(0x02, hex('02'))),
     variants.serialNumber[oddities.serialNumber ?? 'usual'],
     algorithm,
-    issuer === undefined ? subject : Buffer.from(AsnConvert.serialize(subjectOf(issuer))),
+    issuer === undefined
+      ? subject
+      : Buffer.from(new X509Certificate(issuer.cert).subjectName.toArrayBuffer()),
     variants.validity[oddities.validity ?? 'usual'],
     subject,
     publicKey.export({ type: 'spki', format: 'der' }),

@@ -59,10 +59,10 @@ test('reads an empty list', () => {
   expect(readRevocationList(listOf('')).size).toBe(0)
 })
 
-test('rejects truncated lists and other files', () => {
+test('rejects truncated lists and other files', async () => {
   const files = [
     Buffer.from(bothAsPem.slice(0, -30)),
-    Buffer.from(selfSigned().cert.replaceAll('CERTIFICATE', 'X509 CRL')),
+    Buffer.from((await selfSigned()).cert.replaceAll('CERTIFICATE', 'X509 CRL')),
     listOf(entry('')),
     ...Array.from(first, (_, length) => first.subarray(0, length)),
   ]

@@ -17,8 +17,8 @@ import {
 } from '../../support/certificates.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
-const authority = new Authority()
-const revoked = authority.issue()
+const authority = await Authority.create()
+const revoked = await authority.issue()
 
 let folder: TemporaryFolder
 let credentials: Credentials
@@ -28,7 +28,7 @@ beforeAll(async () => {
   folder = await temporaryFolder('tls-client')
   const root = writeIdentity(folder.path, 'root', authority.identity)
   const list = join(folder.path, 'revoked.crl')
-  writeFileSync(list, authority.revoke(revoked))
+  writeFileSync(list, await authority.revoke(revoked))
   const files = {
     authorities: { setting: 'authorities', path: root.cert },
     revocationList: { setting: 'revocation list', path: list },
@@ -71,17 +71,21 @@ function secure(options: TlsOptions): Server {
 const ofServer = 'the remote certificate'
 
 test.each<readonly [string, TlsOptions, string]>([
-  ['has expired', authority.issue({ notAfter: daysFromNow(-0.5) }), `${ofServer} has expired`],
+  [
+    'has expired',
+    await authority.issue({ notAfter: daysFromNow(-0.5) }),
+    `${ofServer} has expired`,
+  ],
   [
     'is for another host',
-    authority.issue({ hosts: ['elsewhere.example'] }),
+    await authority.issue({ hosts: ['elsewhere.example'] }),
     `${ofServer} is not valid for this host`,
   ],
-  ['is self-signed', selfSigned(), `${ofServer} is self-signed and not trusted`],
+  ['is self-signed', await selfSigned(), `${ofServer} is self-signed and not trusted`],
   ['is revoked', revoked, `${ofServer} has been revoked`],
   [
     'has a disallowed name',
-    authority.issue({ commonName: 'other' }),
+    await authority.issue({ commonName: 'other' }),
     `${ofServer} has a common name that is not allowed`,
   ],
 ])('a server whose certificate %s is rejected with that reason', async (_, identity, reason) => {
@@ -89,7 +93,7 @@ test.each<readonly [string, TlsOptions, string]>([
 })
 
 test('a given server name is checked instead of the host', async () => {
-  const reason = await failure(secure(authority.issue()), 'cluster.example')
+  const reason = await failure(secure(await authority.issue()), 'cluster.example')
   expect(reason).toBe(`${ofServer} is not valid for this host`)
 })
 
@@ -106,7 +110,7 @@ test('a plaintext server is reported as such', async () => {
 })
 
 test('the error points to the server log when the server rejects the client', async () => {
-  expect(await failure(secure(authority.issue()))).toBe(
+  expect(await failure(secure(await authority.issue()))).toBe(
     'the remote side closed the connection; if it rejected the local certificate, see its log for the reason',
   )
 })

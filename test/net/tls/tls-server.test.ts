@@ -9,7 +9,7 @@ import { type Line, recordingLogger } from '../../support/recording-logger.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 import { connectTls } from '../../support/tls-client.js'
 
-const identity = selfSigned()
+const identity = await selfSigned()
 
 let folder: TemporaryFolder
 let listener: Server

@@ -5,13 +5,13 @@ import { expect, test } from 'vitest'
 import { RateLimitedLogger, silentLogger } from '../../../src/base/logging/logger.js'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { commonNameOf } from '../../../src/net/tls/certificate-fields.js'
+import type { Identity } from '../../../src/net/tls/certificates.js'
 import {
   Credentials,
   connectionOptions,
   connectTls,
   TlsServer,
 } from '../../../src/net/tls/index.js'
-import type { Identity } from '../../../src/net/tls/issue-certificate.js'
 import {
   Authority,
   daysFromNow,
@@ -21,19 +21,19 @@ import {
 } from '../../support/certificates.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 
-const root = new Authority('root')
+const root = await Authority.create('root')
 const intermediate = (commonName: string, notAfter = daysFromNow(1)) =>
-  root.issue({ commonName, hosts: [], isAuthority: true, notAfter })
-const middle = intermediate('middle')
-const expired = intermediate('expired', daysFromNow(-0.5))
+  root.issue({ commonName, purpose: 'ca', notAfter })
+const middle = await intermediate('middle')
+const expired = await intermediate('expired', daysFromNow(-0.5))
 
 /** A certificate that is presented together with its chain, up to the root. */
-function leafOf(issuer: Identity, commonName = 'leaf'): Identity {
-  const { cert, key } = selfSigned({ commonName, issuer })
+async function leafOf(issuer: Identity, commonName = 'leaf'): Promise<Identity> {
+  const { cert, key } = await selfSigned({ commonName, issuer })
   return { cert: cert + issuer.cert + root.identity.cert, key }
 }
 
-const good = selfSigned({ commonName: 'leaf', issuer: middle })
+const good = await selfSigned({ commonName: 'leaf', issuer: middle })
 
 interface Side {
   readonly identity?: Identity
@@ -91,8 +91,8 @@ test.each<readonly [string, Side, Side]>([
   ['an intermediate CA', {}, {}],
   [
     'an intermediate CA, with full chains',
-    { identity: leafOf(middle) },
-    { identity: leafOf(middle) },
+    { identity: await leafOf(middle) },
+    { identity: await leafOf(middle) },
   ],
   ['the certificate itself', { trusts: good }, { trusts: good }],
 ])('both sides accept %s as the trust anchor', async (_, server, client) => {
@@ -100,29 +100,29 @@ test.each<readonly [string, Side, Side]>([
 })
 
 test.each<readonly [string, Identity, Identity]>([
-  ['a sibling CA', leafOf(intermediate('sibling')), middle],
-  ['a sibling CA with the same name', leafOf(intermediate('middle')), middle],
-  ['the root above the anchor', leafOf(root.identity), middle],
-  ['an expired anchor', leafOf(expired), expired],
-  ['an anchor that is not a CA', leafOf(good, 'below'), good],
+  ['a sibling CA', await leafOf(await intermediate('sibling')), middle],
+  ['a sibling CA with the same name', await leafOf(await intermediate('middle')), middle],
+  ['the root above the anchor', await leafOf(root.identity), middle],
+  ['an expired anchor', await leafOf(expired), expired],
+  ['an anchor that is not a CA', await leafOf(good, 'below'), good],
 ])('both sides reject a certificate from %s', async (_, identity, trusts) => {
   expect(await handshake({ trusts }, { identity })).toBe('client rejected')
   expect(await handshake({ identity }, { trusts })).toBe('server rejected')
 })
 
 const bundle = (...all: Identity[]) => ({ cert: all.map(({ cert }) => cert).join(''), key: '' })
-const twin = intermediate('middle')
-const newRoot = new Authority('root')
+const twin = await intermediate('middle')
+const newRoot = await Authority.create('root')
 const [pinned, alsoPinned] = [
-  selfSigned({ commonName: 'leaf' }),
-  selfSigned({ commonName: 'leaf' }),
+  await selfSigned({ commonName: 'leaf' }),
+  await selfSigned({ commonName: 'leaf' }),
 ]
-const belowNewRoot = newRoot.issue({ commonName: 'middle', hosts: [], isAuthority: true })
+const belowNewRoot = await newRoot.issue({ commonName: 'middle', purpose: 'ca' })
 
 test.each<readonly [string, Identity, Identity, Identity]>([
   ['intermediate CAs', good, middle, twin],
-  ['root CAs', newRoot.issue({ commonName: 'leaf' }), newRoot.identity, root.identity],
-  ['roots above an intermediate CA', leafOf(belowNewRoot), newRoot.identity, root.identity],
+  ['root CAs', await newRoot.issue({ commonName: 'leaf' }), newRoot.identity, root.identity],
+  ['roots above an intermediate CA', await leafOf(belowNewRoot), newRoot.identity, root.identity],
   ['pinned certificates', pinned, pinned, alsoPinned],
 ])('both sides try two %s with one subject, in either order', async (_, identity, own, other) => {
   for (const trusts of [bundle(own, other), bundle(other, own)]) {
@@ -130,16 +130,16 @@ test.each<readonly [string, Identity, Identity, Identity]>([
   }
 })
 
-const expiredTwin = intermediate('middle', daysFromNow(-0.5))
-const leafTwin = root.issue({ commonName: 'middle' })
+const expiredTwin = await intermediate('middle', daysFromNow(-0.5))
+const leafTwin = await root.issue({ commonName: 'middle' })
 
 test.each<readonly [string, Identity, Identity]>([
-  ['is from a third one', leafOf(intermediate('middle')), twin],
-  ['has expired', selfSigned({ issuer: twin, notAfter: daysFromNow(-0.5) }), twin],
-  ['is not valid yet', selfSigned({ issuer: twin, notBefore: daysFromNow(0.5) }), twin],
-  ['is from an expired one', leafOf(expiredTwin), expiredTwin],
-  ['is from one that is not a CA', leafOf(leafTwin), leafTwin],
-  ['is from a leaf of one', leafOf(selfSigned({ issuer: twin })), twin],
+  ['is from a third one', await leafOf(await intermediate('middle')), twin],
+  ['has expired', await selfSigned({ issuer: twin, notAfter: daysFromNow(-0.5) }), twin],
+  ['is not valid yet', await selfSigned({ issuer: twin, notBefore: daysFromNow(0.5) }), twin],
+  ['is from an expired one', await leafOf(expiredTwin), expiredTwin],
+  ['is from one that is not a CA', await leafOf(leafTwin), leafTwin],
+  ['is from a leaf of one', await leafOf(await selfSigned({ issuer: twin })), twin],
   ['only comes with a trusted one', { ...pinned, cert: pinned.cert + good.cert + twin.cert }, twin],
 ])(
   'with two CAs of one subject, both sides reject a certificate that %s',
@@ -152,16 +152,16 @@ test.each<readonly [string, Identity, Identity]>([
 )
 
 test('a server from the second CA of one subject must still have the right name', async () => {
-  const identity = selfSigned({ issuer: twin, hosts: ['elsewhere.test'] })
+  const identity = await selfSigned({ issuer: twin, hosts: ['elsewhere.test'] })
   expect(await handshake({ identity }, { trusts: bundle(middle, twin) })).toBe('server rejected')
 })
 
 test('an intermediate CA is trusted after a reload', async () => {
-  expect(await handshake({ trusts: selfSigned() }, {}, middle)).toBe('leaf')
+  expect(await handshake({ trusts: await selfSigned() }, {}, middle)).toBe('leaf')
 })
 
 test('the client certificate is used only for outgoing connections', async () => {
-  const server = { clientIdentity: selfSigned() }
-  const client = { identity: selfSigned(), clientIdentity: leafOf(middle, 'dialer') }
+  const server = { clientIdentity: await selfSigned() }
+  const client = { identity: await selfSigned(), clientIdentity: await leafOf(middle, 'dialer') }
   expect(await handshake(server, client)).toBe('dialer')
 })

@@ -61,3 +61,8 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
     },
   ],
 }
+
+/** Private source files that are gone, but with which a release's tests make their fixtures. */
+export const fixtureSources: Readonly<Record<string, readonly string[]>> = {
+  e39657e: ['src/net/tls/issue-certificate.ts'],
+}

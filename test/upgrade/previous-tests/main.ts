@@ -5,7 +5,7 @@ import { join, relative } from 'node:path'
 import { startVitest, type TestModule } from 'vitest/node'
 import { builtRelease } from '../released-builds.js'
 import { releases } from '../releases.js'
-import { exceptions } from './exceptions.js'
+import { exceptions, fixtureSources } from './exceptions.js'
 import { type Failure, problemsOf } from './verdict.js'
 
 const publicSuites = ['test/client/', 'test/embed/', 'test/cli/']
@@ -21,6 +21,7 @@ function mixedCheckout(released: string): string {
   copy(released, 'test', 'vitest.config.ts')
   // `dist` comes last, because `npm start` would replace a build that is older than its source.
   copy(projectRoot, 'src', 'proto', 'scripts', 'docs', 'package.json', 'tsconfig.json', 'dist')
+  copy(released, ...(fixtureSources[commit] ?? []))
   symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
   return folder
 }
