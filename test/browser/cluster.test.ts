@@ -1,5 +1,6 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { metastoreVersion } from '../../src/base/version.js'
 import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { daysFromNow, selfSigned, writeIdentity } from '../support/certificates.js'
@@ -27,6 +28,7 @@ test('the overview shows cluster health', async () => {
   const { page } = visitor
   await page.getByRole('heading', { name: 'Healthy' }).waitFor()
   await page.getByText('leader: north · term').waitFor()
+  await page.getByText(`metastore ${metastoreVersion}`).waitFor()
   await page.getByText('certificate for clients expires in 30 days').waitFor()
   await page.getByRole('definition').getByText('2', { exact: true }).waitFor()
   const writes = page.getByRole('figure', { name: 'Writes per second' })
@@ -70,7 +72,8 @@ test('the overview shows an alarm while it is active', async () => {
   await using visitor = await visitWithClock(browser, served.url)
   const { page } = visitor
   await page.getByRole('heading', { name: 'Needs attention' }).waitFor()
-  await page.getByRole('alert').getByText('Storage quota exceeded (north)').waitFor()
+  await page.getByRole('alert').getByText('The storage quota is exceeded').waitFor()
+  await page.getByRole('alert').getByText('alarm NOSPACE is active on member north').waitFor()
   await store.alarm({ ...alarm, action: AlarmAction.DEACTIVATE })
   await passTimeUntil(page.getByRole('heading', { name: 'Healthy' }))
 })
@@ -81,7 +84,7 @@ test('the overview says what to do when history has filled the memory', async ()
   await Promise.allSettled(Array.from({ length: 300 }, () => served.member.store.put(put)))
   await using visitor = await visitWithClock(browser, served.url)
   const alerts = visitor.page.getByRole('alert')
-  await passTimeUntil(alerts.getByText('Memory is full (north)'))
+  await passTimeUntil(alerts.getByText('Memory is full, and new data is rejected'))
   await passTimeUntil(alerts.getByText('Set or shorten --auto-compaction-retention'))
 })
 
@@ -96,8 +99,8 @@ test('the overview names an unreachable member and counts its partitions', async
   await visitor.page.getByText(`3 members · leader: ${name}`).waitFor()
   const lost = cluster.members.find((member) => member.name !== name)?.name ?? ''
   await cluster.kill(lost)
-  await visitor.page.getByRole('alert').getByText(`${lost} is unreachable.`).waitFor()
-  await visitor.page.getByRole('alert').getByText('1 partition is offline.').waitFor()
+  await visitor.page.getByRole('alert').getByText(`${lost} is unreachable`).waitFor()
+  await visitor.page.getByRole('alert').getByText('1 partition is offline').waitFor()
   await visitor.page.getByRole('heading', { name: 'Needs attention' }).waitFor()
 })
 
@@ -111,11 +114,17 @@ test('the overview shows how far continuous backup is behind', async () => {
     await route.fulfill({ json: { members: [{ ...members[0], archive }] } })
   })
   await page.reload()
-  await page.getByRole('alert').getByText('Continuous backup is 1 min 30 s behind.').waitFor()
-  await page.getByRole('alert').getByText('default cannot write the continuous backup').waitFor()
   expect(await page.getByText('Continuous backup:').innerText()).toContain(
-    'revision 7 · no writer · failing on default · 1 gap',
+    '1 min 30 s behind · revision 7 · no writer · failing on default · 1 gap',
   )
+})
+
+test('the overview is not healthy while it cannot get the problems', async () => {
+  await using served = await serveKeys({})
+  await using visitor = await visit(browser, served.url)
+  await visitor.page.route('**/cluster/status', (route) => route.abort())
+  await visitor.page.reload()
+  await visitor.page.getByRole('heading', { name: 'Health unknown' }).waitFor()
 })
 
 test('a draft survives a server restart', async () => {

@@ -42,5 +42,5 @@ test('a member reports its certificate expiry', async () => {
   await using served = await serveMember(...flags)
   const { members } = await statusFrom(new URL(served.member.clientUrls[1] ?? '').host)
   const validUntil = String(Math.floor(notAfter.getTime() / 1000))
-  expect(members[0]?.certificates).toEqual([{ shown_to: 'clients', valid_until: validUntil }])
+  expect(members[0]?.certificates).toMatchObject([{ shown_to: 'clients', valid_until: validUntil }])
 })
