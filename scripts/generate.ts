@@ -1,5 +1,5 @@
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { copyFile, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { apiPage, apiPagePath } from './generate/api-page.js'
 import { errorCodesPage, errorCodesPagePath } from './generate/error-codes-page.js'
@@ -23,6 +23,10 @@ for (const [path, text] of files) {
 }
 await writeFile(join(root, alertsPath), alertsFile())
 await writeFile(join(root, dashboardPath), dashboardFile())
+// A chart can read only its own folder, and npm leaves symbolic links out of a package.
+for (const path of [alertsPath, dashboardPath]) {
+  await copyFile(join(root, path), join(root, 'deploy/helm/metastore/files', basename(path)))
+}
 await writeFile(join(root, flagsPagePath), flagsPage())
 await writeFile(join(root, errorCodesPagePath), errorCodesPage())
 await writeFile(join(root, apiPagePath), apiPage())

@@ -1,9 +1,10 @@
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { kubernetesObjects } from '../cluster/deploy/containers.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ApiServer } from './api-server.js'
+import { chartTests } from './chart-tests.js'
 import { ConfigMaps, expectNoLoss } from './config-maps.js'
 import { KubeadmCluster } from './kubeadm-cluster.js'
 
@@ -28,16 +29,18 @@ afterAll(async () => {
 
 test('deploy/kubernetes.yaml is valid, and meets the restricted Pod Security Standard', async () => {
   const labels = { 'pod-security.kubernetes.io/warn': 'restricted' }
-  const namespace = await server.send('/api/v1/namespaces', { metadata: { name: 'apps', labels } })
+  const namespace = await server.send('/api/v1/namespaces', { metadata: { name: 'plain', labels } })
   expect(namespace.status).toBe(201)
   for (const object of kubernetesObjects()) {
     const group = object.apiVersion === 'v1' ? 'api' : 'apis'
     const resource = `${object.kind.toLowerCase().replace(/y$/, 'ie')}s`
-    const path = `/${group}/${object.apiVersion}/namespaces/apps/${resource}?fieldValidation=Strict`
+    const path = `/${group}/${object.apiVersion}/namespaces/plain/${resource}?fieldValidation=Strict`
     const { status, warning, body } = await server.send(path, object)
     expect({ status, warning }, body).toEqual({ status: 201, warning: undefined })
   }
 })
+
+describe('the Helm chart', () => chartTests(() => server))
 
 test('objects and watches survive the death of the leader', () =>
   expectNoLoss(maps, async () => {

@@ -23,12 +23,29 @@ export interface ApiResponse {
 
 /** A real kube-apiserver on the loopback interface, and an administrator's client for it. */
 export class ApiServer implements AsyncDisposable {
+  /** The path of a file with which Helm connects as the administrator. */
+  readonly kubeconfig: string
   readonly #process: StartedProcess
   readonly #agent: Agent
   readonly #port: number
   readonly #token: string
 
-  private constructor(started: StartedProcess, ca: string, port: number, token: string) {
+  private constructor(
+    started: StartedProcess,
+    ca: string,
+    port: number,
+    token: string,
+    folder: string,
+  ) {
+    const cluster = { server: `https://127.0.0.1:${port}`, 'certificate-authority-data': btoa(ca) }
+    const config = {
+      clusters: [{ name: 'test', cluster }],
+      users: [{ name: 'admin', user: { token } }],
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
+      'current-context': 'test',
+    }
+    this.kubeconfig = join(folder, 'kubeconfig')
+    writeFileSync(this.kubeconfig, JSON.stringify(config), { mode: 0o600 })
     this.#process = started
     this.#agent = new Agent({ ca, keepAlive: true })
     this.#port = port
@@ -65,7 +82,7 @@ export class ApiServer implements AsyncDisposable {
       readyText: 'Serving securely',
       readyTimeoutMs: 90_000,
     })
-    const server = new ApiServer(started, authority.identity.cert, port, token)
+    const server = new ApiServer(started, authority.identity.cert, port, token, folder)
     await server.ready()
     return server
   }
@@ -75,15 +92,15 @@ export class ApiServer implements AsyncDisposable {
     return waitFor('kube-apiserver is ready', isReady, 90_000)
   }
 
-  /** Sends a GET, or a POST if there is an object, and returns the response as a stream. */
-  open(path: string, object?: object): Promise<IncomingMessage> {
+  /** Sends a GET, or by default a POST if there is an object, and returns the response as a stream. */
+  open(path: string, object?: object, method = 'POST'): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       const options = {
         host: '127.0.0.1',
         port: this.#port,
         path,
         agent: this.#agent,
-        method: object === undefined ? 'GET' : 'POST',
+        method: object === undefined ? 'GET' : method,
         headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
       }
       request(options, resolve).on('error', reject).end(JSON.stringify(object))
@@ -91,8 +108,8 @@ export class ApiServer implements AsyncDisposable {
   }
 
   /** Like {@link open}, but reads the whole response. */
-  async send(path: string, object?: object): Promise<ApiResponse> {
-    const response = await this.open(path, object)
+  async send(path: string, object?: object, method?: string): Promise<ApiResponse> {
+    const response = await this.open(path, object, method)
     const { statusCode: status, headers } = response
     return { status, warning: headers.warning, body: await text(response) }
   }

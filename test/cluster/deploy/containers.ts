@@ -63,10 +63,9 @@ export function kubernetesObjects() {
   return parseAllDocuments(read('kubernetes.yaml')).map((document) => document.toJS())
 }
 
-export function kubernetesContainers(): Container[] {
-  const objects = kubernetesObjects()
+export function kubernetesContainers(objects = kubernetesObjects()): Container[] {
   const { metadata, spec } = objects.find(({ kind }) => kind === 'StatefulSet')
-  const service = objects.find(({ kind, spec }) => kind === 'Service' && !spec.clusterIP)
+  const service = objects.find(({ kind, spec }) => kind === 'Service' && spec.clusterIP !== 'None')
   const [container] = spec.template.spec.containers
   const portOf = (name: string): number =>
     container.ports.find((port: { name: string }) => port.name === name).containerPort

@@ -5,6 +5,20 @@ import type { Container } from './containers.js'
 
 const containerPorts = [2379, 2380, 2381]
 
+/** Returns a function that gives each `host:port` of the containers a free port, and throws for others. */
+export async function loopbackPorts(
+  containers: readonly Container[],
+): Promise<(address: string) => number> {
+  const addresses = containers.flatMap(({ host }) =>
+    containerPorts.map((port) => `${host}:${port}`),
+  )
+  const free = await freePorts(addresses.length)
+  return (address) => {
+    if (!addresses.includes(address)) throw new Error(`no container has the address ${address}`)
+    return free[addresses.indexOf(address)]
+  }
+}
+
 /**
  * Moves containers to this machine: each host and port becomes a free loopback port, and each
  * volume an empty folder. Nothing else changes.
@@ -14,14 +28,7 @@ export async function onLoopback(
   containers: readonly Container[],
   folder: string,
 ): Promise<Container[]> {
-  const addresses = containers.flatMap(({ host }) =>
-    containerPorts.map((port) => `${host}:${port}`),
-  )
-  const free = await freePorts(addresses.length)
-  const portOf = (address: string) => {
-    if (!addresses.includes(address)) throw new Error(`no container has the address ${address}`)
-    return free[addresses.indexOf(address)]
-  }
+  const portOf = await loopbackPorts(containers)
   return containers.map(({ host, args, env, mountPath, clientPort, probes, healthCheck }) => {
     const volume = join(folder, host)
     mkdirSync(volume)

@@ -1,0 +1,344 @@
+# Prometheus alerting rules for metastore. Add this file to `rule_files`; see "Monitor" in the manual.
+# A cluster is the targets with the same `job` and `namespace` labels.
+# Generated from scripts/generate/monitoring/alerts.ts by `npm run generate`.
+groups:
+  - name: metastore-scrape
+    rules:
+      - alert: MetastoreDown
+        expr: |-
+          count by (job, namespace) (last_over_time(metastore_leases[1d]) or up{job=~".*metastore.*"})
+          unless on (job, namespace) up == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No member can be scraped
+          description: Run `metastore status --check`. Start the members if they are down. Otherwise, check `--listen-metrics-urls`, the network and the targets in Prometheus.
+      - alert: MetastoreScrapeFailing
+        expr: |-
+          count by (job, namespace) (up == 0 and on (job, namespace, instance) (last_over_time(metastore_leases[1d]) or up{job=~".*metastore.*"}))
+          and on (job, namespace) up == 1
+          unless on (job, namespace) metastore_problem{problem="member-unreachable"} == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member cannot be scraped{{ range $i, $s := printf "up{job=%q,namespace=%q} == 0" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Its own problems raise no alert. Check that it runs, its `--listen-metrics-urls` and the network. If it has left the cluster, remove the target.
+      - alert: MetastoreCrashLooping
+        expr: count by (job, namespace) (changes(process_start_time_seconds[1h]) > 5 and on (job, namespace, instance) last_over_time(metastore_leases[1h]))
+        labels:
+          severity: warning
+        annotations:
+          summary: A member keeps restarting{{ range $i, $s := printf "changes(process_start_time_seconds{job=%q,namespace=%q}[1h]) > 5" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Check the end of the member's log, and whether it was killed for lack of memory or by a liveness probe.
+  - name: metastore-problems
+    rules:
+      - alert: MetastoreNoQuorum
+        expr: min by (job, namespace) (metastore_problem{problem="no-quorum"}) == 1
+        for: 2m
+        labels:
+          severity: critical
+          problem: no-quorum
+        annotations:
+          summary: No quorum
+          description: Start or reconnect a majority of the voting members. If they are lost for good, see "Recover from quorum loss" in the manual.
+      - alert: MetastoreNoLeader
+        expr: |-
+          max by (job, namespace) (metastore_problem{problem="no-leader"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+          unless on (job, namespace) metastore_problem{problem="member-unreachable"} == 1
+        for: 15m
+        labels:
+          severity: warning
+          problem: no-leader
+        annotations:
+          summary: A member does not follow the leader
+          description: Unless an election is under way, check the member's log and its peer connections.
+      - alert: MetastoreMemberUnreachable
+        expr: max by (job, namespace) (metastore_problem{problem="member-unreachable"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+        for: 15m
+        labels:
+          severity: warning
+          problem: member-unreachable
+        annotations:
+          summary: A member is down or unreachable{{ range $i, $s := printf "up{job=%q,namespace=%q} == 0" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Start it, or check the network and its certificates. If it is lost for good, start a replacement with `--replace NAME`, or run `metastore member remove NAME`.
+      - alert: MetastoreNoFaultTolerance
+        expr: max by (job, namespace) (metastore_problem{problem="no-fault-tolerance"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+        for: 15m
+        labels:
+          severity: warning
+          problem: no-fault-tolerance
+        annotations:
+          summary: One more failure stops the cluster
+          description: Bring back the members that are down before you stop another. Grow a cluster of two to three with `metastore member add` and `metastore member promote`.
+      - alert: MetastorePeerLinkDown
+        expr: max by (job, namespace) (metastore_problem{problem="peer-link-down"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+        for: 15m
+        labels:
+          severity: warning
+          problem: peer-link-down
+        annotations:
+          summary: Running members cannot reach each other
+          description: Check the network, firewalls and peer certificates between them.
+      - alert: MetastoreMemberBehind
+        expr: max by (job, namespace) (metastore_problem{problem="member-behind"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+        for: 15m
+        labels:
+          severity: warning
+          problem: member-behind
+        annotations:
+          summary: A member lags behind the leader
+          description: If it does not catch up, check the member's disk latency, CPU and network.
+      - alert: MetastoreMemberUnconfirmed
+        expr: max by (job, namespace) (metastore_problem{problem="member-unconfirmed"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+        for: 15m
+        labels:
+          severity: warning
+          problem: member-unconfirmed
+        annotations:
+          summary: A member without data may not vote yet
+          description: Start the members that are down or, if this one has never run in the cluster, restart it with `--confirm-first-start`.
+      - alert: MetastoreDataCorrupt
+        expr: max by (job, namespace) (metastore_problem{problem="data-corrupt"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: data-corrupt
+        annotations:
+          summary: The members' data differs, and writes are rejected
+          description: Replace the member whose data is wrong, or restore a backup. Then run `etcdctl alarm disarm`.
+      - alert: MetastorePartitionsLost
+        expr: max by (job, namespace) (metastore_problem{problem="partitions-lost"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: partitions-lost
+        annotations:
+          summary: Topic partitions have lost data
+          description: Start any member that is down. Otherwise, find them with `metastore topic describe` and run `metastore topic accept-loss`.
+      - alert: MetastorePartitionsOffline
+        expr: max by (job, namespace) (metastore_problem{problem="partitions-offline"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+        for: 10m
+        labels:
+          severity: critical
+          problem: partitions-offline
+        annotations:
+          summary: Topic partitions are unavailable
+          description: Start the members that are down. `metastore topic describe` shows the replicas.
+      - alert: MetastorePartitionsUnderReplicated
+        expr: |-
+          max by (job, namespace) (metastore_problem{problem="partitions-under-replicated"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+          unless on (job, namespace) metastore_problem{problem="member-unreachable"} == 1
+        for: 15m
+        labels:
+          severity: warning
+          problem: partitions-under-replicated
+        annotations:
+          summary: Topic partitions lack a replica
+          description: Start the members that are down, or free disk space. `metastore topic describe` shows the replicas.
+      - alert: MetastorePartitionsRebuilding
+        expr: max by (job, namespace) (metastore_problem{problem="partitions-rebuilding"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: partitions-rebuilding
+        annotations:
+          summary: Damaged topic replicas are being rebuilt
+          description: Keep the other replicas running until it finishes, and check the disk.
+      - alert: MetastoreBackupFailing
+        expr: |-
+          max by (job, namespace) (metastore_problem{problem="backup-failing"} == 1)
+          unless on (job) max by (job) (metastore_archive_lag_seconds) > 60
+        for: 5m
+        labels:
+          severity: critical
+          problem: backup-failing
+        annotations:
+          summary: Backups fail
+          description: Check that the backup directory or bucket exists, has room and is writable. The member's log has the error.
+      - alert: MetastoreBackupBehind
+        expr: |-
+          max by (job, namespace) (metastore_problem{problem="backup-behind"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+          unless on (job) max by (job) (metastore_archive_lag_seconds) > 60
+          unless on (job, namespace) metastore_problem{problem="backup-failing"} == 1
+        for: 10m
+        labels:
+          severity: critical
+          problem: backup-behind
+        annotations:
+          summary: Recent changes are not backed up
+          description: Check the members' logs, and that the backup directory or bucket is reachable and fast enough.
+      - alert: MetastoreBackupGap
+        expr: |-
+          max by (job, namespace) (metastore_problem{problem="backup-gap"} == 1)
+          unless on (job) (increase(metastore_archive_gaps_total[1h]) > 0 or (metastore_archive_gaps_total > 0 and time() - process_start_time_seconds < 3600))
+        for: 5m
+        labels:
+          severity: warning
+          problem: backup-gap
+        annotations:
+          summary: Some history cannot be restored
+          description: See what remains with `metastore snapshot list --verify`, and the cause in the member's log. This clears after an hour.
+      - alert: MetastoreBackupUnused
+        expr: max by (job, namespace) (metastore_problem{problem="backup-unused"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: backup-unused
+        annotations:
+          summary: The cluster started without its data
+          description: To restore it, stop all members, move their data directories away, and start them with `--restore-if-empty`.
+      - alert: MetastoreCertificateExpired
+        expr: max by (job, namespace) (metastore_problem{problem="certificate-expired"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: certificate-expired
+        annotations:
+          summary: A certificate has expired, or is about to{{ range $i, $s := printf "metastore_problem{problem='certificate-expired',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Run `metastore cert renew FOLDER` or use your own CA, and copy the new certificates over the member's. No restart is needed.
+      - alert: MetastoreCertificateExpiring
+        expr: max by (job, namespace) (metastore_problem{problem="certificate-expiring"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: certificate-expiring
+        annotations:
+          summary: A certificate is due for renewal{{ range $i, $s := printf "metastore_problem{problem='certificate-expiring',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Run `metastore cert renew FOLDER` or use your own CA, and copy the new certificates over the member's. No restart is needed.
+      - alert: MetastoreCaExpired
+        expr: max by (job, namespace) (metastore_problem{problem="ca-expired"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: ca-expired
+        annotations:
+          summary: A CA has expired, or is about to{{ range $i, $s := printf "metastore_problem{problem='ca-expired',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Add a new CA to every member's and client's trusted CAs, and then issue all certificates from it.
+      - alert: MetastoreCaExpiring
+        expr: max by (job, namespace) (metastore_problem{problem="ca-expiring"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: ca-expiring
+        annotations:
+          summary: A CA is due for replacement{{ range $i, $s := printf "metastore_problem{problem='ca-expiring',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Add a new CA to every member's and client's trusted CAs, and then issue all certificates from it.
+      - alert: MetastoreCertificateUnusable
+        expr: max by (job, namespace) (metastore_problem{problem="certificate-unusable"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: certificate-unusable
+        annotations:
+          summary: Changed TLS files cannot be loaded{{ range $i, $s := printf "metastore_problem{problem='certificate-unusable',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Correct them before the member restarts. Its log names the file and the error.
+      - alert: MetastoreDiskFull
+        expr: max by (job, namespace) (metastore_problem{problem="disk-full"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: disk-full
+        annotations:
+          summary: A disk is full{{ range $i, $s := printf "metastore_problem{problem='disk-full',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Free space or enlarge the disk. To shrink the data, delete keys and run `metastore compact now`, or shorten the topics' retention.
+      - alert: MetastoreDiskLow
+        expr: max by (job, namespace) (metastore_problem{problem="disk-low"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: disk-low
+        annotations:
+          summary: A disk is nearly full{{ range $i, $s := printf "metastore_problem{problem='disk-low',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Free space or enlarge the disk. To shrink the data, delete keys and run `metastore compact now`, or shorten the topics' retention.
+      - alert: MetastoreQuotaFull
+        expr: max by (job, namespace) (metastore_problem{problem="quota-full"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: quota-full
+        annotations:
+          summary: The storage quota is exceeded, and new data is rejected
+          description: Delete keys and run `metastore compact now`, or raise `--quota-backend-bytes`. `metastore top` shows the largest prefixes.
+      - alert: MetastoreQuotaLow
+        expr: max by (job, namespace) (metastore_problem{problem="quota-low"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: quota-low
+        annotations:
+          summary: The storage quota is nearly used up
+          description: Delete keys and run `metastore compact now`, or raise `--quota-backend-bytes`. `metastore top` shows the largest prefixes.
+      - alert: MetastoreMemoryFull
+        expr: max by (job, namespace) (metastore_problem{problem="memory-full"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: memory-full
+        annotations:
+          summary: Memory is full, and new data is rejected
+          description: Delete keys and run `metastore compact now`, set `--auto-compaction-retention`, or add memory. `metastore top` shows the largest prefixes.
+      - alert: MetastoreMemoryLow
+        expr: max by (job, namespace) (metastore_problem{problem="memory-low"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: memory-low
+        annotations:
+          summary: Memory is nearly full{{ range $i, $s := printf "metastore_problem{problem='memory-low',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Delete keys and run `metastore compact now`, set `--auto-compaction-retention`, or add memory. `metastore top` shows the largest prefixes.
+      - alert: MetastoreHistoryLarge
+        expr: max by (job, namespace) (metastore_problem{problem="history-large"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: history-large
+        annotations:
+          summary: History takes most of the memory for data{{ range $i, $s := printf "metastore_problem{problem='history-large',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Set or shorten `--auto-compaction-retention`, for example to 1h, or run `metastore compact 1h`.
+      - alert: MetastoreClockSkew
+        expr: max by (job, namespace) (metastore_problem{problem="clock-skew"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: clock-skew
+        annotations:
+          summary: The members' clocks differ
+          description: Synchronize the clocks of their machines, for example with NTP.
+      - alert: MetastoreMixedReleases
+        expr: max by (job, namespace) (metastore_problem{problem="mixed-releases"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+        for: 6h
+        labels:
+          severity: warning
+          problem: mixed-releases
+        annotations:
+          summary: Members run different releases
+          description: Finish the upgrade, one member at a time. New features stay off until then.
+  - name: metastore-backup
+    rules:
+      - alert: MetastoreArchiveBehind
+        expr: max by (job) (metastore_archive_lag_seconds) > 60
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Continuous backup is {{ $value | humanizeDuration }} behind
+          description: Losing the cluster now would lose these changes. Check the members' logs, and that the backup directory or bucket is reachable and fast enough.
+      - alert: MetastoreArchiveGap
+        expr: increase(metastore_archive_gaps_total[1h]) > 0 or (metastore_archive_gaps_total > 0 and time() - process_start_time_seconds < 3600)
+        labels:
+          severity: warning
+        annotations:
+          summary: Continuous backup has a new gap
+          description: Some revisions cannot be restored. `metastore snapshot list` shows which.
+      - alert: MetastoreArchiveUnreliable
+        expr: |-
+          sum by (job, namespace) (increase(metastore_archive_failures_total[10m])) > 0
+          unless on (job, namespace) min_over_time(metastore_problem{problem="backup-failing"}[5m]) == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: Continuous backup keeps failing intermittently
+          description: Check that the backup directory or bucket exists, has room and is writable. The member's log has the error.

@@ -1,0 +1,126 @@
+{{/* Mistakes that values.schema.json cannot express, or cannot explain. */}}
+{{- define "metastore.checkValues" }}
+  {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" .Release.Name) }}
+    {{- fail (printf "invalid release name %q: start with a letter, and use at most 52 letters, digits and dashes" .Release.Name) }}
+  {{- end }}
+  {{- if not .Values.image }}
+    {{- fail "image is required: build deploy/Dockerfile, push it to your registry, and set image to its name and tag" }}
+  {{- end }}
+  {{- if not (regexMatch "^(0|([0-9]+[hms])+)$" (toString .Values.historyRetention)) }}
+    {{- fail (printf "invalid historyRetention \"%v\": use hours or minutes, such as 168h for seven days, or 0 to keep all history" .Values.historyRetention) }}
+  {{- end }}
+  {{- if and .Values.tls.extraHosts (not .Values.tls.certManager) }}
+    {{- fail "tls.extraHosts needs tls.certManager: for the certificates of `metastore init`, pass the names with --san" }}
+  {{- end }}
+  {{- with .Values.backup }}
+    {{- if and .url .claimName }}
+      {{- fail "backup.url and backup.claimName are both set: choose one" }}
+    {{- end }}
+    {{- if and .url (not (regexMatch "^s3://[^/]" .url)) }}
+      {{- fail "backup.url must be s3://bucket/prefix: for a directory, set backup.claimName instead" }}
+    {{- end }}
+    {{- if and .secretName (not .url) }}
+      {{- fail "backup.secretName is set without backup.url: set it to s3://bucket/prefix" }}
+    {{- end }}
+  {{- end }}
+  {{- $own := include "metastore.args" . | fromYamlArray }}
+  {{- range .Values.extraArgs }}
+    {{- $flag := first (splitList "=" .) }}
+    {{- if eq $flag "--config-file" }}
+      {{- fail "extraArgs has --config-file, which would replace all of the chart's flags: pass the settings as flags" }}
+    {{- end }}
+    {{- if eq $flag "--backup-directory" }}
+      {{- fail "extraArgs has --backup-directory: set backup.url or backup.claimName instead" }}
+    {{- end }}
+    {{- if has $flag (list "--force-new-cluster" "--replace" "--confirm-first-start") }}
+      {{- fail (printf "extraArgs has %s, which is for one start of one member, but would apply to all: see Recover in docs/kubernetes.md" $flag) }}
+    {{- end }}
+    {{- range $own }}
+      {{- if eq $flag (first (splitList "=" .)) }}
+        {{- fail (printf "extraArgs has %s, which the chart sets: remove it, and see values.yaml" $flag) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{/* Compares the values with the namespace. Under `helm template`, every lookup is empty, even that of a list. */}}
+{{- define "metastore.checkNamespace" }}
+  {{- if lookup "v1" "Service" .Release.Namespace "" }}
+    {{- include "metastore.checkMembers" . }}
+    {{- include "metastore.checkInstalled" . }}
+    {{- if not .Values.tls.certManager }}{{ include "metastore.checkCertificates" . }}{{ end }}
+    {{- include "metastore.checkBackup" . }}
+  {{- end }}
+{{- end }}
+
+{{/* Volumes outlive `helm uninstall`, and with them the membership. */}}
+{{- define "metastore.checkMembers" }}
+  {{- $records := (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items | default list }}
+  {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+    {{- $records = concat $records (.spec.volumeClaimTemplates | default list) }}
+  {{- end }}
+  {{- range $records }}
+    {{- $members := dig "metadata" "annotations" "metastore/members" "" . }}
+    {{- $isOwn := regexMatch (printf "^data(-%s-[0-9]+)?$" $.Release.Name) .metadata.name }}
+    {{- if and $isOwn $members (ne $members (toString $.Values.replicas)) }}
+      {{- fail (printf "replicas is %v, but this cluster has %s members, and Helm cannot change its membership: set replicas to %s, or see Resize in docs/kubernetes.md" $.Values.replicas $members $members) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- define "metastore.checkInstalled" }}
+  {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+  {{- with dig "metadata" "annotations" "metastore/certificates" "" $installed }}
+    {{- if ne . (include "metastore.certificateSource" $) }}
+      {{- fail (printf "tls.certManager has changed, and a restarted member would not trust the others, whose certificates are from %s: change it back, or run `helm uninstall`, which keeps the volumes, and install again" .) }}
+    {{- end }}
+    {{- $storage := dig "metadata" "annotations" "metastore/storage" "" $installed }}
+    {{- if ne $storage (include "metastore.storage" $) }}
+      {{- fail (printf "storage has changed, which Kubernetes does not allow for a StatefulSet: change it back to %s, or see Resize in docs/kubernetes.md" $storage) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- define "metastore.checkCertificates" }}
+  {{- $name := print .Release.Name "-tls" }}
+  {{- $domain := include "metastore.domain" . }}
+  {{- $remedy := printf "run `metastore init members=%s --san '*.%s'` and `kubectl create secret generic %s --namespace %s --from-file=members --from-file=admin/root.crt --from-file=admin/root.key`" (include "metastore.host" .) $domain $name .Release.Namespace }}
+  {{- $secret := lookup "v1" "Secret" .Release.Namespace $name }}
+  {{- if not $secret }}
+    {{- fail (printf "Secret %s does not exist: set tls.certManager=true, or %s" $name $remedy) }}
+  {{- end }}
+  {{- $files := $secret.data | default dict }}
+  {{- if or (hasKey $files "ca.key") (hasKey $files "peer-ca.key") }}
+    {{- fail (printf "Secret %s holds a CA key, which must stay in admin/: delete the Secret, then %s" $name $remedy) }}
+  {{- end }}
+  {{- range list "ca.crt" "server.crt" "server.key" "peer-ca.crt" "peer.crt" "peer.key" "root.crt" "root.key" }}
+    {{- if not (get $files .) }}
+      {{- fail (printf "Secret %s has no %s: delete the Secret, then %s" $name . $remedy) }}
+    {{- end }}
+  {{- end }}
+  {{- range list "server.crt" "peer.crt" }}
+    {{- /* Helm has no X.509 parser, but DER holds host names as plain text. */}}
+    {{- $pem := get $files . | b64dec | regexFind "-----BEGIN CERTIFICATE-----[^-]*" }}
+    {{- $der := regexReplaceAll "-----BEGIN CERTIFICATE-----|\\s" $pem "" | b64dec }}
+    {{- if not (contains (print "." $domain) $der) }}
+      {{- fail (printf "%s in Secret %s is not valid for *.%s: delete the Secret, then %s" . $name $domain $remedy) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- define "metastore.checkBackup" }}
+  {{- with .Values.backup.secretName }}
+    {{- if not (lookup "v1" "Secret" $.Release.Namespace .) }}
+      {{- fail (printf "backup.secretName: Secret %s does not exist in namespace %s: create it first" . $.Release.Namespace) }}
+    {{- end }}
+  {{- end }}
+  {{- with .Values.backup.claimName }}
+    {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace . }}
+    {{- if not $claim }}
+      {{- fail (printf "backup.claimName: PersistentVolumeClaim %s does not exist in namespace %s: create it first" . $.Release.Namespace) }}
+    {{- end }}
+    {{- if and (gt (int $.Values.replicas) 1) (not (has "ReadWriteMany" $claim.spec.accessModes)) }}
+      {{- fail (printf "backup.claimName: PersistentVolumeClaim %s is not ReadWriteMany, so the members cannot share it: use another claim, or backup.url" .) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

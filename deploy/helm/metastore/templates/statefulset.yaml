@@ -1,0 +1,144 @@
+{{- include "metastore.checkValues" . }}
+{{- include "metastore.checkNamespace" . -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "metastore.metadata" (list . "") | nindent 2 }}
+  annotations:
+    metastore/certificates: {{ include "metastore.certificateSource" . }}
+    metastore/storage: {{ include "metastore.storage" . | quote }}
+spec:
+  serviceName: {{ .Release.Name }}-members
+  replicas: {{ .Values.replicas }}
+  # No member starts serving without the others. Updates still restart one at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{- include "metastore.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "metastore.labels" . | nindent 8 }}
+    spec:
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      automountServiceAccountToken: false
+      # A service named etcd would otherwise set ETCD_* variables.
+      enableServiceLinks: false
+      {{- range list "imagePullSecrets" "nodeSelector" "tolerations" }}
+      {{- if get $.Values . }}
+      {{ . }}: {{ get $.Values . | toJson }}
+      {{- end }}
+      {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector:
+                  matchLabels:
+                    {{- include "metastore.selector" $ | nindent 20 }}
+            {{- end }}
+      containers:
+        - name: metastore
+          image: {{ .Values.image | quote }}
+          args:
+            {{- concat (include "metastore.args" . | fromYamlArray) .Values.extraArgs | toYaml | nindent 12 }}
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # For commands under `kubectl exec`.
+            - { name: ETCDCTL_ENDPOINTS, value: 'https://$(POD_NAME).{{ include "metastore.domain" . }}:2379' }
+            - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
+            - { name: ETCDCTL_CERT, value: /tls/root.crt }
+            - { name: ETCDCTL_KEY, value: /tls/root.key }
+          {{- with .Values.backup.secretName }}
+          envFrom:
+            - secretRef: { name: {{ quote . }} }
+          {{- end }}
+          workingDir: /tmp
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          # Allows an hour, because a restore starts over if it is killed.
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 1800
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          resources:
+            requests: { cpu: {{ .Values.cpu | quote }}, memory: {{ .Values.memory }} }
+            limits: { memory: {{ .Values.memory }} }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+            # Without subPath, so that renewed certificates reach the running member.
+            - { name: tls, mountPath: /tls, readOnly: true }
+            {{- if .Values.backup.claimName }}
+            - { name: backup, mountPath: /backup }
+            {{- end }}
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        - name: tls
+          projected:
+            # 0440: readable through fsGroup.
+            defaultMode: 288
+            sources:
+              {{- if .Values.tls.certManager }}
+              {{- range $name, $ca := dict "server" "ca.crt" "peer" "peer-ca.crt" "root" "" }}
+              - secret:
+                  name: {{ $.Release.Name }}-{{ $name }}-tls
+                  items:
+                    - { key: tls.crt, path: {{ $name }}.crt }
+                    - { key: tls.key, path: {{ $name }}.key }
+                    {{- with $ca }}
+                    - { key: ca.crt, path: {{ . }} }
+                    {{- end }}
+              {{- end }}
+              {{- else }}
+              - secret: { name: {{ .Release.Name }}-tls }
+              {{- end }}
+        {{- with .Values.backup.claimName }}
+        - name: backup
+          persistentVolumeClaim: { claimName: {{ quote . }} }
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+        annotations:
+          # This template is immutable, so the API server rejects a new member count even where Helm's lookups do not run.
+          metastore/members: {{ .Values.replicas | quote }}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.storage.size }} }

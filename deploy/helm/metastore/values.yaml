@@ -1,0 +1,54 @@
+# See docs/kubernetes.md.
+
+# Required. No image is published: build deploy/Dockerfile and push it to your registry.
+image: ""
+imagePullSecrets: []
+
+# 1, 3, 5 or 7 members. Cannot be changed after the installation.
+replicas: 3
+
+# How long previous versions of keys are kept; "0" keeps them forever.
+historyRetention: 168h
+
+# Each member's volume.
+storage:
+  size: 8Gi
+  # Empty selects the default storage class.
+  className: ""
+
+# Each member's request and limit. It sizes its cache and its memory alarm by the limit.
+memory: 1Gi
+# Each member's request.
+cpu: 250m
+
+tls:
+  # Have cert-manager create both CAs and all certificates. Otherwise, the Secret RELEASE-tls holds the files of `metastore init`.
+  certManager: false
+  # With cert-manager, further DNS names by which clients connect.
+  extraHosts: []
+
+# Continuous backup, with an automatic restore if all volumes are lost. Set either url or claimName.
+backup:
+  # s3://bucket/prefix
+  url: ""
+  # A Secret with AWS_ACCESS_KEY_ID and other AWS_* variables.
+  secretName: ""
+  # An existing ReadWriteMany PersistentVolumeClaim.
+  claimName: ""
+
+# Needs the Prometheus Operator.
+monitoring:
+  enabled: false
+  # The labels by which your Prometheus selects PodMonitors and PrometheusRules.
+  labels: {}
+  # The alerts and the dashboard cover all releases, so one release is enough to install them.
+  alerts: true
+  dashboard: true
+
+# Further server flags, such as --quota-backend-bytes=4000000000.
+extraArgs: []
+
+# An existing ServiceAccount, such as one with an IAM role for S3.
+serviceAccountName: ""
+nodeSelector: {}
+tolerations: []

@@ -1,0 +1,79 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { projectRoot } from '../tidy/source-tree.js'
+import { helm, render } from './helm.js'
+
+const read = (path: string) => readFileSync(join(projectRoot, path), 'utf8')
+const ofKind = (objects, wanted: string) => objects.find(({ kind }) => kind === wanted)
+
+test.for([
+  [{ image: '' }, 'image is required'],
+  [{ replicas: 2 }, 'must be one of 1, 3, 5, 7'],
+  [{ replicaCount: 5 }, "'replicaCount' not allowed"],
+  [{ backup: { uri: 's3://bucket' } }, "'uri' not allowed"],
+  [{ memory: '512m' }, "'/memory'"],
+  [{ historyRetention: '7d' }, 'such as 168h'],
+  [{ historyRetention: 7 }, 'such as 168h'],
+  [{ backup: { url: '/mnt/backups' } }, 'set backup.claimName instead'],
+  [{ backup: { url: 's3://bucket', claimName: 'backups' } }, 'choose one'],
+  [{ backup: { secretName: 's3' } }, 'without backup.url'],
+  [{ tls: { extraHosts: ['db.example.com'] } }, 'needs tls.certManager'],
+  [{ extraArgs: ['--data-dir=/tmp'] }, '--data-dir, which the chart sets'],
+  [{ extraArgs: ['--config-file=/tls/metastore.yaml'] }, 'would replace all'],
+  [{ extraArgs: ['--backup-directory=/tmp'] }, 'set backup.url or backup.claimName'],
+  [{ extraArgs: ['--force-new-cluster'] }, 'would apply to all'],
+] as const)('%j is rejected with %j', async ([values, message]) => {
+  const { code, output } = await helm('template', values)
+  expect(output).toContain(message)
+  expect(code).toBe(1)
+})
+
+test('a release name that no Service can have is rejected', async () => {
+  const { output } = await helm('template', {}, { release: 'prod.db' })
+  expect(output).toContain('invalid release name "prod.db"')
+})
+
+test('values reach the pod unchanged', async () => {
+  const placement = {
+    serviceAccountName: 'backups',
+    imagePullSecrets: [{ name: 'registry' }],
+    nodeSelector: { ssd: 'true' },
+    tolerations: [{ operator: 'Exists' }],
+  }
+  const backup = { url: 's3://bucket/a: #b', secretName: '123' }
+  const extraArgs = ['--cors=*']
+  const values = { ...placement, backup, extraArgs, replicas: 5, historyRetention: 0, cpu: 2 }
+  const { spec } = ofKind(await render(values, { release: 'no' }), 'StatefulSet').spec.template
+  expect(spec).toMatchObject(placement)
+  const [{ args, envFrom, resources }] = spec.containers
+  expect(envFrom).toEqual([{ secretRef: { name: '123' } }])
+  expect(resources).toEqual({ requests: { cpu: '2', memory: '1Gi' }, limits: { memory: '1Gi' } })
+  expect(args).toEqual(
+    expect.arrayContaining([
+      `--backup-directory=${backup.url}`,
+      '--restore-if-empty=true',
+      '--auto-compaction-retention=0',
+      expect.stringMatching(/,no-4=https:\/\/no-4\.no-members\.apps\.svc:2380$/),
+      ...extraArgs,
+    ]),
+  )
+})
+
+test('monitoring scrapes the members, with the shipped alerts and dashboard', async () => {
+  const labels = { release: 'prometheus' }
+  const objects = await render({ monitoring: { enabled: true, labels } }, { release: 'config' })
+  const [monitor, rule] = [ofKind(objects, 'PodMonitor'), ofKind(objects, 'PrometheusRule')]
+  const pod = ofKind(objects, 'StatefulSet').spec.template
+  expect(pod.metadata.labels).toMatchObject(monitor.spec.selector.matchLabels)
+  const [{ port, relabelings }] = monitor.spec.podMetricsEndpoints
+  expect(pod.spec.containers[0].ports).toContainEqual({ name: port, containerPort: 2381 })
+  expect(relabelings[0]).toMatchObject({ targetLabel: 'job', replacement: 'metastore-config' })
+  for (const { metadata } of [monitor, rule]) expect(metadata.labels).toMatchObject(labels)
+
+  const advice = 'run `npm run generate`'
+  expect(rule.spec, advice).toEqual(parse(read('deploy/alerts.yml')))
+  const dashboard = ofKind(objects, 'ConfigMap').data['metastore.json']
+  expect(dashboard, advice).toBe(read('deploy/grafana-dashboard.json'))
+})
