@@ -143,6 +143,37 @@ test('does not wait for a leased key', async () => {
   expect(config.error).toBeUndefined()
 })
 
+test('does not wait for a leased key in its cache', async () => {
+  const { first, open, moveTo } = await service()
+  const { id } = await first.store.leaseGrant({ ttl: 100 })
+  await first.store.put({ key: Buffer.from('ns/a/leased'), lease: id })
+  await (await open()).close()
+  moveTo(await cluster('a/host=new', 'a/port=1'))
+  const config = await open()
+  expect([config.value.host, config.error]).toEqual(['new', undefined])
+})
+
+test.each([
+  ['its watch', false],
+  ['a reload', true],
+])('follows new keys through %s after a compaction hid a deletion', async (_, reloads) => {
+  const { first, open, moveTo, errors } = await service()
+  await (await open()).close()
+  await first.client.deletePrefix('a/')
+  await first.compact()
+  const config = await open()
+  expect(config.value).toEqual(good)
+  if (reloads) {
+    const other = await cluster(...busy, 'a/port=2')
+    await other.compact()
+    moveTo(other)
+  } else await first.client.put('a/port', '2')
+  await waitFor('the new key', () => config.value.port === 2)
+  await waitFor('the report', () => errors.length === 2)
+  expect([config.value.host, config.error]).toEqual(['default', undefined])
+  expect(errors[1].message).toBe('treating "a/host" as deleted; the history is compacted')
+})
+
 test('rejects a required prefix without keys', async () => {
   const { first, open } = await service(['a/', 'b/'], ['a'])
   const config = await open()

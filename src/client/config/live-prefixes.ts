@@ -181,8 +181,9 @@ export class LivePrefixes {
       const cached = await this.#cached
       this.#lostKeys ??= new LostKeys(cached)
       // Outside the turn, so that a slow read does not delay a start from the cache.
-      const unexplained = isLoad ? await this.#lostKeys.loaded(snapshot, readAt) : []
-      if (!isLoad) this.#lostKeys.changed(snapshot)
+      const unexplained = isLoad
+        ? await this.#lostKeys.loaded(snapshot, readAt)
+        : this.#lostKeys.changed(snapshot)
       const lost = this.#lostKeys.entries.map(({ key }) => key)
       await this.#inTurn(() => this.#offer(snapshot, lost, isLoad))
       if (this.#accepted !== snapshot || unexplained[0] === undefined) return

@@ -14,6 +14,8 @@ export class LostKeys {
   /** The last snapshot from which nothing was lost. */
   #known: PrefixSnapshot | undefined
   #lost: readonly PrefixEntry[] = []
+  /** Whether the history showed the loss. Otherwise it is assumed, but only while no key is left. */
+  #isConfirmed = false
 
   constructor(known?: PrefixSnapshot) {
     this.#known = known
@@ -35,18 +37,23 @@ export class LostKeys {
     const missing = missingFrom(snapshot, [...byKey(lasting).values()])
     const wereDeleted =
       missing.length === 0 || (await sharesHistory(known, snapshot, missing, readAt))
-    const isEmpty = !snapshot.layers.some((layer) => layer.some(isSetting))
-    // Without evidence, a deletion is the likely cause, unless nothing at all is left.
-    const isLost = wereDeleted === undefined ? isEmpty || this.#lost.length > 0 : !wereDeleted
-    this.#lost = isLost ? missing : []
-    if (!isLost) this.#known = snapshot
-    return isLost || wereDeleted ? [] : missing
+    if (wereDeleted !== undefined) this.#isConfirmed = !wereDeleted
+    return this.#settle(snapshot, wereDeleted ? [] : missing)
   }
 
-  /** Takes a later snapshot of the session, whose watch has seen every deletion. */
-  changed(snapshot: PrefixSnapshot): void {
-    this.#lost = missingFrom(snapshot, this.#lost)
-    if (this.#lost.length === 0) this.#known = snapshot
+  /** Like {@link loaded}, for a later snapshot of the session, whose watch has seen every deletion. */
+  changed(snapshot: PrefixSnapshot): readonly PrefixEntry[] {
+    return this.#settle(snapshot, missingFrom(snapshot, this.#lost))
+  }
+
+  #settle(snapshot: PrefixSnapshot, missing: readonly PrefixEntry[]): readonly PrefixEntry[] {
+    // Without evidence, a deletion is the likely cause, unless nothing at all is left.
+    const isEmpty = !snapshot.layers.some((layer) => layer.some(isSetting))
+    this.#lost = this.#isConfirmed || isEmpty ? missing : []
+    if (this.#lost.length > 0) return []
+    this.#known = snapshot
+    this.#isConfirmed = false
+    return missing
   }
 }
 

@@ -6,7 +6,6 @@ export interface PrefixEntry {
   readonly key: Buffer
   readonly value: Buffer
   readonly modRevision: number
-  /** Not cached. */
   readonly isLeased?: boolean
 }
 

@@ -10,11 +10,14 @@ import type { PrefixSnapshot } from './prefix-snapshot.js'
 
 const format = currentFormat('configCache')
 
+/** Release 0.4.0 neither writes nor reads the last element. */
+type CachedEntry = readonly [key: string, value: string, modRevision: number, isLeased?: true]
+
 /** Keys and values are Latin-1 strings, which keeps any bytes intact and ASCII readable. */
 interface CachedData {
   readonly prefixes: readonly string[]
   readonly revision: number
-  readonly layers: readonly (readonly [key: string, value: string, modRevision: number])[][]
+  readonly layers: readonly CachedEntry[][]
 }
 
 /** The file with the last good snapshot. Its failures are reported, and never thrown. */
@@ -109,11 +112,10 @@ function encode({ revision, layers }: PrefixSnapshot, prefixes: readonly string[
     prefixes,
     revision,
     layers: layers.map((layer) =>
-      layer.map(({ key, value, modRevision }) => [
-        key.toString('latin1'),
-        value.toString('latin1'),
-        modRevision,
-      ]),
+      layer.map(({ key, value, modRevision, isLeased }): CachedEntry => {
+        const entry = [key.toString('latin1'), value.toString('latin1'), modRevision] as const
+        return isLeased ? [...entry, true] : entry
+      }),
     ),
   }
   const text = JSON.stringify(data)
@@ -136,10 +138,11 @@ function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {
     throw new Error(`it belongs to another prefix (${quote(data.prefixes.join(', '))})`)
   }
   const layers = data.layers.map((layer) =>
-    layer.map(([key, value, modRevision]) => ({
+    layer.map(([key, value, modRevision, isLeased = false]) => ({
       key: Buffer.from(key, 'latin1'),
       value: Buffer.from(value, 'latin1'),
       modRevision,
+      isLeased,
     })),
   )
   return { revision: data.revision, fromCache: true, layers }
