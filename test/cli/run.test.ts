@@ -229,6 +229,16 @@ test('a process tree remembers orphans, but not a later process with the same ID
   expect([tree.update(undefined), tree.pids]).toEqual([[12], [12, 13]])
 })
 
+test('a process tree leaves out what ran before the program, and its children', () => {
+  const row = (pid, parent, startTime = 'a') => ({ pid, parent, startTime })
+  const table = [row(7, 1), row(8, 1, 'b'), row(9, 7), row(10, 1)]
+  const tree = new ProcessTree(() => table, [row(7, 1), row(8, 1)])
+  expect([tree.update(1), tree.pids]).toEqual([
+    [8, 10],
+    [8, 10],
+  ])
+})
+
 test.each([
   ['none', ['start 1']],
   [{ signal: 'SIGHUP' }, ['start 1', 'SIGHUP', 'SIGHUP']],

@@ -26,7 +26,8 @@ export function exitCodeOf(signal: NodeJS.Signals): number {
 export class ChildProgram implements Program {
   readonly exited: Promise<number>
   #child: ChildProcess | undefined
-  readonly #descendants = new ProcessTree(listProcesses)
+  /** PID 1 is also the parent of what an entrypoint script started before it ran this command. */
+  readonly #descendants = new ProcessTree(listProcesses, isInit ? listProcesses() : [])
   readonly #sent = new Set<NodeJS.Signals>()
 
   constructor(

@@ -5,9 +5,12 @@ export class ProcessTree {
   readonly #list: () => readonly ProcessStatus[]
   /** The start time of each member, by ID. */
   #members = new Map<number, string>()
+  readonly #strangers: ReadonlyMap<number, string>
 
-  constructor(list: () => readonly ProcessStatus[]) {
+  /** `strangers` never become members, although they may be children of the ancestor. */
+  constructor(list: () => readonly ProcessStatus[], strangers: readonly ProcessStatus[] = []) {
     this.#list = list
+    this.#strangers = new Map(strangers.map(({ pid, startTime }) => [pid, startTime]))
   }
 
   get pids(): number[] {
@@ -19,7 +22,7 @@ export class ProcessTree {
    * Returns the members whose parent is not one.
    */
   update(ancestor: number | undefined): number[] {
-    const all = this.#list()
+    const all = this.#list().filter(({ pid, startTime }) => this.#strangers.get(pid) !== startTime)
     const found = new Set(
       all.filter(
         ({ pid, parent, startTime }) => parent === ancestor || this.#members.get(pid) === startTime,
