@@ -260,6 +260,21 @@ test('a diff line shows where long values differ, and escapes control characters
   )
 })
 
+test('--mask-secrets keeps the text of a rejected line out of the error', async () => {
+  const { run } = await start()
+  for (const [format, file] of [
+    ['yaml', 'password: *hunter2'],
+    ['json', '{"password": hunter2}'],
+    ['env', 'PASSWORD hunter2'],
+  ]) {
+    const words = `import - --format ${format} --prefix a/ --dry-run`
+    expect((await run(words, file)).err).toContain('hunter2')
+    const { code, err } = await run(`${words} --mask-secrets`, file)
+    expect([code, err]).toEqual([1, expect.stringContaining('line 1: invalid content')])
+    expect(err).not.toContain('hunter2')
+  }
+})
+
 test('a prefix without its slash prunes neighboring folders only on request', async () => {
   const { run, put, values } = await start()
   for (const key of ['shopold', 'shopdb/old', 'shop-secrets/key', 'shopping/a/b'])
