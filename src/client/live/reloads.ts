@@ -59,7 +59,7 @@ function failsFirstLoad(error: unknown, attempts: number): boolean {
 
 /** Whether a reload is expected to cure `error`, so that `inSync` says all there is to say. */
 export function isOutage(error: unknown): boolean {
-  // A server cancels a watch when the permission for it is missing, which users need to hear of.
+  // It may be a denial even without a `detail`: some versions of `etcd grpc-proxy` give no reason.
   if (hasCode(error, 'watch-canceled')) return false
   return isTemporary(error) || hasCode(error, 'compacted', 'future-revision')
 }
