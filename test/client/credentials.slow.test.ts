@@ -1,3 +1,4 @@
+import { execFileSync, spawn } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -141,6 +142,20 @@ describe('certificate files', () => {
     writeFileSync(tls.caFile, authority.identity.cert)
     writeIdentity(folder, 'app', await authority.issue())
     expect(source.current()).not.toBe(first)
+  })
+
+  test('a pipe is read once, and the files beside it are still renewed', async () => {
+    const { folder, warning, tls } = await createFiles()
+    const keyFile = join(folder, 'pipe')
+    execFileSync('mkfifo', [keyFile])
+    spawn('cp', [tls.keyFile, keyFile])
+    const source = new TlsSource({ ...tls, keyFile })
+    // A second read then warns, instead of blocking forever.
+    rmSync(keyFile)
+    const first = source.current()
+    writeFileSync(tls.caFile, (await Authority.create()).identity.cert)
+    expect(source.current()).not.toBe(first)
+    expect(warning).not.toHaveBeenCalled()
   })
 
   test('invalid options are rejected at once', async () => {
