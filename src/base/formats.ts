@@ -50,8 +50,8 @@ const storedFormats = {
   etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */
   savedIndex: { name: 'saved index', introducedIn: { 2: second } },
-  /** A client's `cacheFile`. It is not in a data directory. */
-  configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0' } },
+  /** A client's `cacheFile`. It is not in a data directory, and stays at 1 without leased keys. */
+  configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
 } as const satisfies Record<string, StoredFormat>
 
 export type FormatKind = keyof typeof storedFormats

@@ -216,7 +216,7 @@ describe('the cache file', () => {
   test.each([
     ['damaged', '', Pool, (text) => text.slice(0, -9)],
     ['damaged', '', Pool, (text) => text.replace('cached', 'edited')],
-    ['newer release', '', Pool, (text) => text.replace('"format":1', '"format":2')],
+    ['newer release', '', Pool, (text) => text.replace('"format":1', '"format":99')],
     ['another prefix', 'other/', v.unknown(), (text) => text],
     ['does not match', '', v.object({ added: v.string() }), (text) => text],
   ])('is ignored with the warning "%s"', async (warning, prefix, schema, edit) => {
@@ -229,13 +229,19 @@ describe('the cache file', () => {
     expect(errors).toEqual([expect.stringContaining(warning)])
   })
 
-  test('of format 1 stays readable, and yields to a cluster with a lower revision', async () => {
-    const { client, root, faults, options } = await withCache()
-    const cacheFile = `${folder.path}/format-1.json`
-    await writeFile(
-      cacheFile,
+  test.each([
+    [
+      1,
       '{"format":1,"sha256":"b8546f40ca9783db449b66b73c7ff24b8d20ec845fc89f1b0cabf048de54ba5a","data":{"prefixes":["old/"],"revision":900000,"layers":[[["old/db/host","cached",7]]]}}',
-    )
+    ],
+    [
+      2,
+      '{"format":2,"sha256":"37d64d2fbea5df22f2241cdb594ae9067bb7a510212dcfce79ac7dcac260c64f","data":{"prefixes":["old/"],"revision":900000,"layers":[[["old/db/host","cached",7,true]]]}}',
+    ],
+  ])('of format %i stays readable, and yields to a lower revision', async (format, text) => {
+    const { client, root, faults, options } = await withCache()
+    const cacheFile = `${folder.path}/format-${format}.json`
+    await writeFile(cacheFile, text)
     await served.client.put('old/db/host', 'restored')
     faults.beforeRead = failing('unreachable')
     await using config = await root.config('old/', Pool, { ...options, cacheFile })

@@ -144,10 +144,11 @@ test('does not wait for a leased key', async () => {
 })
 
 test('does not wait for a leased key in its cache', async () => {
-  const { first, open, moveTo } = await service()
+  const { first, open, moveTo, cache } = await service()
   const { id } = await first.store.leaseGrant({ ttl: 100 })
   await first.store.put({ key: Buffer.from('ns/a/leased'), lease: id })
   await (await open()).close()
+  expect(JSON.parse(await cache()).format).toBe(2)
   moveTo(await cluster('a/host=new', 'a/port=1'))
   const config = await open()
   expect([config.value.host, config.error]).toEqual(['new', undefined])

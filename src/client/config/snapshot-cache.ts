@@ -10,7 +10,7 @@ import type { PrefixSnapshot } from './prefix-snapshot.js'
 
 const format = currentFormat('configCache')
 
-/** Release 0.4.0 neither writes nor reads the last element. */
+/** Format 2 adds the last element. */
 type CachedEntry = readonly [key: string, value: string, modRevision: number, isLeased?: true]
 
 /** Keys and values are Latin-1 strings, which keeps any bytes intact and ASCII readable. */
@@ -119,7 +119,9 @@ function encode({ revision, layers }: PrefixSnapshot, prefixes: readonly string[
     ),
   }
   const text = JSON.stringify(data)
-  return `{"format":${format},"sha256":"${digestOf(text)}","data":${text}}\n`
+  // Format 1 lets a service go back to 0.4.0 and keep its cache.
+  const version = layers.some((layer) => layer.some(({ isLeased }) => isLeased)) ? format : 1
+  return `{"format":${version},"sha256":"${digestOf(text)}","data":${text}}\n`
 }
 
 function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {

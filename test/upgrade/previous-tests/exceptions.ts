@@ -23,6 +23,11 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       test: 'stores JSON and bytes',
       reason: 'Error text may change; the list of valid options now includes ifHeld',
     },
+    {
+      file: 'client/config.slow.test.ts',
+      test: 'newer release',
+      reason: 'Takes cache format 2 for that of a future release',
+    },
     { file: 'cli/run.test.ts', reason: 'Imports a private helper that split repeated flags' },
     { file: 'cli/command-line.test.ts', test: 'parses ', reason: parsedFlags },
     { file: 'cli/command-line.test.ts', test: 'rejects member list', reason: newCommand },
