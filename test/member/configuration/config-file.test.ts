@@ -1,6 +1,8 @@
+import { resolve } from 'node:path'
 import { expect, test } from 'vitest'
+import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import { settingNames, settings } from '../../../src/member/configuration/settings/settings.js'
-import { fromFile, rejection } from './invoke.js'
+import { fromFile, invoke, rejection } from './invoke.js'
 import { setup } from './setup.js'
 
 const section = (indent: string) =>
@@ -117,4 +119,43 @@ test.each([
   [`name: &a a\ncors: [${'*a,'.repeat(101)}]`, 'more than 100 YAML aliases'],
 ])('%j is rejected instead of misread', (file, problem) => {
   expect(rejection({ words: fromFile, file })).toContain(problem)
+})
+
+test('flags and then variables override a file only if it says so', () => {
+  const given = {
+    words: [...fromFile, '--name=flag'],
+    environment: { ETCD_NAME: 'x', ETCD_MAX_TXN_OPS: '2' },
+  }
+  const file = 'name: file\nmax-txn-ops: 1\nbcrypt-cost: 5'
+  expect(invoke({ ...given, file }).configuration).toMatchObject({ name: 'file', maxTxnOps: 1 })
+  expect(invoke({ ...given, file: `${file}\nflags-override-file: yes` })).toMatchObject({
+    configuration: { name: 'flag', maxTxnOps: 2, bcryptCost: 5 },
+    warnings: [],
+  })
+  expect(rejection({ ...given, file: 'flags-override-file: maybe' })).toContain(
+    'flags-override-file in',
+  )
+})
+
+test.each([
+  ['', '.'],
+  ['paths-relative-to-file: true', 'conf'],
+])('with %j, the paths in a file start at %s, and those of flags never move', (option, start) => {
+  const file = `${option}\nflags-override-file: true\ndata-dir: d\nbackup-directory: s3://bucket/p
+log-outputs: [stderr, log]\nauth-token: jwt,sign-method=EdDSA,priv-key=jwt.key`
+  const words = ['--config-file=conf/m.yaml', '--wal-dir=w']
+  const { configuration } = readInvocation({ words, environment: {}, readFile: () => file })
+  const { dataDirectory, logOutputs, jwt, walDirectory, backups } = configuration
+  expect(
+    [dataDirectory, logOutputs[1].path, jwt.privateKeyPath].map((path) => resolve(path)),
+  ).toEqual(['d', 'log', 'jwt.key'].map((name) => resolve(start, name)))
+  expect([logOutputs[0], walDirectory, backups.directory]).toEqual([
+    'stderr',
+    resolve('w'),
+    's3://bucket/p',
+  ])
+})
+
+test('--initial-auth is rejected if root could not log in', () => {
+  expect(rejection({ words: ['--initial-auth'] })).toContain('nobody could log in as root')
 })

@@ -1,0 +1,171 @@
+import { execFileSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
+import { freePort } from '../../src/embed/testing/free-ports.js'
+import { readConfigText } from '../../src/member/configuration/index.js'
+import { Member } from '../../src/member/member.js'
+import { system } from '../../src/member/system/index.js'
+import { type Line, recordingLogger } from '../support/recording-logger.js'
+import { runLine } from '../support/run-command.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { connectTls } from '../support/tls-client.js'
+import { waitFor } from '../support/wait-for.js'
+
+/** Runs `init` for members on their own loopback addresses. */
+async function createCluster(names: readonly string[], hasBackup = false) {
+  const folder = await temporaryFolder('setup')
+  const running = new Map<string, Promise<Member>>()
+  const closing = new AbortController()
+  const lines: Line[] = []
+  const [network, port] = [`127.${randomInt(1, 255)}.${randomInt(1, 255)}`, await freePort()]
+  const cluster = {
+    port,
+    lines,
+    path: (name: string) => join(folder.path, name),
+    host: (name: string) => `${network}.${name.charCodeAt(0)}`,
+    async setUp(line: string) {
+      const { code, out, err } = await runLine(`${line} --dir ${folder.path}`, {})
+      expect(code, err).toBe(0)
+      return out
+    },
+    start(name: string, ...flags: string[]) {
+      const words = ['--config-file', cluster.path(`${name}/metastore.yaml`), ...flags]
+      const { configuration } = readInvocation({ words, environment: {}, readFile: readConfigText })
+      const environment = { logger: recordingLogger(lines), signal: closing.signal, onFatal() {} }
+      running.set(name, Member.start(configuration, { ...system, ...environment }))
+      return running.get(name)
+    },
+    async stop(...stopped: string[]) {
+      await Promise.allSettled(stopped.map(async (name) => (await running.get(name)).close()))
+    },
+    wipe: (name: string) => rmSync(cluster.path(`${name}/data`), { recursive: true }),
+    /** Runs a command with the variables of a folder's env file, and returns all its output. */
+    async as(user: string, line: string) {
+      const { out, err } = await runLine(line, sourced('sh', cluster.path(`${user}/env`)))
+      return out + err
+    },
+  }
+  onTestFinished(async () => {
+    closing.abort()
+    await cluster.stop(...running.keys())
+    await folder[Symbol.asyncDispose]()
+  })
+  const members = names.map((name) => `${name}=${cluster.host(name)}:${port}`)
+  const backup = hasBackup ? ` --backup-url ${cluster.path('backups')}` : ''
+  await cluster.setUp(`init ${members.join(' ')}${backup}`)
+  return cluster
+}
+
+function sourced(shell: string, path: string, cwd = '/'): Record<string, string> {
+  const script = 'set -eu; . "$1"; env'
+  const text = execFileSync(shell, ['-c', script, shell, path], {
+    cwd,
+    encoding: 'utf8',
+    stdio: 'pipe',
+  })
+  return Object.fromEntries(
+    [...text.matchAll(/^(ETCDCTL_\w+)=(.*)$/gm)].map((each) => each.slice(1)),
+  )
+}
+
+test('authentication is on from the start, after a replacement and after a restore', async () => {
+  const names = ['a', 'b', 'c']
+  const cluster = await createCluster(names, true)
+  const start = async (name: string, ...flags: string[]) => {
+    const { store } = await cluster.start(name, ...flags)
+    expect(store.auth.status().enabled).toBe(true)
+  }
+  await Promise.all(names.map((name) => start(name)))
+  await cluster.setUp('cert client shop')
+  expect(await cluster.as('shop', 'put shop/k 1')).toContain('permission denied')
+  await cluster.as('admin', 'user add shop --cert-only --write shop/')
+  expect(await cluster.as('shop', 'put shop/k 1')).toBe('OK\n')
+
+  await cluster.stop('c')
+  cluster.wipe('c')
+  await start('c', '--auto-replace-after=1ms')
+
+  const backedUp = async () => /up to date, revision 2/.test(await cluster.as('admin', 'status'))
+  await waitFor('the backup', backedUp)
+  await cluster.stop(...names)
+  names.forEach(cluster.wipe)
+  await Promise.all(names.map((name) => start(name)))
+  expect(await cluster.as('shop', 'get shop/k')).toBe('1')
+  expect(await cluster.as('shop', 'get other')).toContain('permission denied')
+}, 120_000)
+
+test('a member without a quorum serves nobody until authentication is on', async () => {
+  const cluster = await createCluster(['a', 'b'])
+  const starting = cluster.start('a', '--wait-cluster-ready-timeout=1ms')
+  const isWaiting = () =>
+    cluster.lines.some(({ message }) => message.startsWith('waiting for a quorum'))
+  await waitFor('the wait', isWaiting)
+  expect(await cluster.as('admin', 'get k --dial-timeout 300ms')).toContain('ECONNREFUSED')
+  cluster.start('b')
+  expect((await starting).store.auth.status().enabled).toBe(true)
+}, 60_000)
+
+test("a restart keeps the administrator's changes", async () => {
+  const cluster = await createCluster(['a'])
+  await (await cluster.start('a')).store.auth.change({ disable: {} })
+  await cluster.stop('a')
+  expect((await cluster.start('a')).store.auth.status().enabled).toBe(false)
+  expect(cluster.lines.map(({ message }) => message).join()).toContain('authentication is disabled')
+})
+
+test('each port accepts only its own kind of certificate, also after a renewal', async () => {
+  const cluster = await createCluster(['a'])
+  await cluster.start('a')
+  await cluster.setUp('cert client b')
+  const { password } = JSON.parse(await cluster.setUp('cert browser root --json'))
+  const read = (name: string) => readFileSync(cluster.path(name))
+  const identity = (name: string) => ({ cert: read(`${name}.crt`), key: read(`${name}.key`) })
+  const receptions = (options: object) =>
+    Promise.all(
+      ['a/ca.crt', 'a/peer-ca.crt'].map((ca, offset) =>
+        connectTls(cluster.port + offset, { host: cluster.host('a'), ca: read(ca), ...options }),
+      ),
+    )
+  await cluster.setUp(`cert renew ${['a', 'b', 'admin'].map(cluster.path).join(' ')}`)
+  expect(await receptions(identity('admin/root'))).toEqual(['served', 'closed'])
+  expect(await receptions(identity('b/client'))).toEqual(['served', 'closed'])
+  expect(await receptions({ pfx: read('root.p12'), passphrase: password })).toEqual([
+    'served',
+    'closed',
+  ])
+  expect(await receptions(identity('a/peer'))).toEqual(['closed', 'served'])
+  expect(await receptions(identity('a/server'))).toEqual(['closed', 'closed'])
+  expect(await receptions({})).toEqual(['closed', 'closed'])
+  const messages = cluster.lines.map(({ message }) => message)
+  expect(messages.filter((each) => each === 'loaded TLS certificate')).toHaveLength(4)
+  const monitoring = `http://${cluster.host('a')}:${cluster.port + 2}`
+  const statusOf = async (path: string) => (await fetch(monitoring + path)).status
+  expect(await Promise.all(['/readyz', '/metrics', '/v3/kv/range'].map(statusOf))).toEqual([
+    200, 200, 404,
+  ])
+})
+
+test('a new member joins from its folder and becomes a voter', async () => {
+  const cluster = await createCluster(['a'])
+  await cluster.start('a')
+  const out = await cluster.setUp(`cert member d=${cluster.host('d')}:${cluster.port}`)
+  await cluster.as('admin', /metastore (member add .*)/.exec(out)[1])
+  expect((await cluster.start('d')).store.auth.status().enabled).toBe(true)
+  await waitFor('the promotion', async () =>
+    /\bd .* voter/.test(await cluster.as('admin', 'member list')),
+  )
+}, 60_000)
+
+test('env finds its folder after a move, and never uses that of another user', async () => {
+  const cluster = await createCluster(['a'])
+  const moved = cluster.path("it's/admin")
+  cpSync(cluster.path('admin'), moved, { recursive: true })
+  expect(sourced('bash', `${moved}/env`).ETCDCTL_KEY).toBe(`${moved}/root.key`)
+  expect(sourced('dash', 'admin/env', `${moved}/..`).ETCDCTL_KEY).toBe(`${moved}/root.key`)
+  await cluster.setUp('cert client shop')
+  renameSync(cluster.path('shop'), cluster.path('renamed'))
+  expect(() => sourced('dash', cluster.path('renamed/env'), moved)).toThrow('change to it')
+})

@@ -1,0 +1,226 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { createSecureContext } from 'node:tls'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { platformFiles } from '../../src/base/disk/platform-files.js'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
+import { readConfigText } from '../../src/member/configuration/index.js'
+import { Authority, daysFromNow } from '../support/certificates.js'
+import { runLine } from '../support/run-command.js'
+import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
+
+let folder: TemporaryFolder
+beforeEach(async () => {
+  folder = await temporaryFolder('setup')
+})
+afterEach(async () => {
+  vi.useRealTimers()
+  vi.restoreAllMocks()
+  await folder[Symbol.asyncDispose]()
+})
+
+const pathOf = (name: string) => join(folder.path, name)
+const read = (name: string) => readFileSync(pathOf(name), 'utf8')
+const certificate = (name: string) => new X509Certificate(read(name))
+const run = (line: string) => runLine(`${line} --dir ${folder.path}`, {})
+
+async function succeed(line: string) {
+  const { code, out, err } = await run(`${line} --json`)
+  expect(code, err).toBe(0)
+  return JSON.parse(out)
+}
+
+/** The text of every file, by its relative path. */
+function files(): Record<string, string> {
+  const names = readdirSync(folder.path, { recursive: true, encoding: 'utf8' }).sort()
+  const found = names.filter((name) => statSync(pathOf(name)).isFile())
+  return Object.fromEntries(found.map((name) => [name.replaceAll('\\', '/'), read(name)]))
+}
+
+function configurationOf(name: string) {
+  const words = ['--config-file', pathOf(`${name}/metastore.yaml`)]
+  const { configuration, warnings } = readInvocation({
+    words,
+    environment: {},
+    readFile: readConfigText,
+  })
+  expect(warnings).toEqual([])
+  return configuration
+}
+
+test('keys are private, and the CA keys are only in admin', async () => {
+  await succeed('init a=10.0.0.1')
+  await succeed('cert client shop')
+  await succeed('cert browser ann')
+  const all = Object.entries(files())
+  const keys = all.filter(([name, text]) => text.includes('PRIVATE KEY') || name === 'ann.p12')
+  expect(keys.map(([name]) => name)).toEqual([
+    ...['a/peer.key', 'a/server.key', 'admin/ca.key', 'admin/peer-ca.key', 'admin/root.key'],
+    ...['ann.p12', 'shop/client.key'],
+  ])
+  expect(new Set(keys.map(([, text]) => text)).size).toBe(keys.length)
+  const mode = process.platform === 'win32' ? 0o666 : 0o600
+  for (const [name] of keys) expect(statSync(pathOf(name)).mode & 0o777, name).toBe(mode)
+})
+
+test.each([
+  ['10.0.0.1', 'https://10.0.0.1:2379', 'https://10.0.0.1:2380', '10.0.0.1'],
+  ['DB.example.com:3000', 'https://0.0.0.0:3000', 'https://db.example.com:3001', 'db.example.com'],
+  ['fd00:0::1', 'https://[fd00::1]:2379', 'https://[fd00::1]:2380', 'fd00::1'],
+  ['[::1]:3000', 'https://[::1]:3000', 'https://[::1]:3001', '::1'],
+])(
+  'a member at %s listens on %s, in a folder that was moved',
+  async (address, listen, peer, host) => {
+    await succeed(`init no=${address} --san *.db.svc --backup-url s3://bucket/prod`)
+    renameSync(pathOf('no'), pathOf('moved'))
+    expect(read('moved/metastore.yaml')).not.toContain(folder.path)
+    expect(configurationOf('moved')).toMatchObject({
+      name: 'no',
+      dataDirectory: pathOf('moved/data'),
+      listenClientUrls: [{ text: listen }],
+      initialAdvertisePeerUrls: [peer],
+      peerTls: { files: { authorities: { path: pathOf('moved/peer-ca.crt') } } },
+      autoCompaction: { mode: 'periodic', periodMs: 7 * 86_400_000 },
+      backups: { directory: 's3://bucket/prod', continuous: {} },
+      restoreIfEmpty: true,
+    })
+    for (const each of ['moved/server.crt', 'moved/peer.crt'].map(certificate)) {
+      expect(host.includes('example') ? each.checkHost(host) : each.checkIP(host)).toBe(host)
+      expect(each.checkHost('pod.db.svc')).toBe('*.db.svc')
+      expect(Date.parse(each.validFrom)).toBeLessThan(daysFromNow(-0.9).getTime())
+    }
+  },
+)
+
+test.each([
+  ['init a', 'use NAME=HOST'],
+  ['init ../a=h', 'invalid member name'],
+  ['init Admin=h', "the administrator's folder"],
+  ['init a=h A=i', 'two members are named'],
+  ['init a=https://h:2379', 'without a scheme'],
+  ['init a=10.0.0.256', 'invalid host'],
+  ['init a=0.0.0.0', 'at which others reach'],
+  ['init a=h:65535', 'the port must be'],
+  ['init a=localhost b=127.0.0.1:2381', 'would share a port'],
+  ['init a=h --san *', 'invalid host'],
+  ['init a=h --days 0', '--days'],
+  ['init a=h --backup-url gs://bucket', '--backup-url'],
+  ['init a=h --backup-url DIR/a/backups', 'must be outside'],
+  ['cert client x,CN=root', 'invalid user name'],
+  ['cert browser ../root', 'invalid user name'],
+])('%s is rejected and writes nothing', async (line, problem) => {
+  const result = await run(line.replace('DIR', folder.path))
+  expect(result).toMatchObject({ code: 2, err: expect.stringContaining(problem) })
+  expect(readdirSync(folder.path)).toEqual([])
+})
+
+test('nothing is overwritten', async () => {
+  await succeed('init a=h')
+  await succeed('cert browser ann')
+  const before = files()
+  for (const line of ['init b=i', 'cert member a=i', 'cert client admin', 'cert browser ann']) {
+    expect(await run(line)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('already exists'),
+    })
+  }
+  expect(files()).toEqual(before)
+})
+
+test('init leaves nothing behind if its last step fails', async () => {
+  vi.spyOn(platformFiles, 'rename')
+    .mockImplementationOnce(async (from, to) => renameSync(from, to))
+    .mockRejectedValueOnce(new Error('disk full'))
+  expect(await run('init a=h')).toMatchObject({ code: 1, err: 'metastore: disk full\n' })
+  expect(readdirSync(folder.path)).toEqual([])
+})
+
+test('a lost folder is written again, and a new or moved member joins', async () => {
+  await succeed('init a=h b=i c=j --san db.svc')
+  renameSync(pathOf('c'), pathOf('lost'))
+  await succeed('cert member c=j')
+  expect(read('c/metastore.yaml')).toBe(read('lost/metastore.yaml'))
+  expect(read('c/peer.key')).not.toBe(read('lost/peer.key'))
+  renameSync(pathOf('c'), pathOf('old'))
+  await succeed('cert member c=k')
+  await succeed('cert member d=l --san extra')
+  for (const name of ['c', 'd']) expect(configurationOf(name).initialClusterState).toBe('existing')
+  expect(certificate('d/peer.crt').subjectAltName).toBe('DNS:l, DNS:db.svc, DNS:extra')
+  expect(read('admin/env')).toContain('https://h:2379,https://i:2379,https://k:2379,https://l:2379')
+})
+
+test('a certificate for root comes with a warning, and a browser file opens only with its password', async () => {
+  await succeed('init a=h')
+  const { out, err } = await run('cert browser root --json')
+  expect(err).toContain('gives every permission')
+  const pfx = readFileSync(pathOf('root.p12'))
+  expect(() => createSecureContext({ pfx, passphrase: JSON.parse(out).password })).not.toThrow()
+  expect(() => createSecureContext({ pfx, passphrase: '' })).toThrow('mac verify failure')
+})
+
+test('renewal changes only the validity, and extends the CAs near their end', async () => {
+  await succeed('init a=fd00::1 --san *.db.svc --days 1')
+  const leaves = ['a/peer.crt', 'a/server.crt', 'admin/root.crt']
+  const namesOf = ({ subject, subjectAltName, keyUsage }) => [subject, subjectAltName, keyUsage]
+  const renew = `cert renew ${pathOf('a')} ${pathOf('admin')}`
+  appendFileSync(pathOf('a/ca.crt'), '# kept\n')
+  const [before, names, oldCa] = [
+    files(),
+    leaves.map(certificate).map(namesOf),
+    certificate('a/ca.crt'),
+  ]
+  const changed = () => Object.keys(files()).filter((name) => read(name) !== before[name])
+  await succeed(renew)
+  expect(changed()).toEqual(leaves)
+  expect(Date.parse(certificate('a/peer.crt').validTo)).toBeGreaterThan(daysFromNow(364).getTime())
+
+  vi.useFakeTimers({ toFake: ['Date'], now: daysFromNow(3651) })
+  expect((await run('cert client shop')).err).toContain('the CA has expired')
+  await succeed(renew)
+  await succeed('cert client shop')
+  expect(changed().filter((name) => name.endsWith('ca.crt'))).toHaveLength(5)
+  expect(read('a/ca.crt')).toMatch(/-\n# kept\n$/)
+  expect(leaves.map(certificate).map(namesOf)).toEqual(names)
+  const server = certificate('a/server.crt')
+  expect(server.checkPrivateKey(createPrivateKey(before['a/server.key']))).toBe(true)
+  for (const ca of [oldCa, certificate('a/ca.crt')]) {
+    expect(server.checkIssued(ca) && server.verify(ca.publicKey)).toBe(true)
+  }
+})
+
+test("renewal signs nothing if one file is not the cluster's own", async () => {
+  await succeed('init a=h')
+  mkdirSync(pathOf('other'))
+  const stranger = await Authority.create(certificate('a/ca.crt').subject.slice('CN='.length))
+  writeFileSync(pathOf('other/client.crt'), (await stranger.issue({ commonName: 'root' })).cert)
+  const before = files()
+  for (const [name, problem] of [
+    ['other', "not issued by this cluster's CAs"],
+    ['a/server.key', 'is not a PEM certificate'],
+    ['missing', 'no such file'],
+  ]) {
+    expect((await run(`cert renew ${pathOf('a')} ${pathOf(name)}`)).err).toContain(problem)
+  }
+  expect(files()).toEqual(before)
+})
+
+test('a missing or damaged admin folder is named', async () => {
+  expect((await run('cert client shop')).err).toContain('or pass --dir')
+  await succeed('init a=h')
+  writeFileSync(pathOf('admin/ca.key'), read('admin/root.key'))
+  expect((await run('cert client shop')).err).toContain('ca.key is unusable: it does not match')
+  writeFileSync(
+    pathOf('admin/cluster.json'),
+    read('admin/cluster.json').replace('"h"', '"h\\nx: y"'),
+  )
+  expect((await run('cert member b=i')).err).toContain('cluster.json is unusable: invalid host')
+})
