@@ -64,8 +64,13 @@ test('keys are private, and the CA keys are only in admin', async () => {
   const all = Object.entries(files())
   const keys = all.filter(([name, text]) => text.includes('PRIVATE KEY') || name === 'ann.p12')
   expect(keys.map(([name]) => name)).toEqual([
-    ...['a/peer.key', 'a/server.key', 'admin/ca.key', 'admin/peer-ca.key', 'admin/root.key'],
-    ...['ann.p12', 'shop/client.key'],
+    'a/peer.key',
+    'a/server.key',
+    'admin/ca.key',
+    'admin/peer-ca.key',
+    'admin/root.key',
+    'ann.p12',
+    'shop/client.key',
   ])
   expect(new Set(keys.map(([, text]) => text)).size).toBe(keys.length)
   const mode = process.platform === 'win32' ? 0o666 : 0o600

@@ -1,5 +1,6 @@
 import { lstat, mkdir, mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { types } from 'node:util'
 import { platformFiles } from '../../../base/disk/platform-files.js'
 import type { Folder } from './folder-contents.js'
 
@@ -37,7 +38,7 @@ export async function createEntries(directory: string, entries: Entries): Promis
 }
 
 async function writeEntry(path: string, entry: Folder | Uint8Array): Promise<void> {
-  if (entry instanceof Uint8Array) return writeFile(path, entry, { mode: 0o600, flush: true })
+  if (types.isUint8Array(entry)) return writeFile(path, entry, { mode: 0o600, flush: true })
   await mkdir(path, { mode: 0o700 })
   for (const [name, text] of Object.entries(entry)) {
     const mode = name.endsWith('.key') ? 0o600 : 0o644
