@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { describeArchive, summarizeArchive } from '../../src/base/archive-summary.js'
+import { MetastoreError } from '../../src/base/errors/errors.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { clusterStatusOf } from '../../src/client/operations/cluster-status.js'
 import { readStatus } from '../../src/client/operations/status.js'
@@ -37,6 +38,20 @@ test('a TLS client does not follow a plaintext URL that a member advertises', as
     'member b is unreachable: http://b does not use TLS, but this client does',
   ])
   expect(contacted).toEqual(['https://a'])
+})
+
+test.each([
+  ['unimplemented', []],
+  ['deadline-exceeded', ['member-unreachable']],
+] as const)('a request for problems that fails with %s finds %j', async (code, expected) => {
+  const header = { clusterId: 1n, memberId: 1n }
+  const call = async ({ path }: { path: string }) => {
+    if (path.endsWith('GetClusterStatus')) throw new MetastoreError(code)
+    return { header, members: [Member.create({ id: 1n })], leader: 1n, errors: [] }
+  }
+  const rpc = { endpoints: ['http://a'], at: () => ({ call, close: () => {} }) } as never
+  const { healthy, findings } = await readStatus({ rpc, clock: systemClock })
+  expect([healthy, findings.map(({ id }) => id)]).toEqual([true, expected])
 })
 
 test('lists every reason why a cluster is unhealthy', () => {

@@ -18,6 +18,7 @@ export function findProblems(
   const observations = sortedByName(unsorted)
   const all = [
     ...availabilityProblems(observations),
+    ...observations.flatMap(unexamined),
     ...quorumProblems(observations),
     ...replicationProblems(observations),
     ...reportedProblems(observations, nowMs),
@@ -37,6 +38,13 @@ export function memberProblems(name: string, details: ObservedDetails, nowMs: nu
     ...(details.problems?.findings.map(toProblem) ?? []),
     ...certificateProblems(name, details.certificates, nowMs),
   ]
+}
+
+/** A member whose problems are unknown must not pass for one that has none. */
+function unexamined(each: Observation): Problem[] {
+  if (each.detailsError === undefined || each.details?.status !== undefined) return []
+  const detail = `member ${nameOf(each)} did not report its problems: ${each.detailsError}`
+  return [problem('member-unreachable', detail)]
 }
 
 function reportedProblems(observations: readonly Observation[], nowMs: number): Problem[] {

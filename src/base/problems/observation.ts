@@ -11,6 +11,8 @@ export interface Observation {
   readonly error?: string
   /** Undefined for etcd. A peer may have relayed them. */
   readonly details?: ObservedDetails | undefined
+  /** Why the member returned its status but not its details. */
+  readonly detailsError?: string
 }
 
 /** The part of Maintenance.Status that is judged. */

@@ -57,6 +57,7 @@ export interface MemberReport {
   readonly status?: StatusResponse
   /** From the member itself, or else from a peer that reaches it. */
   readonly details?: Details | undefined
+  readonly detailsError?: string
   readonly error?: string
 }
 

@@ -114,7 +114,7 @@ class Survey {
       const status = await this.#statusAt(endpoint)
       const { header } = status
       if (header?.memberId === member.id && header.clusterId === clusterId)
-        return { member, status, view: await this.#viewAt(endpoint) }
+        return { member, status, ...(await this.#viewAt(endpoint)) }
       throw new MetastoreError('unreachable', `another server responds at ${endpoint}`)
     }
     try {
@@ -131,9 +131,14 @@ class Survey {
     return status
   }
 
-  #viewAt(endpoint: string): Promise<GetClusterStatusResponse | undefined> {
-    // etcd lacks the method, and a learner rejects it.
-    return this.#call(endpoint, getClusterStatusMethod).catch(() => undefined)
+  async #viewAt(endpoint: string): Promise<Pick<Found, 'view' | 'detailsError'>> {
+    try {
+      return { view: await this.#call(endpoint, getClusterStatusMethod) }
+    } catch (error) {
+      // etcd lacks the method, and a learner rejects it.
+      if (hasCode(error, 'unimplemented', 'learner-refuses')) return {}
+      return { detailsError: messageOf(error) }
+    }
   }
 
   async #call<Request, Response>(
