@@ -193,10 +193,10 @@ test('the loaded certificate stays in use when its file becomes unusable', async
   const loaded = credentials.current
   const damaged = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
   writeFileSync(files.cert, usual.cert + damaged)
-  expect(credentials.current).toBe(loaded)
+  expect(credentials.current).toEqual({ ...loaded, isStale: true })
   rmSync(files.cert)
   symlinkSync(files.cert, files.cert)
-  expect(credentials.current).toBe(loaded)
+  expect(credentials.current).toEqual({ ...loaded, isStale: true })
 })
 
 test('a certificate with a negative serial number can be revoked', async () => {

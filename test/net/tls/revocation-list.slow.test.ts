@@ -80,7 +80,7 @@ test('a file is parsed once per change, and one over a limit is rejected', async
   expect(credentials.current).toBe(loaded)
   truncateSync(path, maxRevocationListBytes + 1)
   await expect(open()).rejects.toThrow(`crl ${path}: is larger than 32 MiB`)
-  expect(credentials.current).toBe(loaded)
+  expect(credentials.current).toEqual({ ...loaded, isStale: true })
   writeFileSync(path, listOf(entry('01').repeat(maxRevokedCertificates + 1)))
   await expect(open()).rejects.toThrow(`crl ${path}: has more than 500000 entries`)
 })
