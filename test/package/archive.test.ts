@@ -1,5 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
+  chmodSync,
   cpSync,
   mkdirSync,
   mkdtempSync,
@@ -14,6 +15,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { s3Variables } from '../support/s3-variables.js'
 import { StartedProcess } from '../support/started-process.js'
+import { commandsToProduction, followProductionPage } from './production-page.js'
 import { emptyProject, type Project } from './project.js'
 import { projectRoot, runtimeBin } from './user.js'
 
@@ -87,6 +89,21 @@ test('a link named etcd becomes the server, with an empty environment', async ()
   expect(server.output).not.toMatch(/Warning:/)
   const written = await project.run('find', unpacked, '-newer', 'bin')
   expect(written).toBe('')
+})
+
+test.each(['one machine', 'three machines'] as const)(
+  '"Go to production" takes at most ten commands on %s',
+  async (path) => {
+    const commands = await commandsToProduction(path)
+    expect(commands.at(0)).toMatch(/^metastore init /)
+    expect(commands.at(-1)).toMatch(/metastore put /)
+    expect(commands.length).toBeLessThanOrEqual(10)
+  },
+)
+
+test('"Go to production" works as written, without root and with only the archive', async () => {
+  chmodSync(project.path, 0o755)
+  await followProductionPage(unpacked)
 })
 
 test('the archive has the AWS SDK', async () => {

@@ -2,9 +2,8 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
-import { StartedProcess } from '../../support/started-process.js'
+import { bash, openShell } from '../../support/shell-session.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
-import { waitFor } from '../../support/wait-for.js'
 import { codeBlocks, linkPackage, shellCommands } from './manual.js'
 
 const pagePorts = /\b(?:[123]23(?:79|80)|8080)\b/g
@@ -14,41 +13,15 @@ const repeatable = /^(?:curl|metastore status)\b/
 const withoutTimes = (text: string) => text.replace(/\d{4}-\d\d-\d\dT\S+Z/g, 'TIME')
 
 const shells = [
-  { name: 'bash', args: [], setup: "trap 'kill -9 $(jobs -pr); wait' EXIT" },
+  { name: 'bash', ...bash },
   {
     name: 'zsh',
+    command: 'zsh',
     // Interactive, but without the line editor and job control, which would take the developer's terminal.
     args: ['-f', '-i', '-s', '--no-zle', '--no-monitor', '--no-bg-nice', '--no-prompt-cr'],
     setup: `PS1= PS2=; trap exit HUP; trap 'for job in \${(k)jobstates}; do kill -9 %$job; done; wait' EXIT`,
   },
 ]
-
-/** One shell session, as the reader has. Its background jobs die with it. */
-async function openShell({ name, args, setup }: (typeof shells)[number], cwd: string) {
-  const shell = await StartedProcess.start({
-    command: name,
-    args,
-    cwd,
-    env: { no_proxy: '127.0.0.1', npm_config_update_notifier: 'false' },
-    stdin: 'pipe',
-    readyText: '',
-  })
-  shell.write(`exec 2>&1; ${setup}\n`)
-  return {
-    output: () => shell.output,
-    async run(command: string) {
-      const start = shell.output.length
-      shell.write(`{ ${command}\n} </dev/null; echo "[exit $?]"\n`)
-      const result = () => /^(.*)\[exit (\d+)\]\n/s.exec(shell.output.slice(start))
-      await waitFor(command, () => result() !== null)
-      const [, output, code] = result() ?? []
-      return { output, code: Number(code) }
-    },
-    async [Symbol.asyncDispose]() {
-      await shell.stop('SIGHUP')
-    },
-  }
-}
 
 async function runCommand(shell, command: string, expected = '') {
   const result = {
