@@ -2,6 +2,7 @@ import { collectDefaultMetrics, type Metric, Registry, register } from 'prom-cli
 import type { Histogram } from '../../base/histogram.js'
 import { toHexId } from '../../base/ids.js'
 import { logCounts } from '../../base/logging/logger.js'
+import { systemClock } from '../../base/time/clock.js'
 import type { CallCounts } from '../../net/rpc/call-counts.js'
 import type { CallStarter, CountedMethod } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -90,7 +91,7 @@ export class MetricsEndpoint {
     gauge(
       'metastore_problem',
       'Whether a problem is present (1) or not (0).',
-      problemSampler(statuses),
+      problemSampler(statuses, systemClock),
     )
     gauge(
       'metastore_certificate_expiry_timestamp_seconds',

@@ -1,6 +1,7 @@
 import { memberProblems } from '../../base/problems/find-problems.js'
 import { problemKinds } from '../../base/problems/kinds.js'
-import type { MemberStatus } from '../../wire/index.js'
+import type { Clock } from '../../base/time/clock.js'
+import type { GetClusterStatusResponse, MemberStatus } from '../../wire/index.js'
 import type { MemberStatuses } from '../grpc/index.js'
 
 interface Sample {
@@ -8,21 +9,27 @@ interface Sample {
   readonly value: number
 }
 
-/** Concurrent scrapes share one survey, so that they cannot flood the peers. */
-export function problemSampler(statuses: MemberStatuses): () => Promise<Sample[]> {
-  let pending: Promise<Sample[]> | undefined
-  return () => {
-    pending ??= sampleProblems(statuses).finally(() => {
-      pending = undefined
-    })
-    return pending
+const surveyReuseMs = 1000
+
+/** Scrapes need no login, so concurrent and rapid ones share a survey and cannot flood the peers. */
+export function problemSampler(statuses: MemberStatuses, clock: Clock): () => Promise<Sample[]> {
+  let survey: Promise<GetClusterStatusResponse> | undefined
+  let expiresMs = 0
+  return async () => {
+    if (survey === undefined || clock.nowMs() >= expiresMs) {
+      expiresMs = Number.POSITIVE_INFINITY
+      survey = statuses.survey().finally(() => {
+        expiresMs = clock.nowMs() + surveyReuseMs
+      })
+    }
+    return sampleProblems(statuses.own(), await survey)
   }
 }
 
-async function sampleProblems(statuses: MemberStatuses): Promise<Sample[]> {
+function sampleProblems(own: MemberStatus, survey: GetClusterStatusResponse): Sample[] {
   const present = {
-    member: memberProblems('', statuses.own(), Date.now()),
-    cluster: (await statuses.survey()).problems?.findings ?? [],
+    member: memberProblems('', own, Date.now()),
+    cluster: survey.problems?.findings ?? [],
   }
   return Object.entries(problemKinds).map(([problem, { severity, scope }]) => ({
     labels: { problem, severity },
