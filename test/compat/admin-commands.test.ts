@@ -41,6 +41,7 @@ describe.each([
       return JSON.parse(result.out)
     }
     expect((await run('user add root --cert-only')).err).toContain('every client has full access')
+    expect((await run('user passwd root --password-stdin', 'x')).err).toContain('gets no password')
     expect(await json('auth enable --password-stdin', 'secret\n')).toEqual({ changed: true })
     expect(await json('auth enable --password-stdin', 'other\n')).toEqual({ changed: false })
     env.ETCDCTL_USER = 'root:secret'

@@ -191,6 +191,10 @@ export function changePassword(
     if (command.flags['dry-run']) {
       return printPreview({ action: `change ${subject}`, fields }, command, process)
     }
+    if (!(await isAuthEnabled(store))) {
+      const warning = `warning: no login can be tested while authentication is disabled; if ${quote(name)} was added with --cert-only, it gets no password`
+      printProblem(process.stderr, warning)
+    }
     const password = await readNewPassword(name, command, process)
     // The server reports success for a user that cannot have a password, so only a login tells.
     const login = { ...flags.connectOptions(), [extraCredentials]: {}, user: name, password }
