@@ -52,6 +52,8 @@ const storedFormats = {
   savedIndex: { name: 'saved index', introducedIn: { 2: second } },
   /** A client's `cacheFile`. It is not in a data directory, and stays at 1 without leased keys. */
   configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
+  /** `admin/cluster.json`, which `init` writes. It is not in a data directory. */
+  clusterPlan: { name: 'cluster plan', introducedIn: { 1: '0.5.0' } },
 } as const satisfies Record<string, StoredFormat>
 
 export type FormatKind = keyof typeof storedFormats

@@ -229,3 +229,20 @@ test('a missing or damaged admin folder is named', async () => {
   )
   expect((await run('cert member b=i')).err).toContain('cluster.json is unusable: invalid host')
 })
+
+test('a new folder for a known member warns if it cannot take part in a restore', async () => {
+  await succeed('init a=h b=i c=j --backup-url s3://bucket/p')
+  const reissue = async (member: string, aside: string) => {
+    renameSync(pathOf('c'), pathOf(aside))
+    return (await run(`cert member ${member}`)).err
+  }
+  expect(await reissue('c=j', 'first')).toBe('')
+  expect((await run('cert member d=k')).err).toBe('')
+  expect(await reissue('c=j', 'second')).toContain('c=https://j:2380,d=https://k:2380')
+})
+
+test('a plan of a newer format asks for a newer release', async () => {
+  await succeed('init a=h')
+  writeFileSync(pathOf('admin/cluster.json'), '{ "version": 2 }')
+  expect((await run('cert client shop')).err).toContain('needs a release of metastore newer than')
+})

@@ -7,11 +7,13 @@ import * as v from 'valibot'
 import { publishFile } from '../../../base/disk/publish-file.js'
 import { readTextFile } from '../../../base/disk/text-file.js'
 import { messageOf } from '../../../base/errors/errors.js'
+import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
 import type { Identity } from '../../../net/tls/certificates.js'
 import { adminFolder, type ClusterPlan, parseMember, parseSans } from './cluster-plan.js'
 import { type Cluster, endpointsLine, type Folder, identityFiles } from './folder-contents.js'
 
 const planFile = 'cluster.json'
+const planVersion = currentFormat('clusterPlan')
 export const maxFileBytes = 1024 * 1024
 
 const sansSchema = v.pipe(
@@ -21,7 +23,7 @@ const sansSchema = v.pipe(
 
 /** Users edit the file to drop a removed member, so its values get the checks of the arguments. */
 const planSchema = v.object({
-  version: v.literal(1),
+  version: v.literal(planVersion),
   token: v.pipe(v.string(), v.regex(/^[\w-]+$/)),
   members: v.array(
     v.pipe(
@@ -46,7 +48,7 @@ export function clusterFiles({ plan, ca, peerCa }: Cluster): Folder {
 }
 
 function planText(plan: ClusterPlan): string {
-  return `${JSON.stringify({ version: 1, ...plan }, undefined, 2)}\n`
+  return `${JSON.stringify({ version: planVersion, ...plan }, undefined, 2)}\n`
 }
 
 export function readCluster(directory: string): Cluster {
@@ -74,7 +76,11 @@ export function readCluster(directory: string): Cluster {
 }
 
 function parsePlan(text: string): ClusterPlan {
-  const { success, output, issues } = v.safeParse(planSchema, JSON.parse(text))
+  const json: unknown = JSON.parse(text)
+  if (v.is(v.object({ version: v.number() }), json) && json.version > planVersion) {
+    throw new Error(newerFormatProblem(planFile, 'clusterPlan', json.version))
+  }
+  const { success, output, issues } = v.safeParse(planSchema, json)
   if (success) return output
   throw new Error(`${v.getDotPath(issues[0]) ?? 'its content'}: ${issues[0].message}`)
 }

@@ -78,10 +78,10 @@ export async function issueMember(
   await createEntries(directory, new Map([[member.name, folder]]))
   await updatePlan(directory, before, plan)
 
-  if (isMoved && plan.backupUrl !== undefined) {
+  if (known && !plan.hasInitialMembers && plan.backupUrl !== undefined) {
     printProblem(
       process.stderr,
-      `warning: an automatic restore waits for the old address of ${member.name} until every ${configFileName} has:\n` +
+      `warning: the members have changed since init, so an automatic restore cannot start until every ${configFileName} has:\n` +
         `  initial-cluster: ${initialClusterOf(plan)}\n  initial-cluster-state: new`,
     )
   }
