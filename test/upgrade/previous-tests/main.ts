@@ -19,9 +19,10 @@ function mixedCheckout(released: string): string {
     for (const name of names) cpSync(join(from, name), join(folder, name), { recursive: true })
   }
   copy(released, 'test', 'vitest.config.ts')
-  // `dist` comes last, because `npm start` would replace a build that is older than its source.
-  copy(projectRoot, 'src', 'proto', 'scripts', 'docs', 'package.json', 'tsconfig.json', 'dist')
+  copy(projectRoot, 'src', 'proto', 'scripts', 'docs', 'package.json', 'tsconfig.json')
   copy(released, ...(fixtureSources[commit] ?? []))
+  // `dist` comes last, because `npm start` would replace a build that is older than its source.
+  copy(projectRoot, 'dist')
   symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
   return folder
 }
