@@ -22,7 +22,7 @@ COPY --from=build /opt/metastore /opt/metastore
 # The user and the `node` command are those of the Node images, for existing volumes and health checks.
 RUN ln -s /opt/metastore/bin/metastore /opt/metastore/runtime/bin/node /usr/local/bin/ \
   && useradd --uid 1000 --user-group --create-home node && install -d -o node /data
-# Makes glibc return freed buffers to the system: see docs/deploy.md.
+# Makes glibc return freed buffers to the system: see docs/operations/deploy.md.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608
 # Variables rather than flags, so that both can override them.
 ENV ETCD_DATA_DIR=/data ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379

@@ -1,4 +1,4 @@
-# A three-member cluster without TLS, for clients on this machine. See docs/deploy.md.
+# A three-member cluster without TLS, for clients on this machine. See docs/operations/deploy.md.
 #   docker compose -f deploy/compose.yaml up --detach --wait
 name: metastore
 

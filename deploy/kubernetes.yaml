@@ -1,4 +1,4 @@
-# A three-member cluster without TLS, in any namespace. Set `image` first. See docs/kubernetes.md.
+# A three-member cluster without TLS, in any namespace. Set `image` first. See docs/operations/kubernetes.md.
 #   kubectl apply -f deploy/kubernetes.yaml
 
 # For clients: routes to ready members only.

@@ -11,7 +11,7 @@ RUN npm ci && mkdir /package && npm pack --pack-destination /package
 FROM node:24-slim
 COPY --from=build /package /package
 RUN npm install --global /package/*.tgz && rm -r /package && install -d -o node /data
-# Makes glibc return freed buffers to the system: see docs/deploy.md.
+# Makes glibc return freed buffers to the system: see docs/operations/deploy.md.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608
 USER node
 VOLUME /data

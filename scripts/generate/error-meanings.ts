@@ -32,11 +32,11 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'future-revision':
     'The requested revision is greater than the current revision, or the time is in the future.',
   'rollback-conflict':
-    'Nothing was changed. Review the new diff, then [roll back](history.md#rollback) again.',
+    'Nothing was changed. Review the new diff, then [roll back](../guides/history.md#rollback) again.',
   'rollback-too-large':
-    'Nothing was changed. [Roll back](history.md#rollback) smaller prefixes one at a time.',
+    'Nothing was changed. [Roll back](../guides/history.md#rollback) smaller prefixes one at a time.',
   'time-not-recorded':
-    'The time precedes the first revision with a [recorded time](history.md). Use a revision instead.',
+    'The time precedes the first revision with a [recorded time](../guides/history.md). Use a revision instead.',
   'invalid-auth-management':
     'The change would remove the root user or its root role while authentication is enabled.',
   'invalid-auth-token':
@@ -67,7 +67,7 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'no-signing-key':
     'The member has only a public JWT key, so it can verify tokens but cannot issue them.',
   'no-space':
-    'The [storage quota](deploy.md#storage-quota), the [disk](deploy.md#full-disk) or the [memory limit](monitor.md#memory-alarm) has no room for the write. By default, writes resume automatically once you free space.',
+    'The [storage quota](../operations/deploy.md#storage-quota), the [disk](../operations/deploy.md#full-disk) or the [memory limit](../operations/monitor.md#memory-alarm) has no room for the write. By default, writes resume automatically once you free space.',
   'nobody-elected': 'No candidate currently leads this application-level election.',
   'not-capable': "The request needs a feature that not every member's version supports.",
   'not-elected': 'The caller is not the current leader of this application-level election.',

@@ -6,7 +6,7 @@ import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
 import { launchBrowser, visit } from './browser.js'
 
 /** The picture in the README. */
-const readmePicture = fileURLToPath(new URL('../../docs/web-ui.webp', import.meta.url))
+const readmePicture = fileURLToPath(new URL('../../docs/guides/web-ui.webp', import.meta.url))
 
 const web = { host: 'web.example', port: 8080, workers: 4, cache: { seconds: 60 } }
 const seed = {

@@ -12,7 +12,7 @@ test('every message quoted in the troubleshooting page exists in the source', ()
     .flatMap((path) => read(join('src', path)).split('\n'))
     .filter((line) => !/^\s*(\/\/|\/?\*)/.test(line))
     .join('\n')
-  const firstCells = read('docs/troubleshoot.md').match(/^\| `[^|]+/gm) ?? []
+  const firstCells = read('docs/operations/troubleshoot.md').match(/^\| `[^|]+/gm) ?? []
   const messages = firstCells.flatMap((cell) => cell.split('`').filter((_, i) => i % 2 === 1))
 
   expect(messages.length).toBeGreaterThan(10)

@@ -23,7 +23,7 @@ test('every problem has an alert with its severity and remedy', () => {
 })
 
 test('the manual lists every problem, the critical ones in bold, and every other alert', () => {
-  const page = read('docs/monitor.md')
+  const page = read('docs/operations/monitor.md')
   const [, section = ''] = page.split(/^## (?:Problems|Scrape metrics)$/m)
   const listed = (section.match(/^\| [*`][^|]+/gm) ?? []).flatMap((cell) =>
     cell.slice(2).trim().split(', '),

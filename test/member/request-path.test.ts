@@ -9,7 +9,7 @@ import { projectRoot } from '../tidy/source-tree.js'
 
 /** The files that a section of the architecture page names, in order. */
 async function filesNamedIn(section: string): Promise<readonly string[]> {
-  const map = await readFile(join(projectRoot, 'docs', 'architecture.md'), 'utf8')
+  const map = await readFile(join(projectRoot, 'docs/internals/architecture.md'), 'utf8')
   const [, text = ''] = map.split(`## ${section}\n`)
   const [body = ''] = text.split('\n## ')
   return [...body.matchAll(/`([\w/-]+\.ts)`/g)].map(([, path = '']) => path)

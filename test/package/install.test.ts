@@ -56,7 +56,7 @@ const installs = sources.flatMap((kind) => {
   const builds = ['classic-level', 'protobufjs', ...(isGit ? [`metastore-server@${source}`] : [])]
   const allow = builds.map((name) => `--allow-build=${name}`)
   const links = isGit ? ['--install-links'] : []
-  // The commands are those of docs/install.md.
+  // The commands are those of docs/guides/install.md.
   const commands: [tool: string, isGlobal: boolean, command: string[]][] = [
     ['npm', false, ['npm', 'install']],
     ['npm', true, ['npm', 'install', '--global', ...links]],

@@ -1,4 +1,4 @@
-// Runs docs/production.md as its reader would, and checks what each section promises.
+// Runs docs/operations/production.md as its reader would, and checks what each section promises.
 import { execFileSync } from 'node:child_process'
 import { randomInt, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
@@ -16,7 +16,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { projectRoot } from './user.js'
 
-const page = 'docs/production.md'
+const page = 'docs/operations/production.md'
 const nobody = 65534
 const patienceMs = 120_000
 const otherPath = { 'one machine': /^(ssh|scp) /m, 'three machines': /--config-file/ }

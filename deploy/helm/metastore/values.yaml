@@ -1,4 +1,4 @@
-# See docs/kubernetes.md.
+# See docs/operations/kubernetes.md.
 
 # Required. No image is published: build deploy/Dockerfile and push it to your registry.
 image: ""

@@ -17,7 +17,7 @@ const retryDelaysMs = [10, 20, 40, 80, 160, 320, 640, 1280, 2560] as const
 /** Errors that Windows reports while a virus scanner, indexer or backup agent has a file open. */
 const transientCodes: readonly unknown[] = ['EPERM', 'EACCES', 'EBUSY', 'ENOTEMPTY']
 
-/** File operations with the same contract on Linux, macOS and Windows. See docs/platforms.md. */
+/** File operations with the same contract on Linux, macOS and Windows. See docs/reference/platforms.md. */
 export class PlatformFiles {
   readonly platform: NodeJS.Platform
   readonly #files: FilePrimitives

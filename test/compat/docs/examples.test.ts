@@ -8,12 +8,12 @@ import { waitFor } from '../../support/wait-for.js'
 import { codeBlocks, linkPackage, projectRoot, shellCommands } from './manual.js'
 
 const readme = await readFile(join(projectRoot, 'README.md'), 'utf8')
-const usePages = /^\| Use \|.*/m.exec(readme)?.[0].match(/docs\/[\w-]+\.md/g) ?? []
-const pagesWithoutExamples = ['docs/web-ui.md']
+const usePages = /^\| Use \|.*/m.exec(readme)?.[0].match(/docs\/[\w/-]+\.md/g) ?? []
+const pagesWithoutExamples = ['docs/guides/web-ui.md']
 const pages = ['README.md', ...usePages.filter((page) => !pagesWithoutExamples.includes(page))]
-/** How each block that cannot run here starts. docs/testing.md gives the reasons. */
+/** How each block that cannot run here starts. docs/internals/testing.md gives the reasons. */
 const blocksNotRun = {
-  'docs/install.md': [
+  'docs/guides/install.md': [
     'sha256sum -c',
     'sudo cp',
     'npm ci && npm run build:archive',
@@ -21,8 +21,8 @@ const blocksNotRun = {
     'npm install git+',
     'npm ci && npm start',
   ],
-  'docs/configuration.md': ['metastore put edge/nginx.conf'],
-  'docs/import-export.md': ['consul kv export'],
+  'docs/guides/configuration.md': ['metastore put edge/nginx.conf'],
+  'docs/guides/import-export.md': ['consul kv export'],
 }
 /** The first starts the server for every page below; the second is what CI runs. */
 const readmeCommands = ['npm ci && npm start', 'npm test']
@@ -101,7 +101,7 @@ async function importExample(project, text: string) {
 
 describe('the manual', () => {
   test('leaves out only the Use pages that have no examples', async () => {
-    expect(usePages).toContain('docs/client.md')
+    expect(usePages).toContain('docs/guides/client.md')
     for (const page of pagesWithoutExamples) expect(await codeBlocks(page)).toEqual([])
   })
 

@@ -35,7 +35,7 @@ async function runCommand(shell, command: string, expected = '') {
 }
 
 async function blocksOnFreePorts() {
-  const blocks = await codeBlocks('docs/tutorial.md')
+  const blocks = await codeBlocks('docs/guides/tutorial.md')
   const named = [...new Set(blocks.flatMap(({ code }) => code.match(pagePorts) ?? []))]
   const free = await freePorts(named.length)
   return blocks.map(({ code, ...block }) => ({

@@ -5,7 +5,7 @@ import { flagsPage, flagsPagePath } from '../../../scripts/generate/flags-page.j
 import { commandTree } from '../../../src/cli/parsing/command-line.js'
 import { projectRoot } from '../../tidy/source-tree.js'
 
-test('docs/flags.md is up to date (run `npm run generate` if not)', () => {
+test('docs/reference/flags.md is up to date (run `npm run generate` if not)', () => {
   expect(readFileSync(join(projectRoot, flagsPagePath), 'utf8')).toBe(flagsPage())
 })
 

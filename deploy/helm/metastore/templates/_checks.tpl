@@ -33,7 +33,7 @@
       {{- fail "extraArgs has --backup-directory: set backup.url or backup.claimName instead" }}
     {{- end }}
     {{- if has $flag (list "--force-new-cluster" "--replace" "--confirm-first-start") }}
-      {{- fail (printf "extraArgs has %s, which is for one start of one member, but would apply to all: see Recover in docs/kubernetes.md" $flag) }}
+      {{- fail (printf "extraArgs has %s, which is for one start of one member, but would apply to all: see Recover in docs/operations/kubernetes.md" $flag) }}
     {{- end }}
     {{- range $own }}
       {{- if eq $flag (first (splitList "=" .)) }}
@@ -63,7 +63,7 @@
     {{- $members := dig "metadata" "annotations" "metastore/members" "" . }}
     {{- $isOwn := regexMatch (printf "^data(-%s-[0-9]+)?$" $.Release.Name) .metadata.name }}
     {{- if and $isOwn $members (ne $members (toString $.Values.replicas)) }}
-      {{- fail (printf "replicas is %v, but this cluster has %s members, and Helm cannot change its membership: set replicas to %s, or see Resize in docs/kubernetes.md" $.Values.replicas $members $members) }}
+      {{- fail (printf "replicas is %v, but this cluster has %s members, and Helm cannot change its membership: set replicas to %s, or see Resize in docs/operations/kubernetes.md" $.Values.replicas $members $members) }}
     {{- end }}
   {{- end }}
 {{- end }}
@@ -76,7 +76,7 @@
     {{- end }}
     {{- $storage := dig "metadata" "annotations" "metastore/storage" "" $installed }}
     {{- if ne $storage (include "metastore.storage" $) }}
-      {{- fail (printf "storage has changed, which Kubernetes does not allow for a StatefulSet: change it back to %s, or see Resize in docs/kubernetes.md" $storage) }}
+      {{- fail (printf "storage has changed, which Kubernetes does not allow for a StatefulSet: change it back to %s, or see Resize in docs/operations/kubernetes.md" $storage) }}
     {{- end }}
   {{- end }}
 {{- end }}
