@@ -44,8 +44,10 @@ test('the packaged pages link only to packaged files', () => {
   ).toEqual([])
 })
 
-test('the README links to every page of the manual', () => {
-  const linked = linksOf('README.md').map(({ path }) => path)
+test('the README leads to the index, and the index to every page of the manual', () => {
+  const index = 'docs/README.md'
+  expect(linksOf('README.md').map(({ path }) => path)).toContain(index)
+  const linked = [index, ...linksOf(index).map(({ path }) => path)]
   expect(manual.filter((page) => !linked.includes(page))).toEqual([])
 })
 

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises'
+import { readdir, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
@@ -7,10 +7,17 @@ import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { codeBlocks, linkPackage, projectRoot, shellCommands } from './manual.js'
 
-const readme = await readFile(join(projectRoot, 'README.md'), 'utf8')
-const usePages = /^\| Use \|.*/m.exec(readme)?.[0].match(/docs\/[\w/-]+\.md/g) ?? []
-const pagesWithoutExamples = ['docs/guides/web-ui.md']
-const pages = ['README.md', ...usePages.filter((page) => !pagesWithoutExamples.includes(page))]
+/** The tutorial has its own test, and the other two guides have no examples to run. */
+const guidesNotRun = ['tutorial.md', 'concepts.md', 'web-ui.md']
+const guides = (await readdir(join(projectRoot, 'docs/guides')))
+  .filter((name) => name.endsWith('.md') && !guidesNotRun.includes(name))
+  .map((name) => `docs/guides/${name}`)
+const pages = [
+  'README.md',
+  ...guides,
+  'docs/reference/command-line.md',
+  'docs/reference/http-api.md',
+]
 /** How each block that cannot run here starts. docs/internals/testing.md gives the reasons. */
 const blocksNotRun = {
   'docs/guides/install.md': [
@@ -100,9 +107,9 @@ async function importExample(project, text: string) {
 }
 
 describe('the manual', () => {
-  test('leaves out only the Use pages that have no examples', async () => {
-    expect(usePages).toContain('docs/guides/client.md')
-    for (const page of pagesWithoutExamples) expect(await codeBlocks(page)).toEqual([])
+  test('leaves out no guide that has examples', async () => {
+    expect(pages).toContain('docs/guides/client.md')
+    expect(await codeBlocks('docs/guides/web-ui.md')).toEqual([])
   })
 
   test.each(pages)('has examples that work as written in %s', async (page) => {
