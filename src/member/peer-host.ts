@@ -20,16 +20,20 @@ import {
   PeerClusterRequest,
   type SeedOffer,
 } from '../wire/index.js'
-import { Admission, type AdmissionOptions, awaitedConfirmation } from './admission/admission.js'
-import { GatedTransport } from './admission/gated-transport.js'
-import { type Identities, newIdentities } from './admission/identities.js'
-import { type IdentitiesFolder, writeIdentities } from './admission/identities-file.js'
-import type { OwnDirectory } from './admission/own-directory.js'
 import { BootstrapCheck } from './bootstrap/bootstrap-check.js'
 import { RestoredClusterCheck } from './bootstrap/restored-cluster.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember } from './data-directory/data-directory.js'
 import type { PeerConnections } from './environment.js'
+import { GatedTransport } from './identity/gated-transport.js'
+import { type Identities, newIdentities } from './identity/identities.js'
+import { type IdentitiesFolder, writeIdentities } from './identity/identities-file.js'
+import {
+  awaitedConfirmation,
+  IdentityGate,
+  type IdentityGateOptions,
+} from './identity/identity-gate.js'
+import type { OwnDirectory } from './identity/own-directory.js'
 import type { IdentifiedStartup } from './startup.js'
 
 /** etcd's default peer address. */
@@ -43,12 +47,12 @@ export const processGroupId = 0n
 
 export interface PeerHostOptions
   extends Omit<IdentifiedStartup, 'cleanup' | 'fatalErrors' | 'audit'>,
-    Pick<AdmissionOptions, 'onReplaced' | 'onOutvoted'> {
+    Pick<IdentityGateOptions, 'onReplaced' | 'onOutvoted'> {
   /** Undefined if none are stored. */
   readonly identities: Identities | undefined
   /** Set if the cluster may be seeded. The offer stands for as long as the member is empty. */
   readonly seeding?:
-    | (Pick<AdmissionOptions, 'seederId'> & { readonly offer?: SeedOffer | undefined })
+    | (Pick<IdentityGateOptions, 'seederId'> & { readonly offer?: SeedOffer | undefined })
     | undefined
   /** Called when a peer reports that this member was removed, with whether its directory is empty. */
   readonly onRemoved: (isEmpty: boolean) => void
@@ -58,7 +62,7 @@ export interface PeerHostOptions
 export class PeerHost {
   readonly bootstrapCheck: BootstrapCheck
   readonly restoredClusterCheck: RestoredClusterCheck
-  readonly #admission: Admission
+  readonly #identityGate: IdentityGate
   readonly #closing = new CancelSource()
   readonly #network: PeerConnections
   readonly #members: KnownMembers
@@ -73,7 +77,7 @@ export class PeerHost {
     this.#options = options
     this.#logger = logger
     this.#members = new KnownMembers(options)
-    const admission = new Admission({
+    const identityGate = new IdentityGate({
       memberId: identity.memberId,
       initialIds: identity.initialMembers.map(({ id }) => id),
       isFirstStart: configuration.confirmFirstStart,
@@ -91,7 +95,7 @@ export class PeerHost {
       onReplaced: options.onReplaced,
       onOutvoted: options.onOutvoted,
     })
-    this.#admission = admission
+    this.#identityGate = identityGate
     const restored = new RestoredClusterCheck({
       identity,
       describe: (url) => this.describeCluster(url, PeerClusterRequest.create()),
@@ -100,8 +104,8 @@ export class PeerHost {
     })
     this.restoredClusterCheck = restored
     const peerOptions = {
-      ...networkOptions(options, this.#members, admission, logger),
-      onOtherCluster: (peer: bigint) => admission.isEmpty && restored.mismatched(peer),
+      ...networkOptions(options, this.#members, identityGate, logger),
+      onOtherCluster: (peer: bigint) => identityGate.isEmpty && restored.mismatched(peer),
     }
     const network = environment.network.openPeers(peerOptions, {
       configuration,
@@ -112,7 +116,7 @@ export class PeerHost {
     this.#network = network
     this.bootstrapCheck = new BootstrapCheck({
       transport: network.transport(processGroupId),
-      admission,
+      identityGate,
       isConnected: (id) => network.isConnected(id),
       isLate: (id) => network.isLate(id),
       isIncompatible: (id) => network.isIncompatible(id),
@@ -169,12 +173,12 @@ export class PeerHost {
   }
 
   get directory(): OwnDirectory {
-    return this.#admission.directory
+    return this.#identityGate.directory
   }
 
   /** What keeps members from taking part, for `metastore status`. */
   get problems(): Problem[] {
-    return this.#admission.waiting.map((id) => {
+    return this.#identityGate.waiting.map((id) => {
       const name = this.members.find((member) => member.id === id)?.name || toHexId(id)
       return problem('member-unconfirmed', `member ${name}: ${awaitedConfirmation}`)
     })
@@ -194,7 +198,7 @@ export class PeerHost {
   }
 
   transport(groupId: bigint): Transport {
-    return new GatedTransport(this.#network.transport(groupId), this.#admission)
+    return new GatedTransport(this.#network.transport(groupId), this.#identityGate)
   }
 
   /** A lost connection may not have been detected yet. */
@@ -226,21 +230,25 @@ export class PeerHost {
     this.bootstrapCheck.serveFrom(history, statuses)
     const save = async (identities: Identities): Promise<void> =>
       folder && writeIdentities(folder, identities)
-    await this.#admission.start(history, save, this.#options.environment.signal)
+    await this.#identityGate.start(history, save, this.#options.environment.signal)
   }
 
   /** Cancels in-flight requests. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort(undefined)
     // The store is closed by now, so peers must not be served while a file is written.
-    await Promise.all([this.#admission.close(), this.bootstrapCheck.close(), this.#network.close()])
+    await Promise.all([
+      this.#identityGate.close(),
+      this.bootstrapCheck.close(),
+      this.#network.close(),
+    ])
   }
 }
 
 function networkOptions(
   options: PeerHostOptions,
   members: KnownMembers,
-  admission: Admission,
+  identityGate: IdentityGate,
   logger: Logger,
 ): PeerNetworkOptions {
   const { configuration, environment, identity, work } = options
@@ -267,17 +275,17 @@ function networkOptions(
     isUntrusted: (id) => members.isUntrusted(id),
     // A stranger may belong to another bootstrap, so it cannot stop a member that has data.
     onRemoved: (isStranger) => {
-      if (!isStranger || admission.isEmpty) options.onRemoved(admission.isEmpty)
+      if (!isStranger || identityGate.isEmpty) options.onRemoved(identityGate.isEmpty)
     },
-    directoryId: () => admission.directory.directoryId,
+    directoryId: () => identityGate.directory.directoryId,
     // Introductions are process requests, so those are accepted from any peer.
     accepts: (from, directoryId, groupId) =>
-      admission.accepts(from, directoryId) || groupId === processGroupId,
+      identityGate.accepts(from, directoryId) || groupId === processGroupId,
     describeCluster: async (request) => {
       if (!request.wantsSeedOffer) return members.describe(request)
-      const seedOffer = admission.isEmpty && options.seeding?.offer
+      const seedOffer = identityGate.isEmpty && options.seeding?.offer
       if (seedOffer) return PeerCluster.create({ clusterId: identity.clusterId, seedOffer })
-      const { restoredRevision } = admission.directory.standing
+      const { restoredRevision } = identityGate.directory.standing
       const cluster = await members.describe(request)
       return cluster && { ...cluster, restoredRevision }
     },

@@ -1,6 +1,6 @@
 import { hasCode } from '../base/errors/errors.js'
-import type { DataExtent } from './admission/admission.js'
 import type { Bootstrap } from './bootstrap/bootstrap.js'
+import type { DataExtent } from './identity/identity-gate.js'
 import type { PeerHostOptions } from './peer-host.js'
 import { removedError } from './self-replacement.js'
 import type { Startup } from './startup.js'

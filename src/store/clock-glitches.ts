@@ -1,5 +1,5 @@
 import { ClockGlitch } from '../wire/index.js'
-import type { Timeline } from './mvcc/index.js'
+import type { RevisionTimes } from './mvcc/index.js'
 
 /** Members that agree on the time can still differ by a few seconds, so a smaller step is no glitch. */
 export const glitchToleranceMs = 5000
@@ -21,7 +21,7 @@ export interface TimeReading {
 export interface RecordedTimes {
   readonly revision: number
   readonly lastTimeMs: number
-  readonly timeline: Timeline
+  readonly revisionTimes: RevisionTimes
 }
 
 /** The clock's offset while `revision` was current. */
@@ -53,10 +53,10 @@ export class GlitchDetector {
     const undone = this.#jumpMs(now) === 0 ? -1 : this.#jumpUndoneBy(now)
     if (undone >= 0) this.#jumps.length = undone
     else if (this.#mark && this.#jumpMs(now) !== 0) {
-      const { timeline, revision } = this.#times
+      const { revisionTimes, revision } = this.#times
       // Other members may have written with the new time already.
       const oldClockMs = now.timeMs - this.#jumpMs(now) + glitchToleranceMs
-      const firstWrong = Math.min(timeline.firstAfter(oldClockMs), revision + 1)
+      const firstWrong = Math.min(revisionTimes.firstAfter(oldClockMs), revision + 1)
       const jump = { offsetMs: this.#mark.offsetMs, firstWrong }
       this.#jumps = [...this.#jumps.slice(1 - maxJumps), jump]
     }
@@ -64,12 +64,12 @@ export class GlitchDetector {
     return this.#pending
   }
 
-  /** The timeline as it will be once the next write has reported what is known now. */
-  timeline(now: TimeReading): Timeline {
-    const { timeline, revision } = this.#times
+  /** The revision times as they will be once the next write has reported what is known now. */
+  revisionTimes(now: TimeReading): RevisionTimes {
+    const { revisionTimes, revision } = this.#times
     const glitch = this.#diagnose(now)
-    if (glitch === undefined) return timeline
-    return timeline.with(timeline.uncertain.with(glitch, revision + 1, now.timeMs))
+    if (glitch === undefined) return revisionTimes
+    return revisionTimes.with(revisionTimes.uncertain.with(glitch, revision + 1, now.timeMs))
   }
 
   /**
@@ -102,9 +102,9 @@ export class GlitchDetector {
     if (!isBack && jumpMs === 0 && !this.#pending && now.timeMs - lastTimeMs < suspiciousGapMs) {
       return undefined
     }
-    const { timeline } = this.#times
-    if (timeline.oldest > revision) return undefined
-    const previousStep = timeline.uncertain.latest?.stepRevision ?? 0
+    const { revisionTimes } = this.#times
+    if (revisionTimes.oldest > revision) return undefined
+    const previousStep = revisionTimes.uncertain.latest?.stepRevision ?? 0
     const pending = this.#pending?.previousStep === previousStep ? this.#pending : undefined
     // Another member may have reported the jump since this one last wrote.
     const isNews = jumpMs !== 0 && (this.#mark?.revision ?? 0) + 1 >= previousStep
@@ -119,8 +119,8 @@ export class GlitchDetector {
 
   /** The clock has undone the latest step back, so the times since that step are the wrong ones. */
   #afterBehind({ timeMs }: TimeReading, jumpMs: number): Partial<ClockGlitch> | undefined {
-    const { timeline, lastTimeMs } = this.#times
-    const { latest } = timeline.uncertain
+    const { revisionTimes, lastTimeMs } = this.#times
+    const { latest } = revisionTimes.uncertain
     if (latest === undefined || latest.peakMs === 0 || timeMs < latest.peakMs) return undefined
     const leastMs = latest.peakMs - latest.stepTimeMs - glitchToleranceMs
     // Only an ambiguous step is revised. Otherwise this may be a second glitch, ahead.
@@ -134,23 +134,23 @@ export class GlitchDetector {
 
   /** The clock is back at an offset that it had before, so the writes in between are the wrong ones. */
   #afterReturn(now: TimeReading): Partial<ClockGlitch> | undefined {
-    const { timeline } = this.#times
+    const { revisionTimes } = this.#times
     const jump = this.#jumps[this.#jumpUndoneBy(now)]
     if (jump === undefined) return undefined
-    const afterNow = timeline.firstAfter(now.timeMs + glitchToleranceMs)
+    const afterNow = revisionTimes.firstAfter(now.timeMs + glitchToleranceMs)
     return this.#from(Math.min(jump.firstWrong, afterNow))
   }
 
   /** Either the clock was ahead and has been corrected, or it is behind now. */
   #afterStepBack(timeMs: number, stepMs: number): Partial<ClockGlitch> {
-    const { timeline, lastTimeMs } = this.#times
+    const { revisionTimes, lastTimeMs } = this.#times
     const gapAt = this.#gapBefore(timeMs, Math.max(stepMs, leastGapMs) - glitchToleranceMs)
     const isLong = stepMs >= suspiciousGapMs
     const wasAhead = isLong && gapAt !== undefined
     // Unless the clock was clearly ahead, new times are uncertain while they repeat earlier ones.
-    const repeats = !wasAhead && (!isLong || timeline.timeOf(timeline.oldest) <= timeMs)
+    const repeats = !wasAhead && (!isLong || revisionTimes.timeOf(revisionTimes.oldest) <= timeMs)
     return {
-      ...this.#from(gapAt ?? timeline.oldest),
+      ...this.#from(gapAt ?? revisionTimes.oldest),
       peakMs: wasAhead ? 0 : lastTimeMs,
       untilMs: repeats ? lastTimeMs : 0,
     }
@@ -158,10 +158,10 @@ export class GlitchDetector {
 
   /** Finds the revision after the latest pause of `gapMs` that began by `timeMs`. */
   #gapBefore(timeMs: number, gapMs: number): number | undefined {
-    const { timeline, revision } = this.#times
-    let at = Math.min(timeline.firstAfter(timeMs), revision)
-    for (let step = 0; step < maxSearchSteps && at > timeline.oldest; step++) {
-      const earliest = timeline.firstAfter(timeline.timeOf(at) - gapMs)
+    const { revisionTimes, revision } = this.#times
+    let at = Math.min(revisionTimes.firstAfter(timeMs), revision)
+    for (let step = 0; step < maxSearchSteps && at > revisionTimes.oldest; step++) {
+      const earliest = revisionTimes.firstAfter(revisionTimes.timeOf(at) - gapMs)
       if (earliest === at) return at
       at = earliest
     }
@@ -169,6 +169,6 @@ export class GlitchDetector {
   }
 
   #from(firstRevision: number): Partial<ClockGlitch> {
-    return { firstRevision, afterMs: this.#times.timeline.timeOf(firstRevision - 1) }
+    return { firstRevision, afterMs: this.#times.revisionTimes.timeOf(firstRevision - 1) }
   }
 }

@@ -12,7 +12,7 @@ import {
 } from '../consensus/driver/index.js'
 import { type ChangeMembers, Command, CommandHeader, Writer } from '../wire/index.js'
 import type { AuthTable, CommandResponse } from './mvcc/index.js'
-import { type AdmissionParts, admit } from './proposal-rules/admission.js'
+import { checkProposal, type ProposalCheckParts } from './proposal-rules/check-proposal.js'
 import { internalHeader, trustedHeaderOf } from './proposal-rules/headers.js'
 import { isOwnWrite } from './proposal-rules/own-writes.js'
 import { withQuotaBypass } from './proposal-rules/quota-bypass.js'
@@ -33,7 +33,7 @@ type WriteOptions = ProposeOptions &
     readonly isSizeChecked?: boolean
   }
 
-export interface ProposerParts extends AdmissionParts {
+export interface ProposerParts extends ProposalCheckParts {
   readonly node: RaftNode
   readonly stamps: Stamps
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
@@ -153,7 +153,7 @@ export class Proposer {
     // Faster than probing `init` for every command kind, most of which are absent.
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
-    const rejection = admit(this.#parts, command, options.growthBytes)
+    const rejection = checkProposal(this.#parts, command, options.growthBytes)
     if (rejection !== undefined) return Promise.reject(rejection)
     if (stamps.appliesTo(command)) {
       const ready = stamps.ready()

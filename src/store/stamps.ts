@@ -3,7 +3,7 @@ import { type ClockGlitch, type Command, CommandHeader, Stamp } from '../wire/in
 import { GlitchDetector, glitchToleranceMs, type TimeReading } from './clock-glitches.js'
 import type { ClusterTime } from './cluster-time.js'
 import type { MemberVersions } from './membership/members.js'
-import { type RevisionAtTime, specOf, type Timeline } from './mvcc/index.js'
+import { type RevisionAtTime, type RevisionTimes, specOf } from './mvcc/index.js'
 import { clockGlitchVersion, historyVersion } from './mvcc/release.js'
 import type { ReplicatedState } from './replicated-state.js'
 
@@ -15,7 +15,7 @@ export interface TimeResolver {
   /** 0 if unknown. */
   readonly nowMs: number
   /** Includes a glitch that has not been recorded yet. */
-  readonly timeline: Timeline
+  readonly revisionTimes: RevisionTimes
   isFuture(timeMs: number): boolean
   revisionAt(timeMs: number): RevisionAtTime
 }
@@ -68,19 +68,20 @@ export class Stamps {
     const { time, state } = this.#parts
     const now = time.read()
     const nowMs = now.timeMs
-    const timeline = nowMs > 0 ? this.#glitches.timeline(now) : state.keyValues.timeline
+    const revisionTimes =
+      nowMs > 0 ? this.#glitches.revisionTimes(now) : state.keyValues.revisionTimes
     // If this clock may be behind, a time ahead of it can be a real revision time, not client skew.
-    const mayBeBehind = nowMs < (timeline.uncertain.latest?.peakMs ?? 0)
+    const mayBeBehind = nowMs < (revisionTimes.uncertain.latest?.peakMs ?? 0)
     const latestMs = nowMs + (mayBeBehind ? glitchToleranceMs : maxSkewMs)
     return {
       nowMs,
-      timeline,
+      revisionTimes,
       isFuture: (timeMs) => nowMs > 0 && timeMs > latestMs,
       revisionAt: (timeMs) => {
-        const found = timeline.revisionAt(timeMs)
-        const { revision } = timeline
+        const found = revisionTimes.revisionAt(timeMs)
+        const { revision } = revisionTimes
         if (mayBeBehind && timeMs > latestMs) {
-          return { before: (timeline.uncertain.latest?.stepRevision ?? 1) - 1, last: revision }
+          return { before: (revisionTimes.uncertain.latest?.stepRevision ?? 1) - 1, last: revision }
         }
         if (typeof found !== 'number' || found === revision) return found
         return this.#glitches.precedesJump(found, now) ? { before: found, last: found + 1 } : found

@@ -121,7 +121,7 @@ test('a time resolves as in the cluster, although stamps are out of order and hi
   const times = [5, 10, 19, 20, 35, 45, 50, 59, 60]
   const expected: unknown[] = []
   for (const timeMs of times) {
-    const revision = cluster.state.timeline.revisionAt(timeMs) as number
+    const revision = cluster.state.revisionTimes.revisionAt(timeMs) as number
     expected.push([revision, (await cluster.state.hashKeyValues(revision, noPause)).hash])
   }
   await cluster.segment(operation.compact(6))

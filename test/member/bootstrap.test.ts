@@ -16,12 +16,12 @@ interface Given {
   readonly transport?: Transport
 }
 
-const admission = { connected() {}, remembers: () => false }
+const identityGate = { connected() {}, remembers: () => false }
 
 function checkOf(network: InMemoryNetwork, id: bigint, given: Given = {}): BootstrapCheck {
   const { hasData = false, isConnected = true, timeoutMs = 5000 } = given
   return new BootstrapCheck({
-    admission,
+    identityGate,
     dateMs: Date.now,
     transport: given.transport ?? network.transport(id),
     isConnected: () => isConnected,
@@ -122,7 +122,7 @@ test('a peer that is too busy to accept a connection is asked again', async () =
     ++tries < 3
       ? Promise.reject(new MetastoreError('no-leader'))
       : sendRequest.call(transport, to, request, signal)
-  const options = { transport, admission, clock: systemClock, hasData: false }
+  const options = { transport, identityGate, clock: systemClock, hasData: false }
   const check = new BootstrapCheck({ ...options, isConnected: () => false, isLate: () => true })
   const only = [{ id: one, peerUrls: ['http://peer2'] }]
   expect(await check.findConflict(only, undefined)).toEqual({ peerId: one, response: 'remembers' })

@@ -32,7 +32,9 @@ beforeAll(async () => {
   // The build rejects a distribution's Node, which cannot be moved to another machine.
   const isPortable = !process.config.variables.node_shared_openssl
   const node = isPortable ? process.execPath : join(runtimeBin('node-24'), 'node')
-  execFileSync(node, ['--import', 'tsx', 'scripts/archive.ts', project.path], { cwd: projectRoot })
+  execFileSync(node, ['--import', 'tsx', 'scripts/release-bundle.ts', project.path], {
+    cwd: projectRoot,
+  })
 
   const at = (...path: string[]) => join(realpathSync(project.path), ...path)
   for (const folder of ['my apps', 'usr/local/bin', 'links']) {

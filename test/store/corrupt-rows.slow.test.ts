@@ -90,7 +90,7 @@ const readers = {
   history: ({ state }: Opened) =>
     state.scan({ fromRevision: 2, toRevision: lastRevision, visit: () => true }),
   'revision info': ({ state }: Opened) => state.revisionInfo(victim),
-  'time lookup': ({ state }: Opened) => state.timeline.revisionAt(victim),
+  'time lookup': ({ state }: Opened) => state.revisionTimes.revisionAt(victim),
   'backup of changes': backup('changes'),
   'backup of leases': backup('leases'),
   'backup of info': backup('revisionInfos'),

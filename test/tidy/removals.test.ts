@@ -41,7 +41,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   ],
   'consensus/wal/segment.ts': ['2 remove, 1 rename', 'a preallocated segment without entries'],
   'consensus/wal/shared-log.ts': ['1 remove', 'replays a removal in memory'],
-  'member/admission/identities-file.ts': [
+  'member/identity/identities-file.ts': [
     '1 replaceFile',
     'a record that drops only what the log holds',
   ],

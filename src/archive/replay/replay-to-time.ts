@@ -67,7 +67,7 @@ function scan({ entries }: Segment, timeMs: number): { lastIndex: number; glitch
 }
 
 function requireResolved(state: KeyValueState, timeMs: number): void {
-  const found = state.timeline.revisionAt(timeMs)
+  const found = state.revisionTimes.revisionAt(timeMs)
   if (typeof found === 'object') throw uncertainError(timeMs, found.before)
   if (found === state.revision) return
   const message = `no revision is known for ${new Date(timeMs).toISOString()}, because times were not recorded then; use a revision instead`

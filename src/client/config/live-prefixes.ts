@@ -21,7 +21,7 @@ import { SnapshotCache } from './snapshot-cache.js'
 /** How long the first load may take before the cache is used. */
 const cacheAfterMs = 2000
 /** The same while a server checks the credentials, so that a slow denial is not taken for an outage. */
-const admissionWaitMs = 10_000
+const loginWaitMs = 10_000
 /** How many keys a message names. */
 const maxNamedKeys = 5
 
@@ -132,7 +132,7 @@ export class LivePrefixes {
     })
     this.#follow().catch((error) => this.#stop(error))
     const fallBack = async (waitedMs: number): Promise<void> => {
-      if (calls.admission?.() === 'pending' && waitedMs < admissionWaitMs) {
+      if (calls.admission?.() === 'pending' && waitedMs < loginWaitMs) {
         timer = clock.schedule(cacheAfterMs, () => void fallBack(waitedMs + cacheAfterMs))
       } else if (await this.#inTurn(() => this.#useCache())) this.#onStarted()
     }
@@ -289,8 +289,8 @@ export class LivePrefixes {
   async #useCache(): Promise<boolean> {
     if (this.#accepted !== undefined) return true
     const snapshot = await this.#cached
-    const admission = this.#options.calls.admission?.()
-    if (admission !== undefined && admission !== 'pending') this.#stop(admission)
+    const loginState = this.#options.calls.admission?.()
+    if (loginState !== undefined && loginState !== 'pending') this.#stop(loginState)
     if (snapshot === undefined || this.#hasTriedCache || this.#closed.aborted) return false
     this.#hasTriedCache = true
     try {

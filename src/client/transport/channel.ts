@@ -88,7 +88,7 @@ export class Channel {
   }
 
   /** See `StoreCalls.admission`. */
-  admission(): 'pending' | Error | undefined {
+  loginState(): 'pending' | Error | undefined {
     if (!this.#wasReached) return this.#dialer.hasTriedAll ? this.#certificateError : undefined
     const hasCredentials = (this.#login ?? this.#options.certificateUser) !== undefined
     return hasCredentials && !this.#hasRetired ? 'pending' : undefined

@@ -104,7 +104,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   }
 
   admission(): 'pending' | Error | undefined {
-    return this.#channel.admission()
+    return this.#channel.loginState()
   }
 
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {

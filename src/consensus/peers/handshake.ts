@@ -33,7 +33,7 @@ export interface Sender {
   readonly directoryId: bigint
 }
 
-/** Admission checks for incoming peers. */
+/** Checks that an incoming peer must pass. */
 export interface KnownCallers {
   readonly isRemoved: (id: MemberId) => boolean
   /**

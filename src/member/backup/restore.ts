@@ -25,8 +25,6 @@ import {
   SavedTopics,
 } from '../../topics/backup/index.js'
 import type { RevisionInfo } from '../../wire/index.js'
-import { newIdentities } from '../admission/identities.js'
-import { writeIdentities } from '../admission/identities-file.js'
 import { configuredIdentity } from '../bootstrap/bootstrap.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import {
@@ -36,6 +34,8 @@ import {
 } from '../data-directory/data-directory.js'
 import { readEtcdLog } from '../data-directory/etcd-log.js'
 import { type CreateDirectories, RestoreTarget } from '../data-directory/restore-target.js'
+import { newIdentities } from '../identity/identities.js'
+import { writeIdentities } from '../identity/identities-file.js'
 import { systemDisk } from '../system/disk.js'
 import {
   type FoundRecords,

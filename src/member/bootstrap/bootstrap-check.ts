@@ -14,7 +14,7 @@ import {
   TakenPartResponse,
   WallClockResponse,
 } from '../../wire/index.js'
-import type { Admission } from '../admission/admission.js'
+import type { IdentityGate } from '../identity/identity-gate.js'
 
 const defaultTimeoutMs = 5000
 /** Delay between checks for an open store, and before trying a peer's next URL. */
@@ -23,7 +23,10 @@ const retryIntervalMs = 20
 export interface BootstrapCheckOptions {
   /** Carries peer requests that belong to no Raft group. Closed by {@link BootstrapCheck.close}. */
   readonly transport: Transport
-  readonly admission: Pick<Admission, 'connected' | 'remembers' | 'respond' | 'isOpenTo' | 'openTo'>
+  readonly identityGate: Pick<
+    IdentityGate,
+    'connected' | 'remembers' | 'respond' | 'isOpenTo' | 'openTo'
+  >
   readonly isConnected: (id: bigint) => boolean
   /** Whether the last connection attempt timed out. Default: false. */
   readonly isLate?: (id: bigint) => boolean
@@ -70,7 +73,7 @@ export interface BootstrapConflict {
  * Prevents a member that lost its data from starting as if it were new. A member without data asks
  * its peers whether it has run in the cluster before. If so, it has forgotten its votes and
  * acknowledged entries, and the cluster could lose data. The check fails early, before a directory
- * is created; {@link Admission} covers the peers that are unreachable then. This class also sends
+ * is created; {@link IdentityGate} covers the peers that are unreachable then. This class also sends
  * and serves the other requests that belong to no Raft group.
  */
 export class BootstrapCheck implements PeerReceiver {
@@ -124,8 +127,8 @@ export class BootstrapCheck implements PeerReceiver {
     signal: CancelSignal,
   ): Promise<HashKVResponse> {
     const request = ProcessRequest.create({ hashKv: { revision }, hashAnew: bypassCache })
-    const { transport, admission } = this.#options
-    if (!admission.isOpenTo(id)) await admission.openTo(id, signal)
+    const { transport, identityGate } = this.#options
+    if (!identityGate.isOpenTo(id)) await identityGate.openTo(id, signal)
     const response = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
     return HashKVResponse.decode(response)
   }
@@ -175,12 +178,12 @@ export class BootstrapCheck implements PeerReceiver {
   async handleRequest(from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
     const { takenPart, hashKv, hashAnew, memberStatus, wallClock, clientActivity } =
       ProcessRequest.decode(request)
-    const { admission, hasData, clock } = this.#options
+    const { identityGate, hasData, clock } = this.#options
     if (wallClock !== undefined) {
       return WallClockResponse.encode({ timeMs: Math.floor(this.#options.dateMs()) })
     }
     if (hashKv !== undefined && this.#history !== undefined) {
-      if (!admission.isOpenTo(from)) throw new MetastoreError('no-leader')
+      if (!identityGate.isOpenTo(from)) throw new MetastoreError('no-leader')
       return HashKVResponse.encode(
         await this.#history.comparableHash(hashKv.revision, { signal, bypassCache: hashAnew }),
       )
@@ -195,21 +198,21 @@ export class BootstrapCheck implements PeerReceiver {
     }
     if (takenPart === undefined) throw new MetastoreError('unimplemented')
     if (takenPart.introduction !== undefined) {
-      const introduction = await admission.respond(from, takenPart.introduction)
+      const introduction = await identityGate.respond(from, takenPart.introduction)
       return TakenPartResponse.encode({ takenPart: introduction.youTookPart, introduction })
     }
     while (hasData && this.#history === undefined) {
       if (signal.aborted) throw signal.reason
       await pause(clock, retryIntervalMs, signal)
     }
-    const remembers = admission.remembers(from) || this.#history?.hasParticipated(from) === true
+    const remembers = identityGate.remembers(from) || this.#history?.hasParticipated(from) === true
     return TakenPartResponse.encode({ takenPart: remembers, introduction: undefined })
   }
 
   receive(): void {}
 
   connected(peer: bigint): void {
-    this.#options.admission.connected(peer)
+    this.#options.identityGate.connected(peer)
   }
 
   receiveSnapshot(): Promise<void> {

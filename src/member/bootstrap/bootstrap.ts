@@ -4,7 +4,6 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, initialMemberId, toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { incompatiblePeer } from '../../consensus/peers/index.js'
-import type { DataExtent } from '../admission/admission.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import {
   type ConfiguredIdentity,
@@ -16,6 +15,7 @@ import {
 } from '../data-directory/data-directory.js'
 import { LossMarker, removeLossMarkers } from '../data-directory/loss-marker.js'
 import type { MemberDisk } from '../environment.js'
+import type { DataExtent } from '../identity/identity-gate.js'
 import type { BootstrapConflict } from './bootstrap-check.js'
 
 /**

@@ -10,7 +10,7 @@ import {
   type RevisionInfo,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import { deletionEvent, keysOf, permissionsForRange, type Timeline } from '../mvcc/index.js'
+import { deletionEvent, keysOf, permissionsForRange, type RevisionTimes } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
 
 type HistoryListParts = Pick<StoreContext, 'state' | 'proposer' | 'nextTurn'>
@@ -79,7 +79,7 @@ export class HistoryList {
   readonly #infoOf: (revision: number, key: Buffer) => RevisionInfo
   readonly #events: Event[] = []
   readonly #infos: RevisionInfo[] = []
-  #uncertain: Timeline['uncertain'] | undefined
+  #uncertain: RevisionTimes['uncertain'] | undefined
   #bytes = 0
   #seen = 0
   #isTruncated = false
@@ -233,7 +233,7 @@ export class HistoryList {
     const { author, sinceTimeMs, untilTimeMs } = this.#request
     if (author !== '' && info.author !== author) return false
     if (sinceTimeMs === 0 && untilTimeMs === 0) return true
-    this.#uncertain ??= this.#parts.proposer.times.resolver().timeline.uncertain
+    this.#uncertain ??= this.#parts.proposer.times.resolver().revisionTimes.uncertain
     const timeMs = this.#uncertain.orderedTime(info.revision, info.timeMs)
     return (
       (sinceTimeMs === 0 || timeMs > sinceTimeMs) && (untilTimeMs === 0 || timeMs <= untilTimeMs)

@@ -168,7 +168,7 @@ function storedTimesOf({
     wallMs,
     timeOf: (revision) =>
       read(() => {
-        if (proposer.times.resolver().timeline.uncertain.rangeOf(revision)) return undefined
+        if (proposer.times.resolver().revisionTimes.uncertain.rangeOf(revision)) return undefined
         return state.keyValues.revisionInfo(revision)?.timeMs || undefined
       }),
     revisionAt: (timeMs) =>

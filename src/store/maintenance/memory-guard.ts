@@ -4,8 +4,8 @@ import type { Timer } from '../../base/time/clock.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { MemoryStatus } from '../store.js'
+import { budgetOf, type MemoryLimits, needsCompaction } from './data-limit.js'
 import { isMemoryAlarm, memoryAlarmId, ownerOf } from './memory-alarms.js'
-import { budgetOf, type MemoryLimits, needsCompaction } from './memory-budget.js'
 
 const idleCheckMs = 1000
 /** Large values can fill the memory engine within a second, so writes trigger checks too. */

@@ -32,7 +32,11 @@ export {
   type Release,
   userPrefixVersion,
 } from './release.js'
-export type { RevisionAtTime, Timeline, UncertainTime } from './revision-info/timeline.js'
+export type {
+  RevisionAtTime,
+  RevisionTimes,
+  UncertainTime,
+} from './revision-info/revision-times.js'
 export { snapshotMetadataRow } from './rows/rows.js'
 export type { IndexFolder } from './saved-index.js'
 export { encodeRows, type ReceivedState } from './snapshot.js'

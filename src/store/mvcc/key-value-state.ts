@@ -42,7 +42,7 @@ import {
 import { Rejection } from './rejection.js'
 import { historyVersion, type Release, requireVersion } from './release.js'
 import { InfoTable } from './revision-info/info-table.js'
-import type { Timeline } from './revision-info/timeline.js'
+import type { RevisionTimes } from './revision-info/revision-times.js'
 import { RowCache } from './rows/row-cache.js'
 import {
   alarmPrefix,
@@ -360,8 +360,8 @@ export class KeyValueState implements History, SweepTarget {
     return this.#infos.get(revision, key, this.#index, this.#committed)
   }
 
-  get timeline(): Timeline {
-    return this.#infos.timeline(this.#committed)
+  get revisionTimes(): RevisionTimes {
+    return this.#infos.revisionTimes(this.#committed)
   }
 
   /** See {@link InfoTable.lastTimeMs}. */

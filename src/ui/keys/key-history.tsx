@@ -32,7 +32,7 @@ export function KeyHistory(props: KeyHistoryProps) {
   return (
     <>
       <FilterFields filter={filter} />
-      <Timeline
+      <ChangeList
         {...props}
         loaded={loaded}
         isFiltered={filter.isActive}
@@ -47,12 +47,12 @@ interface ActionProps extends KeyHistoryProps {
   readonly onRollBackFolder: (revision: string) => void
 }
 
-interface TimelineProps extends ActionProps {
+interface ChangeListProps extends ActionProps {
   readonly loaded: LoadedChanges
   readonly isFiltered: boolean
 }
 
-function Timeline({ loaded, isFiltered, ...props }: TimelineProps) {
+function ChangeList({ loaded, isFiltered, ...props }: ChangeListProps) {
   const [chosenRevision, setChosen] = useState<string>()
   const { changes, nextBefore, isLoaded, error, loadMore } = loaded
   if (error !== undefined) return <p class="hint">{error.message}</p>

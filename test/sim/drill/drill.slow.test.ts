@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { OwnDirectory } from '../../../src/member/admission/own-directory.js'
+import { OwnDirectory } from '../../../src/member/identity/own-directory.js'
 import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import { Readiness } from '../../../src/topics/controller/health/readiness.js'
 import { runDrillSeed } from './drill.js'

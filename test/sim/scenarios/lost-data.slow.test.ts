@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { toHexId } from '../../../src/base/ids.js'
-import { Admission } from '../../../src/member/admission/admission.js'
+import { IdentityGate } from '../../../src/member/identity/identity-gate.js'
 import { RaftChecker } from '../check/raft-checker.js'
 import { initialIdOf } from '../run/member.js'
 import { clusterToken } from '../run/scenario.js'
@@ -96,9 +96,9 @@ describe('the Raft checker, when a member starts without its data and reaches no
   test('reports it if it takes part', async () => {
     const { cluster, violations } = await startWiped()
     onTestFinished(() => void vi.restoreAllMocks())
-    vi.spyOn(Admission.prototype, 'respond').mockRejectedValue(new Error('no introductions'))
+    vi.spyOn(IdentityGate.prototype, 'respond').mockRejectedValue(new Error('no introductions'))
     for (const gate of ['accepts', 'mayCarry'] as const) {
-      vi.spyOn(Admission.prototype, gate).mockReturnValue(true)
+      vi.spyOn(IdentityGate.prototype, gate).mockReturnValue(true)
     }
     cluster.heal()
     await cluster.until(() =>

@@ -1,5 +1,5 @@
-import { Admission } from '../../../src/member/admission/admission.js'
 import { Bootstrap } from '../../../src/member/bootstrap/bootstrap.js'
+import { IdentityGate } from '../../../src/member/identity/identity-gate.js'
 import { patch, patchAll } from '../check/patch.js'
 
 export interface VolumeBug {
@@ -10,10 +10,10 @@ export interface VolumeBug {
   readonly inject: () => () => void
 }
 
-function openGate(when: (admission: Admission) => boolean): () => void {
+function openGate(when: (identityGate: IdentityGate) => boolean): () => void {
   const patches = ['accepts', 'isOpenTo', 'mayCarry'].map((name) => () => {
-    return patch<(this: Admission, ...given: unknown[]) => boolean>(
-      Admission.prototype,
+    return patch<(this: IdentityGate, ...given: unknown[]) => boolean>(
+      IdentityGate.prototype,
       name,
       (original) =>
         function (...given) {
@@ -31,7 +31,7 @@ export const volumeBugs: readonly VolumeBug[] = [
     symptom: /members serve different data|lacks acknowledged|cannot be recovered/,
     inject: () =>
       patchAll(
-        () => openGate((admission) => !admission.isEmpty),
+        () => openGate((identityGate) => !identityGate.isEmpty),
         // The introduction fails, and the member carries on.
         () =>
           patch(Bootstrap.prototype, 'mismatchError', () => () => {
@@ -46,7 +46,7 @@ export const volumeBugs: readonly VolumeBug[] = [
     inject: () =>
       patchAll(
         () => openGate(() => true),
-        () => patch(Admission.prototype, 'start', () => () => {}),
+        () => patch(IdentityGate.prototype, 'start', () => () => {}),
       ),
   },
 ]

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { budgetOf, needsCompaction } from '../../../src/store/maintenance/memory-budget.js'
+import { budgetOf, needsCompaction } from '../../../src/store/maintenance/data-limit.js'
 import { firstVersion, thisRelease } from '../../../src/store/mvcc/index.js'
 import { AlarmAction, AlarmType } from '../../../src/wire/index.js'
 import { StoreCluster } from '../store-cluster.js'

@@ -134,7 +134,7 @@ test('staged info is invisible, and a sweep before its commit keeps it', async (
   const { state } = await stateAfter(...puts(1), ...puts(1), operation.compact(3))
   await state.apply(state.appliedIndex + 1, 1, stamped(put('b'), 50))
   sweepAll(state)
-  expect([state.revisionInfo(4), state.timeline.revisionAt(99)]).toEqual([undefined, 3])
+  expect([state.revisionInfo(4), state.revisionTimes.revisionAt(99)]).toEqual([undefined, 3])
   state.commit()
   expect(await storedRevisions(state)).toEqual([3, 4])
 })
@@ -155,11 +155,11 @@ describe('revisionAt', () => {
   test('finds the last revision at or before a time', async () => {
     const { state } = await stateAfter(...puts(300), stamped(put('a'), 3010))
     const times = [19, 20, 1279, 1280, 3009, 3010, 9999]
-    expect(times.map((time) => state.timeline.revisionAt(time))).toEqual([
+    expect(times.map((time) => state.revisionTimes.revisionAt(time))).toEqual([
       1, 2, 127, 128, 300, 302, 302,
     ])
     await applyAll(state, operation.compact(200))
-    expect([state.timeline.revisionAt(1999), state.timeline.revisionAt(2000)]).toEqual([
+    expect([state.revisionTimes.revisionAt(1999), state.revisionTimes.revisionAt(2000)]).toEqual([
       'compacted',
       200,
     ])
@@ -167,11 +167,15 @@ describe('revisionAt', () => {
 
   test('copes with unknown revisions', async () => {
     const { state } = await stateAfter()
-    expect(state.timeline.revisionAt(5)).toBe(1)
+    expect(state.revisionTimes.revisionAt(5)).toBe(1)
     await applyAll(state, put('a'))
-    expect(state.timeline.revisionAt(5)).toBe('unknown')
+    expect(state.revisionTimes.revisionAt(5)).toBe('unknown')
     await applyAll(state, stamped(put('a'), 10), put('a'), stamped(put('a'), 20))
-    expect([9, 10, 20].map((time) => state.timeline.revisionAt(time))).toEqual(['unknown', 4, 5])
+    expect([9, 10, 20].map((time) => state.revisionTimes.revisionAt(time))).toEqual([
+      'unknown',
+      4,
+      5,
+    ])
     expect(state.revisionInfo(4)).toBeUndefined()
   })
 })
@@ -253,7 +257,7 @@ test.each([false, true])('a restore has the same info (swept: %s)', async (isSwe
   await restoreContents(target, state.capture(noPause), { index: 1, term: 1 })
   const restored = await KeyValueState.open(target)
   expect(restored.requiredVersion).toBe('0.3.0')
-  expect(restored.timeline.revisionAt(1410)).toBe(145)
+  expect(restored.revisionTimes.revisionAt(1410)).toBe(145)
   expect(restored.revisionInfo(50, bytes('k47'))).toMatchObject({ author: 'ann', timeMs: 490 })
   sweepAll(state)
   sweepAll(restored)

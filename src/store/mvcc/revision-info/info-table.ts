@@ -28,8 +28,8 @@ import {
   type InfoEntry,
   nothingSwept,
 } from './info-block.js'
+import { RevisionTimes } from './revision-times.js'
 import { afterSweep, type SweptChanges } from './swept-changes.js'
-import { Timeline } from './timeline.js'
 import { UncertainTimes } from './uncertain-times.js'
 
 type Rows = Pick<Engine, 'get' | 'reportCorruption'>
@@ -263,8 +263,8 @@ export class InfoTable {
     return entry && infoOf(this.#rows, entry)
   }
 
-  timeline({ revision, compactedRevision }: Readable): Timeline {
-    return new Timeline({
+  revisionTimes({ revision, compactedRevision }: Readable): RevisionTimes {
+    return new RevisionTimes({
       firstRevision: this.isRecording ? this.#firstRevision : revision + 1,
       compactedRevision,
       revision,

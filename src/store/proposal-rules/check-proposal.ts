@@ -5,7 +5,7 @@ import type { ReplicatedState } from '../replicated-state.js'
 import { type Disk, storageErrorOf } from './disk-space.js'
 import { flagReservedPrefix } from './reserved-prefix.js'
 
-export interface AdmissionParts extends Disk {
+export interface ProposalCheckParts extends Disk {
   readonly versions: Pick<MemberVersions, 'rejectionOf'>
   readonly state: Pick<ReplicatedState, 'keyValues'>
 }
@@ -15,8 +15,8 @@ export interface AdmissionParts extends Disk {
  * data that it adds, if the command itself does not show that.
  * @returns the reason why the command must not be proposed, if there is one
  */
-export function admit(
-  parts: AdmissionParts,
+export function checkProposal(
+  parts: ProposalCheckParts,
   command: Command,
   growthBytes: number | undefined,
 ): MetastoreError | undefined {

@@ -1,16 +1,16 @@
 // Usage: npm run build:archive [-- FOLDER]
-// Writes an archive that runs without an installed Node, and its SHA-256, to `release/` or FOLDER.
+// Writes a release bundle that runs without an installed Node, and its SHA-256, to `release/` or FOLDER.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { join, resolve } from 'node:path'
-import { copyDependencies, licenseIndex } from './archive/dependencies.js'
-import { copyRuntime } from './archive/runtime.js'
 import { root } from './build/entries.js'
+import { copyDependencies, licenseIndex } from './release-bundle/dependencies.js'
+import { copyRuntime } from './release-bundle/runtime.js'
 
 const { version } = JSON.parse(fs.readFileSync(join(root, 'package.json'), 'utf8'))
 const name = `metastore-${version}-${process.platform}-${process.arch}`
-const archive = `${name}.tar.gz`
+const tarball = `${name}.tar.gz`
 
 function copyPackage(target: string): void {
   const args = ['pack', '--dry-run', '--json', '--ignore-scripts', '--silent']
@@ -22,19 +22,19 @@ function copyPackage(target: string): void {
   fs.chmodSync(join(target, 'bin/metastore'), 0o755)
 }
 
-/** Owners and modes must not depend on who built the archive, because tar restores them for root. */
+/** Owners and modes must not depend on who built the release bundle, because tar restores them for root. */
 function compress(staging: string): void {
   execFileSync('chmod', ['-R', 'u+w,go-w,a+rX', name], { cwd: staging })
   const isGnu = execFileSync('tar', ['--version'], { encoding: 'utf8' }).includes('GNU')
   const owner = isGnu ? ['--owner=0', '--group=0'] : ['--uid=0', '--gid=0']
-  execFileSync('tar', ['-czf', archive, '--numeric-owner', ...owner, name], {
+  execFileSync('tar', ['-czf', tarball, '--numeric-owner', ...owner, name], {
     cwd: staging,
     // Keeps macOS from adding `._` files.
     env: { ...process.env, COPYFILE_DISABLE: '1' },
   })
 }
 
-function buildArchive(folder: string): void {
+function buildBundle(folder: string): void {
   if (process.platform === 'win32') throw new Error('Windows is not supported: install with npm')
   fs.mkdirSync(folder, { recursive: true })
   const staging = fs.mkdtempSync(join(folder, '.staging-'))
@@ -44,18 +44,18 @@ function buildArchive(folder: string): void {
     copyPackage(target)
     fs.writeFileSync(join(target, 'THIRD-PARTY.md'), licenseIndex(copyDependencies(target)))
     compress(staging)
-    const hash = createHash('sha256').update(fs.readFileSync(join(staging, archive)))
-    fs.renameSync(join(staging, archive), join(folder, archive))
-    fs.writeFileSync(join(folder, `${archive}.sha256`), `${hash.digest('hex')}  ${archive}\n`)
-    console.log(join(folder, archive))
+    const hash = createHash('sha256').update(fs.readFileSync(join(staging, tarball)))
+    fs.renameSync(join(staging, tarball), join(folder, tarball))
+    fs.writeFileSync(join(folder, `${tarball}.sha256`), `${hash.digest('hex')}  ${tarball}\n`)
+    console.log(join(folder, tarball))
   } finally {
     fs.rmSync(staging, { recursive: true })
   }
 }
 
 try {
-  buildArchive(resolve(process.argv[2] ?? join(root, 'release')))
+  buildBundle(resolve(process.argv[2] ?? join(root, 'release')))
 } catch (error) {
-  console.error(`cannot build the archive: ${(error as Error).message}`)
+  console.error(`cannot build the release bundle: ${(error as Error).message}`)
   process.exitCode = 1
 }

@@ -39,7 +39,7 @@ function productionPackages(): Packages {
     return locate(name, dirname(from))
   }
   const own = readJson('package.json')
-  // Nobody can add an optional peer to an archive, so it comes with S3 support.
+  // Nobody can add an optional peer to a release bundle, so it comes with S3 support.
   delete own.peerDependenciesMeta['@aws-sdk/client-s3']
   const packages: Packages = new Map([['.', own]])
   // The loop also visits the entries that it adds.

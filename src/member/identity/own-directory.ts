@@ -4,7 +4,7 @@ import { restoredPosition } from '../../consensus/driver/index.js'
 import type { BootstrapRecord, ReplicatedStore } from '../../store/index.js'
 import { type Identities, isAdmitted, type Standing, upgradedBit } from './identities.js'
 
-export type AdmissionStore = Pick<
+export type IdentityStore = Pick<
   ReplicatedStore,
   'recorded' | 'getRaftStatus' | 'hash' | 'members' | 'hasParticipated' | 'wasRemoved'
 >
@@ -27,7 +27,7 @@ export class OwnDirectory {
   readonly #warnings: Pick<Logger, 'warn'>
   #own: Omit<Standing, 'bootstrapId'>
   #isStored: boolean
-  #store: AdmissionStore | undefined
+  #store: IdentityStore | undefined
   #save: ((identities: Identities) => Promise<void>) | undefined
   #saving: Promise<unknown> = Promise.resolve()
 
@@ -95,7 +95,7 @@ export class OwnDirectory {
 
   /** Classifies data that the file does not describe. Nothing is stored until {@link update}. */
   async open(
-    store: AdmissionStore,
+    store: IdentityStore,
     save: (identities: Identities) => Promise<void>,
     signal: AbortSignal | undefined,
   ): Promise<void> {
@@ -144,7 +144,7 @@ export class OwnDirectory {
   }
 
   async #describe(
-    store: AdmissionStore,
+    store: IdentityStore,
     signal: AbortSignal | undefined,
   ): Promise<Change | undefined> {
     const { memberId } = this.#options

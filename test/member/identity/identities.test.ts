@@ -4,7 +4,7 @@ import {
   newIdentities,
   relationTo,
   upgradedBit,
-} from '../../../src/member/admission/identities.js'
+} from '../../../src/member/identity/identities.js'
 import { Introduction } from '../../../src/wire/index.js'
 
 const pairs = (directories: object) =>

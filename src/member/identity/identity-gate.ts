@@ -19,7 +19,7 @@ import {
   relationTo,
   supports,
 } from './identities.js'
-import { type AdmissionStore, OwnDirectory, type OwnDirectoryOptions } from './own-directory.js'
+import { type IdentityStore, OwnDirectory, type OwnDirectoryOptions } from './own-directory.js'
 
 /** Far more members than a cluster has in its lifetime. */
 const maxDirectories = 10_000
@@ -31,7 +31,7 @@ export const awaitedConfirmation =
 /** How far a member's data goes. Each field is absent or 0 if it is unknown. */
 export type DataExtent = Pick<Introduction, 'revision' | 'lastWriteMs'>
 
-export interface AdmissionOptions extends Candidate, OwnDirectoryOptions {
+export interface IdentityGateOptions extends Candidate, OwnDirectoryOptions {
   readonly clock: Clock
   readonly logger: Logger
   /** Between introductions to a peer with which no messages may be exchanged yet. */
@@ -51,9 +51,9 @@ export interface AdmissionOptions extends Candidate, OwnDirectoryOptions {
 }
 
 /** Introduces this member to its peers, and opens the gate to those of the same bootstrap. */
-export class Admission implements Gate {
+export class IdentityGate implements Gate {
   readonly directory: OwnDirectory
-  readonly #options: AdmissionOptions
+  readonly #options: IdentityGateOptions
   readonly #warnings: RateLimitedLogger
   readonly #closing = new CancelSource()
   /** The directory of each peer that messages may be exchanged with. */
@@ -65,11 +65,11 @@ export class Admission implements Gate {
   readonly #met = new Set<bigint>()
   readonly #asking = new Map<bigint, Promise<void>>()
   readonly #listeners = new Set<(peer: bigint) => void>()
-  #store: AdmissionStore | undefined
+  #store: IdentityStore | undefined
   #retry: Timer | undefined
   #isReplaced = false
 
-  constructor(options: AdmissionOptions) {
+  constructor(options: IdentityGateOptions) {
     this.#options = options
     this.#warnings = new RateLimitedLogger(options.logger, options.clock)
     this.directory = new OwnDirectory(options, this.#warnings)
@@ -95,7 +95,7 @@ export class Admission implements Gate {
 
   /** Starts the introductions. Nothing is stored until there is a peer. */
   async start(
-    store: AdmissionStore,
+    store: IdentityStore,
     save: (identities: Identities) => Promise<void>,
     signal: AbortSignal | undefined,
   ): Promise<void> {
@@ -299,12 +299,12 @@ export class Admission implements Gate {
     })
   }
 
-  #openStore(): AdmissionStore {
+  #openStore(): IdentityStore {
     if (this.#store === undefined || this.#closing.aborted) throw new MetastoreError('no-leader')
     return this.#store
   }
 }
 
-async function votersOf(store: AdmissionStore): Promise<bigint[]> {
+async function votersOf(store: IdentityStore): Promise<bigint[]> {
   return (await store.members()).flatMap(({ id, isLearner }) => (isLearner ? [] : [id]))
 }

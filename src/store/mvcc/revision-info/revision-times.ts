@@ -14,7 +14,7 @@ export interface UncertainTime {
  */
 export type RevisionAtTime = number | 'compacted' | 'unknown' | UncertainTime
 
-export interface TimelineParts {
+export interface RevisionTimesParts {
   /** The first revision with a recorded time; above `revision` if there is none. */
   readonly firstRevision: number
   readonly compactedRevision: number
@@ -25,21 +25,21 @@ export interface TimelineParts {
 }
 
 /** The times of the uncompacted revisions. Use it only in the tick in which it was created. */
-export class Timeline {
-  readonly #parts: TimelineParts
+export class RevisionTimes {
+  readonly #parts: RevisionTimesParts
   readonly oldest: number
   readonly revision: number
   readonly uncertain: UncertainTimes
 
-  constructor(parts: TimelineParts) {
+  constructor(parts: RevisionTimesParts) {
     this.#parts = parts
     this.oldest = Math.max(parts.firstRevision, parts.compactedRevision)
     this.revision = parts.revision
     this.uncertain = parts.uncertain
   }
 
-  with(uncertain: UncertainTimes): Timeline {
-    return new Timeline({ ...this.#parts, uncertain })
+  with(uncertain: UncertainTimes): RevisionTimes {
+    return new RevisionTimes({ ...this.#parts, uncertain })
   }
 
   /** See {@link UncertainTimes.orderedTime}. 0 before the oldest revision. */
