@@ -1,5 +1,5 @@
-// The only module that uses more than grpc-js's public API: a resolver and a connector, without which
-// a socket can be neither observed nor closed. They are why package.json pins the minor version.
+// Uses more than grpc-js's public API: a resolver and a connector, without which a socket can be
+// neither observed nor closed. package.json therefore pins its version.
 
 import type { Socket } from 'node:net'
 import type { Channel, ChannelCredentials, ChannelOptions, experimental } from '@grpc/grpc-js'
