@@ -75,6 +75,13 @@ test('a budget grants an oversized amount alone, and a canceled waiter unblocks 
   expect([budget.used, budget.waitingCount]).toEqual([50, 0])
 })
 
+test('a budget cannot get back more than was taken', () => {
+  const budget = new FairBudget(10)
+  void budget.acquire(4, {})
+  expect(() => budget.release(5)).toThrow('invariant violated')
+  expect(budget.used).toBe(4)
+})
+
 test('a budget rejects only when its queue is full', async () => {
   const budget = new FairBudget(1)
   for (let count = 0; count <= maxWaitingRequests; count++) void budget.acquire(1, {})

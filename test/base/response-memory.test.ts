@@ -151,3 +151,11 @@ test('a shared buffer counts once, until its last holder has sent it', () => {
   last.set(0)
   expect(memory.used).toBe(0)
 })
+
+test('no count of response memory can become negative', () => {
+  const memory = new ResponseMemory(new FakeClock(), { capacity: mebibyte, maxResponseBytes: 1 })
+  const backlog = new UnsentResponses(memory, { client: 'a', pool: memory.small, reset() {} })
+  expect(() => memory.small.charge('a', -1)).toThrow('invariant violated')
+  expect(() => memory.countUnsent(backlog, -1)).toThrow('invariant violated')
+  expect(() => memory.countShared([Buffer.of(1)], -1)).toThrow('invariant violated')
+})

@@ -1,5 +1,5 @@
 import { type CancelSignal, readCanceledError } from '../cancel-signal.js'
-import { MetastoreError } from '../errors/errors.js'
+import { invariant, MetastoreError } from '../errors/errors.js'
 import { type ClientId, FairQueue, programClient } from './fair-queue.js'
 
 /** How many requests may wait for one resource. */
@@ -102,6 +102,7 @@ export class FairBudget {
   }
 
   release(amount: number): void {
+    invariant(amount <= this.#used, 'a budget gets back no more than was taken')
     this.#used -= amount
     this.#admit()
   }

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../errors/errors.js'
+import { invariant, MetastoreError } from '../errors/errors.js'
 import type { Clock } from '../time/clock.js'
 import type { Claimant } from './fair-budget.js'
 import { type ClientId, programClient } from './fair-queue.js'
@@ -89,6 +89,7 @@ export class ResponseMemory {
     for (const buffer of buffers) {
       const before = this.#holders.get(buffer) ?? 0
       const after = before + holders
+      invariant(after >= 0, 'only a holder releases a shared buffer')
       if (after === 0) this.#holders.delete(buffer)
       else this.#holders.set(buffer, after)
       if (before === 0 || after === 0) this.events.charge('shared', holders * buffer.length)
@@ -98,6 +99,7 @@ export class ResponseMemory {
   /** Records that a backlog has changed, and its own memory by `bytes`. */
   countUnsent(backlog: Backlog, bytes: number): void {
     this.#unsentBytes += bytes
+    invariant(this.#unsentBytes >= 0, 'no more bytes are sent than were queued')
     if (backlog.unsentBytes > 0) this.#backlogs.add(backlog)
     else this.#backlogs.delete(backlog)
   }
