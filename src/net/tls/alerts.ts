@@ -26,6 +26,18 @@ const nonceBytes = 12
 /** How long a rejected client has to read its alert and disconnect. */
 const lingerMs = 1000
 
+/**
+ * The major versions on which Node is known to have sent no record yet when a client is rejected.
+ * On any other, the alert could reuse a nonce, or arrive in the wrong state.
+ */
+export const testedNodeVersions: readonly number[] = [20, 22, 24, 26]
+
+function isTestedRuntime({ node, bun, deno }: NodeJS.ProcessVersions): boolean {
+  // Other runtimes report a Node version too.
+  if (bun !== undefined || deno !== undefined) return false
+  return testedNodeVersions.includes(Number.parseInt(node, 10))
+}
+
 interface CipherSuite {
   readonly cipher: string
   readonly keyBytes: number
@@ -51,13 +63,16 @@ export function verificationAlert(code: string): Alert {
  * Rejects clients with a fatal alert. Node lets OpenSSL complete the handshake with any certificate
  * and has no API for alerts. But it emits `secureConnection` before it sends the server's last
  * messages (Finished in TLS 1.2, session tickets in TLS 1.3), so an alert can take their place.
+ * On an untested runtime, it only disconnects them.
  */
 export class AlertSender {
   /** The server's TLS 1.3 traffic secrets, kept until the client is accepted or rejected. */
   readonly #secrets = new WeakMap<TLSSocket, Buffer>()
   readonly #lingering = new Set<TLSSocket>()
+  readonly #sendsAlerts = isTestedRuntime(process.versions)
 
   constructor(server: Server) {
+    if (!this.#sendsAlerts) return
     server.on('keylog', (line, socket) => {
       const [label, , secret = ''] = line.toString('latin1').trim().split(' ')
       if (label === 'SERVER_TRAFFIC_SECRET_0') this.#secrets.set(socket, Buffer.from(secret, 'hex'))
@@ -71,7 +86,7 @@ export class AlertSender {
 
   /** Call during `secureConnection`. `transport` is the connection that carries `socket`. */
   reject(socket: TLSSocket, transport: Socket, alert: Alert): void {
-    const record = this.#recordOf(socket, alert)
+    const record = this.#sendsAlerts ? this.#recordOf(socket, alert) : undefined
     this.forget(socket)
     if (record === undefined) {
       socket.destroy()

@@ -1,6 +1,6 @@
 // Of several trusted CAs with one subject, OpenSSL tries only the first, unless the certificate has
-// an authority key identifier. Go tries them all. So a chain that fails is verified again, in full,
-// against each CA that really signed a part of it.
+// an authority key identifier. Go tries them all. So if two CAs share a subject, a chain that fails
+// is verified again, in full, against each CA that really signed a part of it.
 import { X509Certificate } from 'node:crypto'
 import type { SecureContextOptions, TLSSocket } from 'node:tls'
 import { chainOf, peerCertificateOf } from './certificate-fields.js'
@@ -52,7 +52,7 @@ function verifyAgain(
 ): NodeJS.ErrnoException | null | undefined {
   try {
     const authorities = authoritiesIn(context.ca)
-    const leaf = authorities.length > 1 ? peerCertificateOf(socket) : undefined
+    const leaf = shareSubject(authorities) ? peerCertificateOf(socket) : undefined
     if (leaf === undefined) return undefined
     const chain = chainOf(leaf).slice(0, maxChainLength)
     const issuers = authorities.filter((ca) => chain.some((each) => vouchesFor(ca, each)))
@@ -67,6 +67,17 @@ function verifyAgain(
     // A malformed certificate, or a runtime without Node's internals.
     return undefined
   }
+}
+
+/** Whether two different certificates have one subject. Like OpenSSL, ignores case and extra spaces. */
+function shareSubject(authorities: readonly X509Certificate[]): boolean {
+  const subjects = authorities.map(({ subject = '' }) =>
+    subject
+      .toLowerCase()
+      .replace(/(?:\\? )+/g, ' ')
+      .replace(/(?<==) | $/gm, ''),
+  )
+  return new Set(subjects).size < new Set(authorities.map((ca) => ca.fingerprint256)).size
 }
 
 export function vouchesFor(authority: X509Certificate, certificate: X509Certificate): boolean {

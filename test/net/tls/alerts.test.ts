@@ -1,12 +1,14 @@
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { type ConnectionOptions, connect } from 'node:tls'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { RateLimitedLogger, silentLogger } from '../../../src/base/logging/logger.js'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { ClientConnection } from '../../../src/net/rpc/client-connection.js'
+import { testedNodeVersions } from '../../../src/net/tls/alerts.js'
 import { Credentials, TlsServer } from '../../../src/net/tls/index.js'
+import type { TlsServerOptions } from '../../../src/net/tls/tls-server.js'
 import {
   Authority,
   daysFromNow,
@@ -22,6 +24,7 @@ const revoked = await authority.issue()
 const ca = previous.identity.cert + authority.identity.cert
 
 let folder: TemporaryFolder
+let options: TlsServerOptions
 let server: TlsServer
 let port: number
 let served = 0
@@ -40,7 +43,7 @@ beforeAll(async () => {
     authorities: file('ca', ca),
     revocationList: file('crl', await authority.revoke(revoked)),
   }
-  const options = {
+  options = {
     credentials: await Credentials.open(files, defaultProtocol, silentLogger),
     clients: { isRequired: true, allowedCommonNames: ['test'] },
     warnings: new RateLimitedLogger(silentLogger, systemClock),
@@ -109,3 +112,31 @@ test.each(['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POL
     expect(error.code).toBe('ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED')
   },
 )
+
+test.each([
+  ['an untested Node version', { node: '25.0.0' }],
+  ['a future Node version', { node: '28.0.0' }],
+  ['Deno', { node: '24.0.0', deno: '2.8.0' }],
+  ['Bun', { node: '24.0.0', bun: '1.3.11' }],
+])('on %s, a rejected client is disconnected without an alert', async (_, versions) => {
+  vi.stubGlobal('process', Object.create(process, { versions: { value: versions } }))
+  const untested = new TlsServer(options, () => served++)
+  vi.unstubAllGlobals()
+  const own = createServer((socket) => untested.accept(socket))
+  await once(own.listen(0, '127.0.0.1'), 'listening')
+  const { port } = own.address() as AddressInfo
+  const errors: string[] = []
+  for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+    const socket = connect({ host: '127.0.0.1', port, ca, maxVersion, ALPNProtocols: ['h2'] })
+    socket.on('error', ({ code }) => errors.push(code)).resume()
+    await new Promise((resolve) => socket.on('close', resolve))
+  }
+  own.close()
+  expect(errors.filter((code) => code !== 'ECONNRESET')).toEqual([])
+  expect(served).toBe(0)
+})
+
+test('alerts are sent on the Node versions that CI installs', () => {
+  const script = readFileSync(new URL('../../../.ci/install-runtimes', import.meta.url), 'utf8')
+  expect(script).toContain(`for version in ${testedNodeVersions.join(' ')};`)
+})

@@ -1,7 +1,8 @@
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { expect, test } from 'vitest'
+import { TLSSocket } from 'node:tls'
+import { expect, test, vi } from 'vitest'
 import { RateLimitedLogger, silentLogger } from '../../../src/base/logging/logger.js'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { commonNameOf } from '../../../src/net/tls/certificate-fields.js'
@@ -150,6 +151,33 @@ test.each<readonly [string, Identity, Identity]>([
     }
   },
 )
+
+test.each<readonly [string, Identity, number]>([
+  ['two CAs with different subjects', bundle(middle, await intermediate('other')), 0],
+  ['one CA that is listed twice', bundle(middle, middle), 0],
+  ['two CAs with one subject', bundle(middle, twin), 2],
+])('a rejected chain is verified again only if needed: %s', async (_, trusts, retries) => {
+  const identity = await selfSigned({ issuer: middle, notAfter: daysFromNow(-0.5) })
+  // A second verification reads the certificate from a socket in memory, which has no port.
+  const read = TLSSocket.prototype.getPeerX509Certificate
+  let count = 0
+  using spy = vi.spyOn(TLSSocket.prototype, 'getPeerX509Certificate')
+  spy.mockImplementation(function (this: TLSSocket) {
+    if (this.localPort === undefined) count++
+    return read.call(this)
+  })
+  expect(await handshake({ trusts }, { identity })).toBe('client rejected')
+  expect(await handshake({ identity }, { trusts })).toBe('server rejected')
+  expect(count).toBe(retries)
+})
+
+test('subjects that differ only in case and spaces count as one', async () => {
+  const [own, other] = [await intermediate('my ca'), await intermediate(' My  CA ')]
+  const identity = await selfSigned({ commonName: 'leaf', issuer: own })
+  for (const trusts of [bundle(own, other), bundle(other, own)]) {
+    expect(await handshake({ identity, trusts }, { identity, trusts })).toBe('leaf')
+  }
+})
 
 test('a server from the second CA of one subject must still have the right name', async () => {
   const identity = await selfSigned({ issuer: twin, hosts: ['elsewhere.test'] })
