@@ -1,7 +1,8 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import type { Logger } from '../../src/base/logging/logger.js'
 import { logCounts, silentLogger } from '../../src/base/logging/logger.js'
@@ -116,6 +117,16 @@ describe.each(['json', 'console'] as const)('untrusted text in the %s format', (
     expect(line).not.toMatch(/(?!\n)\p{Cc}/u)
     expect(line).not.toMatch(/^\s*forged/m)
   })
+})
+
+test('an unread socket does not block, even if it was left in blocking mode', async () => {
+  const sinks = new URL('../../src/cli/serve/log-sinks.ts', import.meta.url)
+  const script = `const sink = (await import('${sinks}')).openSink('stdout')
+    process.stdout._handle.setBlocking(true)
+    while (sink.write(Buffer.alloc(65536)) > 0);`
+  const child = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', script])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  expect(await once(child, 'exit')).toEqual([0, null])
 })
 
 test('an unread FIFO does not block, and the gap is reported to its reader', async () => {
