@@ -1,6 +1,7 @@
 import { topicController } from '../base/caller.js'
 import { quote } from '../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
+import { Mutex } from '../base/mutex.js'
 import { isUint8Array } from '../base/realm.js'
 import { monotonicMs, sleep } from '../base/time/timers.js'
 import type { Store } from '../store/store.js'
@@ -60,7 +61,7 @@ function seedTransactions(seed: Seed, limits: SeedLimits): SeedTransactions {
 /** Writes the `seed` option's keys to a new server, and restores them on reset. */
 export class SeedData {
   readonly #transactions: SeedTransactions
-  #resetting: Promise<void> = Promise.resolve()
+  readonly #resetting = new Mutex()
 
   /** @throws MetastoreError `configuration-invalid` for a value that JSON cannot represent */
   constructor(seed: Seed = {}, limits: SeedLimits) {
@@ -76,12 +77,10 @@ export class SeedData {
    * {@link emptyStore}. Concurrent calls run sequentially.
    */
   reset(store: Store, members: readonly Store[]): Promise<void> {
-    const turn = this.#resetting.then(async () => {
+    return this.#resetting.run(async () => {
       await emptyStore(store, members)
       await this.write(store)
     })
-    this.#resetting = turn.catch(() => {})
-    return turn
   }
 }
 

@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import { configurationError } from '../base/errors/errors.js'
+import { Mutex } from '../base/mutex.js'
 import type { Clock, Timer } from '../base/time/clock.js'
 import { ProcessRef } from '../base/time/process-ref.js'
 import { setImmediate } from '../base/time/timers.js'
@@ -52,7 +53,7 @@ export class TestClock implements Clock {
   readonly #timers = new Set<ScheduledTimer>()
   readonly #startMs: number
   #nowMs = 0
-  #advancing: Promise<void> = Promise.resolve()
+  readonly #advancing = new Mutex()
 
   /**
    * `start` is the initial date, as a Date or in milliseconds since the Unix epoch. Default: now.
@@ -74,8 +75,7 @@ export class TestClock implements Clock {
    * unavailable
    */
   advance(by: number | string): Promise<void> {
-    const step = this.#advancing.then(() => this.#advance(millisecondsOf(by)))
-    this.#advancing = step.catch(() => {})
+    const step = this.#advancing.run(() => this.#advance(millisecondsOf(by)))
     return this.#processRef.during(step)
   }
 

@@ -114,6 +114,7 @@ const mayImport: Record<string, readonly string[]> = {
 /** Files that use nothing from Node, so the web UI may import them too. */
 const portable = [
   'src/base/archive-summary.ts',
+  'src/base/byte-units.ts',
   'src/base/problems/kinds.ts',
   'src/base/time/durations.ts',
   'src/base/paging.ts',

@@ -1,5 +1,6 @@
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
+import { backoffBoundMs } from '../../base/time/backoff.js'
 import { findExpired, listBaseSnapshots, recordsName } from '../format/index.js'
 import { openObject } from '../target/index.js'
 import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
@@ -56,8 +57,8 @@ export class SnapshotRetention {
         .filter(({ state }) => state === 'failed')
       const last = failed.at(-1)
       if (last === undefined || failed.length < maxPromptAttempts) return
-      const pauseMs = firstPauseMs * 2 ** (failed.length - maxPromptAttempts)
-      const nextMs = last.dateMs + Math.min(pauseMs, configuration.everyMs)
+      const backoff = { firstMs: firstPauseMs, maxMs: configuration.everyMs }
+      const nextMs = last.dateMs + backoffBoundMs(backoff, failed.length - maxPromptAttempts)
       if (dateMs() >= nextMs) return
       const message = `the files of ${failed.length} failed backups cannot be deleted; the next attempt waits until they are, or until ${new Date(nextMs).toISOString()}`
       throw new MetastoreError('backup-failed', message, { cause })

@@ -3,6 +3,7 @@ import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { Random } from '../../base/random.js'
+import { backoffBoundMs } from '../../base/time/backoff.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { AppliedLog, ReplicatedStore } from '../../store/index.js'
 import { ArchiveStatus } from '../../wire/index.js'
@@ -465,8 +466,8 @@ export class ArchiveWriter {
     this.#takingBase = takeBase()
       .catch((error: unknown) => {
         if (tenure !== this.#tenure || error instanceof NotWriterError) return
-        const waitMs = 4 * firstRetryMs * 2 ** this.#baseFailuresInRow++
-        this.#nextBaseMs = clock.nowMs() + Math.min(maxBaseRetryMs, waitMs)
+        const backoff = { firstMs: 4 * firstRetryMs, maxMs: maxBaseRetryMs }
+        this.#nextBaseMs = clock.nowMs() + backoffBoundMs(backoff, this.#baseFailuresInRow++)
         this.#report(error)
       })
       .then(() => {
@@ -500,7 +501,7 @@ export class ArchiveWriter {
 
   #failed(error: unknown): number {
     this.#report(error)
-    return Math.min(maxRetryMs, firstRetryMs * 2 ** this.#failuresInRow++)
+    return backoffBoundMs({ firstMs: firstRetryMs, maxMs: maxRetryMs }, this.#failuresInRow++)
   }
 
   #report(error: unknown): void {

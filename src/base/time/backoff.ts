@@ -6,11 +6,16 @@ export interface Backoff {
   readonly maxMs: number
 }
 
+/** Returns the delay before retry number `retries`, counted from 0, without jitter. It doubles each time. */
+export function backoffBoundMs({ firstMs, maxMs }: Backoff, retries: number): number {
+  return Math.min(firstMs * 2 ** retries, maxMs)
+}
+
 /**
- * Returns the delay before retry number `retries`, counted from 0. The bound doubles each time, and
- * the delay lies in its upper half, so that clients that failed together do not retry together.
+ * Returns a delay in the upper half of {@link backoffBoundMs}, so that clients that failed together
+ * do not retry together.
  */
-export function backoffMs({ firstMs, maxMs }: Backoff, retries: number, random: Random): number {
-  const boundMs = Math.min(firstMs * 2 ** retries, maxMs)
+export function backoffMs(backoff: Backoff, retries: number, random: Random): number {
+  const boundMs = backoffBoundMs(backoff, retries)
   return boundMs - random.below(Math.floor(boundMs / 2) + 1)
 }

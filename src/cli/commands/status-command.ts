@@ -1,4 +1,5 @@
 import { describeArchive } from '../../base/archive-summary.js'
+import { scaleBytes } from '../../base/byte-units.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { byKind } from '../../base/problems/kinds.js'
 import { systemClock } from '../../base/time/clock.js'
@@ -99,8 +100,6 @@ function archiveLines({ archive }: ClusterStatus): string[] {
 }
 
 function sizeOf(bytes: number): string {
-  if (bytes < 2 ** 20) return `${Math.ceil(bytes / 2 ** 10)} KiB`
-  return bytes < 2 ** 30
-    ? `${(bytes / 2 ** 20).toFixed(1)} MiB`
-    : `${(bytes / 2 ** 30).toFixed(1)} GiB`
+  const { value, unit } = scaleBytes(bytes, 'KiB', 'GiB')
+  return `${unit === 'KiB' ? Math.ceil(value) : value.toFixed(1)} ${unit}`
 }

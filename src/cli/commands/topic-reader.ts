@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { Semaphore } from '../../base/semaphore.js'
 import { pause, systemClock } from '../../base/time/clock.js'
 import {
   PartitionReader,
@@ -8,7 +9,6 @@ import {
   type RecordBatch,
   type RemoteStore,
   SharedReads,
-  Slots,
 } from '../../client/index.js'
 import type { Partition, ReadRequest, ReadResponse } from '../../wire/index.js'
 import { dataField, KeyOutput } from '../output/key-output.js'
@@ -41,7 +41,7 @@ export class TopicReader {
   /** The next offset of each partition that has been read. */
   readonly #offsets = new Map<number, number>()
   readonly #polling = {
-    turns: new Slots(maxBatches),
+    turns: new Semaphore(maxBatches),
     signal: this.#stop.signal,
     handle: (batch: RecordBatch) => this.#print(batch),
   }

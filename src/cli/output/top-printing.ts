@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { scaleBytes } from '../../base/byte-units.js'
 import { toByteString } from '../../base/encoding/bytes.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { toHexId } from '../../base/ids.js'
@@ -90,9 +91,8 @@ function clientNameOf({ kind, name, address }: ClientActivity): string {
 }
 
 function sizeOf(bytes: number): string {
-  const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), 4)
-  const unit = ['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]
-  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${unit}`
+  const { value, unit } = scaleBytes(bytes)
+  return `${value.toFixed(unit === 'B' ? 0 : 1)} ${unit}`
 }
 
 function timeOf(micros: number): string {

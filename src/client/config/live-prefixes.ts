@@ -8,6 +8,7 @@ import {
 import { keyAfter, prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, hasCode } from '../../base/errors/errors.js'
+import { Mutex } from '../../base/mutex.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import { KeyError } from '../key-error.js'
@@ -74,7 +75,7 @@ export class LivePrefixes {
   /** Set while the newest snapshot is one that was rejected. */
   #rejected: { snapshot: PrefixSnapshot; error: unknown; isLoss: boolean } | undefined
   #lostKeys: LostKeys | undefined
-  #turns: Promise<unknown> = Promise.resolve()
+  readonly #turns = new Mutex()
   #hasTriedCache = false
   #inSync = false
   #onStarted = (): void => {}
@@ -134,7 +135,7 @@ export class LivePrefixes {
     const fallBack = async (waitedMs: number): Promise<void> => {
       if (calls.admission?.() === 'pending' && waitedMs < loginWaitMs) {
         timer = clock.schedule(cacheAfterMs, () => void fallBack(waitedMs + cacheAfterMs))
-      } else if (await this.#inTurn(() => this.#useCache())) this.#onStarted()
+      } else if (await this.#turns.run(() => this.#useCache())) this.#onStarted()
     }
     let timer = this.#cache && clock.schedule(cacheAfterMs, () => void fallBack(cacheAfterMs))
     await abortable(started, this.#closed).finally(() => timer?.cancel())
@@ -155,7 +156,7 @@ export class LivePrefixes {
       hasLoaded: () => this.#accepted !== undefined,
       outlasts: async (error) => {
         if (!isOutage(error)) return false
-        if (onWaiting === undefined) return this.#inTurn(() => this.#useCache())
+        if (onWaiting === undefined) return this.#turns.run(() => this.#useCache())
         if (hasCode(error, 'tls-failed')) return false
         onWaiting(error)
         return true
@@ -185,7 +186,7 @@ export class LivePrefixes {
         ? await this.#lostKeys.loaded(snapshot, readAt)
         : this.#lostKeys.changed(snapshot)
       const lost = this.#lostKeys.entries.map(({ key }) => key)
-      await this.#inTurn(() => this.#offer(snapshot, lost, isLoad))
+      await this.#turns.run(() => this.#offer(snapshot, lost, isLoad))
       if (this.#accepted !== snapshot || unexplained[0] === undefined) return
       const keys = this.#list(unexplained.map(({ key }) => key))
       this.#warn(unexplained[0].key, `treating ${keys} as deleted; the history is compacted`)
@@ -203,12 +204,6 @@ export class LivePrefixes {
         this.#onStarted()
       },
     }).run()
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const turn = this.#turns.then(work)
-    this.#turns = turn.catch(() => {})
-    return turn
   }
 
   async #offer(snapshot: PrefixSnapshot, lost: readonly Buffer[], isLoad: boolean): Promise<void> {

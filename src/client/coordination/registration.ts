@@ -1,6 +1,7 @@
 import { CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { Mutex } from '../../base/mutex.js'
 import { systemRandom } from '../../base/random.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { pause } from '../../base/time/clock.js'
@@ -33,8 +34,8 @@ export class Registration<Value> implements AsyncDisposable {
   readonly #closed = new CancelSource()
   #value: Buffer
   #error: KeyError | undefined
-  /** Settles when the last queued claim has. */
-  #queue: Promise<unknown> = Promise.resolve()
+  /** Serializes claims. */
+  readonly #queue = new Mutex()
   #closing: Promise<void> | undefined
 
   private constructor(options: RegistrationOptions, value: Buffer) {
@@ -100,7 +101,7 @@ export class Registration<Value> implements AsyncDisposable {
     this.#closed.abort(
       this.#named(new MetastoreError('client-closed', 'the registration is closed')),
     )
-    this.#closing ??= this.#queue.then(() => this.#key.release())
+    this.#closing ??= this.#queue.idle.then(() => this.#key.release())
     return this.#closing
   }
 
@@ -109,12 +110,10 @@ export class Registration<Value> implements AsyncDisposable {
   }
 
   #enqueue<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(() => {
+    return this.#queue.run(() => {
       if (this.#closed.aborted) throw this.#closed.reason
       return work()
     })
-    this.#queue = result.catch(() => {})
-    return result
   }
 
   async #maintain(first: Claim): Promise<void> {

@@ -2,7 +2,9 @@ import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import type { StoredTopic } from '../../base/consumer-offsets.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { Mutex } from '../../base/mutex.js'
 import { isPromise } from '../../base/realm.js'
+import { Semaphore } from '../../base/semaphore.js'
 import type { Timer } from '../../base/time/clock.js'
 import { turnIfDue } from '../../base/time/time-slice.js'
 import type { ClientContext } from '../context.js'
@@ -15,7 +17,6 @@ import { PartitionReader, type RecordBatch, type RecordGap } from './partition-r
 import type { RecordPosition } from './partition-writer.js'
 import { pollPartitions } from './poll-partitions.js'
 import { SharedReads } from './shared-reads.js'
-import { Slots } from './slots.js'
 import { StoredOffsets } from './stored-offsets.js'
 import { isWorthRetrying, isWorthRetryingAtStart, withRetries } from './topic-calls.js'
 
@@ -67,7 +68,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   #current: RecordPosition | undefined
   #storedTopic: StoredTopic = { topicId: 0 }
   #starting: Promise<void> | undefined
-  #saving: Promise<unknown> = Promise.resolve()
+  readonly #saving = new Mutex()
   /** Shared by concurrent commits, so that one outage causes one warning. */
   #outage: OutageWarning | undefined
   #isDirty = false
@@ -205,7 +206,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     await withRetries(clock, signal, async () =>
       this.#stored?.save(this.#storedTopic, this.#processed),
     )
-    const turns = new Slots(maxBatchesAhead)
+    const turns = new Semaphore(maxBatchesAhead)
     const handle = async (batch: RecordBatch): Promise<void> => {
       const { partition, offset, records, gap } = batch
       if (!positions.has(partition) && gap === undefined) this.#advance(partition, offset)
@@ -347,7 +348,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   }
 
   #save(): Promise<void> {
-    const saved = this.#saving.then(async () => {
+    return this.#saving.run(async () => {
       if (!this.#isDirty) return
       this.#isDirty = false
       try {
@@ -357,8 +358,6 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
         throw error
       }
     })
-    this.#saving = saved.catch(() => {})
-    return saved
   }
 
   #nameOf(partition: number): string {

@@ -1,10 +1,10 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { crc32 } from '../../base/encoding/crc32.js'
 import { hasCode } from '../../base/errors/errors.js'
+import type { Semaphore } from '../../base/semaphore.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { ReadRequest, ReadResponse } from '../../wire/index.js'
 import type { SharedReads } from './shared-reads.js'
-import type { Slots } from './slots.js'
 import { withRetries } from './topic-calls.js'
 
 /** Bound a consumer's memory, and how long one partition keeps the others waiting. */
@@ -42,7 +42,7 @@ interface ReaderOptions {
 }
 
 interface PollOptions {
-  readonly turns: Slots
+  readonly turns: Semaphore
   readonly signal: CancelSignal
   handle(batch: RecordBatch): Promise<void>
 }

@@ -1,10 +1,10 @@
 import { abortable, type CancelSignal, writeCanceledError } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { Semaphore } from '../../base/semaphore.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 import type { AppendRequest, AppendResponse, PartitionOffset } from '../../wire/index.js'
 import type { RpcOptions } from '../transport/rpc.js'
 import type { SharedReads } from './shared-reads.js'
-import { Slots } from './slots.js'
 
 /** For each of the two kinds of slot. */
 const maxAppends = 32
@@ -21,8 +21,8 @@ export class SharedAppends {
   static readonly #byConnection = new WeakMap<SharedReads, SharedAppends>()
   readonly #reads: SharedReads
   readonly #clock: Clock
-  readonly #forAny = new Slots(maxAppends)
-  readonly #withLeader = new Slots(maxAppends)
+  readonly #forAny = new Semaphore(maxAppends)
+  readonly #withLeader = new Semaphore(maxAppends)
 
   static of(reads: SharedReads, clock: Clock): SharedAppends {
     const appends = SharedAppends.#byConnection.get(reads) ?? new SharedAppends(reads, clock)

@@ -5,11 +5,11 @@ import {
   readCanceledError,
 } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { Semaphore } from '../../base/semaphore.js'
 import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 import { nextTurn } from '../../base/time/timers.js'
 import type { DescribeQuorumResponse, PartitionOffset, ReplicaStatus } from '../../wire/index.js'
 import type { Rpc } from '../transport/rpc.js'
-import { Slots } from './slots.js'
 import { isWorthRetrying, TopicCalls } from './topic-calls.js'
 
 /** Together with the appends, below the 128 streams that nginx allows on a connection. */
@@ -47,7 +47,7 @@ export class SharedReads {
   static readonly #byConnection = new WeakMap<object, SharedReads>()
   readonly calls: TopicCalls
   readonly #clock: Clock
-  readonly #requests = new Slots(maxRequests)
+  readonly #requests = new Semaphore(maxRequests)
   readonly #unsent = new Set<Waiter>()
   readonly #waits = new Set<Wait>()
   readonly #polls = new Map<string, Promise<DescribeQuorumResponse>>()

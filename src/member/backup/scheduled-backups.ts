@@ -19,6 +19,7 @@ import { type BaseArchive, NotWriterError, writesBackup } from '../../archive/wr
 import { abortable } from '../../base/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
+import { Mutex } from '../../base/mutex.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -66,8 +67,8 @@ export class ScheduledBackups {
   readonly #closing = new AbortController()
   readonly #retention: SnapshotRetention
   #timer: Timer | undefined
-  /** Settles after all checks and backups that were started. Never rejects. */
-  #queue: Promise<unknown> = Promise.resolve()
+  /** Serializes checks and backups. */
+  readonly #queue = new Mutex()
   /** The last backup that this member wrote should have had records, but has none. */
   #lacksRecords = false
 
@@ -75,7 +76,7 @@ export class ScheduledBackups {
     const logger = options.logger.with({ caller: 'member/backup/scheduled-backups.ts' })
     this.#options = { ...options, logger, signal: this.#closing.signal }
     this.#retention = new SnapshotRetention(this.#options)
-    void this.#enqueue(() => this.#check())
+    void this.#queue.run(() => this.#check())
   }
 
   /**
@@ -86,7 +87,7 @@ export class ScheduledBackups {
    */
   takeBase(signal?: AbortSignal): Promise<BaseManifest> {
     const stopped = AbortSignal.any([this.#closing.signal, ...(signal ? [signal] : [])])
-    const taking = this.#enqueue(async () => {
+    const taking = this.#queue.run(async () => {
       stopped.throwIfAborted()
       const origin = this.#options.archive?.origin()
       if (origin === undefined) throw new NotWriterError()
@@ -103,17 +104,11 @@ export class ScheduledBackups {
     this.#timer?.cancel()
     await new Promise<void>((resolve) => {
       const timeout = this.#options.clock.schedule(closeTimeoutMs, resolve)
-      void this.#queue.then(() => {
+      void this.#queue.idle.then(() => {
         timeout.cancel()
         resolve()
       })
     })
-  }
-
-  #enqueue<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(work)
-    this.#queue = result.catch(() => {})
-    return result
   }
 
   /** Writes a backup if one is due and schedules the next check. Never rejects. */
@@ -133,7 +128,7 @@ export class ScheduledBackups {
     }
     if (this.#closing.signal.aborted) return
     this.#timer = clock.schedule(Math.min(checkIntervalMs, configuration.everyMs), () => {
-      void this.#enqueue(() => this.#check())
+      void this.#queue.run(() => this.#check())
     })
   }
 

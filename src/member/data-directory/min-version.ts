@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { type FileSystem, readingFile, replaceFile } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
+import { Mutex } from '../../base/mutex.js'
 import { isOlder } from '../../base/version.js'
 
 /**
@@ -30,7 +31,7 @@ export async function readMinVersion(
 export class MinVersion {
   readonly #files: FileSystem
   readonly #directories: readonly string[]
-  #writing: Promise<void> = Promise.resolve()
+  readonly #writing = new Mutex()
 
   constructor(files: FileSystem, directories: readonly string[]) {
     this.#files = files
@@ -39,16 +40,14 @@ export class MinVersion {
 
   /** Records `version` atomically and durably, unless the same or a later one is recorded. */
   raise(version: string): Promise<void> {
-    const raised = this.#writing.then(async () => {
+    return this.#writing.run(async () => {
       for (const directory of this.#directories) await this.#raiseIn(directory, version)
     })
-    this.#writing = raised.catch(() => {})
-    return raised
   }
 
   /** Resolves when no write is pending. */
-  settled(): Promise<void> {
-    return this.#writing
+  settled(): Promise<unknown> {
+    return this.#writing.idle
   }
 
   async #raiseIn(directory: string, version: string): Promise<void> {

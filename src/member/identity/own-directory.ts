@@ -1,5 +1,6 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
+import { Mutex } from '../../base/mutex.js'
 import { restoredPosition } from '../../consensus/driver/index.js'
 import type { BootstrapRecord, ReplicatedStore } from '../../store/index.js'
 import { type Identities, isAdmitted, type Standing, upgradedBit } from './identities.js'
@@ -29,7 +30,7 @@ export class OwnDirectory {
   #isStored: boolean
   #store: IdentityStore | undefined
   #save: ((identities: Identities) => Promise<void>) | undefined
-  #saving: Promise<unknown> = Promise.resolve()
+  readonly #saving = new Mutex()
 
   constructor(options: OwnDirectoryOptions, warnings: Pick<Logger, 'warn'>) {
     this.#options = options
@@ -117,7 +118,7 @@ export class OwnDirectory {
    * @throws MetastoreError `no-leader` if nothing is stored, or after {@link close}
    */
   update(plan: (own: Standing) => Change | undefined): Promise<void> {
-    const updated = this.#saving.then(async () => {
+    return this.#saving.run(async () => {
       const save = this.#save
       if (save === undefined) throw new MetastoreError('no-leader')
       const change = plan(this.standing)
@@ -133,14 +134,12 @@ export class OwnDirectory {
         if (!this.#isStored) throw new MetastoreError('no-leader')
       }
     })
-    this.#saving = updated.catch(() => {})
-    return updated
   }
 
   /** Resolves when nothing is being stored. Idempotent. */
   async close(): Promise<void> {
     this.#save = undefined
-    await this.#saving
+    await this.#saving.idle
   }
 
   async #describe(

@@ -2,6 +2,7 @@ import type { CancelSignal } from '../../base/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import { Mutex } from '../../base/mutex.js'
 import { randomPositiveId } from '../../base/random.js'
 import { pause, type Timer } from '../../base/time/clock.js'
 import { chooseSuccessor, type MemberChange } from '../../consensus/driver/index.js'
@@ -89,8 +90,8 @@ export class ClusterService implements Cluster {
   /** When this member became leader, and when it last heard from each peer since. */
   #leadsSinceMs = 0
   readonly #heardMs = new Map<bigint, number>()
-  /** Settles when all changes requested so far have been processed. */
-  #lastChange: Promise<unknown> = Promise.resolve()
+  /** Serializes membership changes. */
+  readonly #changes = new Mutex()
   #drain: Drain | undefined
 
   constructor(parts: ClusterServiceParts) {
@@ -194,9 +195,7 @@ export class ClusterService implements Cluster {
    * to be removed
    */
   async handleForwarded(request: MemberChangeRequest, signal: CancelSignal): Promise<Buffer> {
-    const change = this.#lastChange.then(() => this.#change(request, signal))
-    this.#lastChange = change.catch(() => {})
-    await change
+    await this.#changes.run(() => this.#change(request, signal))
     const members = this.#parts.members.list().map(wireMember)
     return MemberListResponse.encode(MemberListResponse.create({ members }))
   }
@@ -208,8 +207,8 @@ export class ClusterService implements Cluster {
       for (const { id, active } of this.#parts.node.followers) {
         if (active) this.#heardMs.set(id, clock.nowMs())
       }
-      const healing = this.#lastChange.then(() => this.#heal())
-      this.#lastChange = healing.catch((error: unknown) => {
+      const healing = this.#changes.run(() => this.#heal())
+      healing.catch((error: unknown) => {
         // Retried later, by this leader or the next.
         const isExpected = error instanceof MetastoreError && error.status === 'Unavailable'
         if (!isExpected && !hasCode(error, 'not-leader'))

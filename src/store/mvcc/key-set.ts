@@ -76,10 +76,6 @@ export class KeySet {
     return this.has(start) || (next !== undefined && isBefore(next.start, end))
   }
 
-  coversAll(other: KeySet): boolean {
-    return other.#ranges.every((range) => this.covers(range))
-  }
-
   /** The number of ranges that begin at or before `start`. */
   #countUpTo(start: ByteString): number {
     let low = 0

@@ -1,6 +1,7 @@
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Random } from '../../base/random.js'
+import { Semaphore } from '../../base/semaphore.js'
 import { setImmediate } from '../../base/time/timers.js'
 import type { WaitOptions } from '../../consensus/driver/index.js'
 import { Ticker } from '../../consensus/driver/raft-node.js'
@@ -15,7 +16,7 @@ import type { ReadLimits, Retention } from './records/record-store.js'
 import { Rebuild } from './recovery/rebuild.js'
 import type { RebuildSources } from './recovery/rebuild-plan.js'
 import type { Seed } from './recovery/stranded.js'
-import { TransferQueue } from './replica/catch-up.js'
+import { maxTransfers } from './replica/catch-up.js'
 import { Replica } from './replica/replica.js'
 import type { AppendOptions, ReadOptions } from './replica/replica-options.js'
 import type { Takeover } from './replica/takeover.js'
@@ -97,7 +98,7 @@ export class PartitionGroups {
   readonly #rebuilds = new Map<bigint, Rebuild>()
   /** Pending starts and removals, serialized per group. */
   readonly #changes = new Map<bigint, Promise<void>>()
-  readonly #transfers = new TransferQueue()
+  readonly #transfers = new Semaphore(maxTransfers)
   readonly #listeners = new Set<LeaderListener>()
   readonly #conditionListeners = new Set<ConditionListener>()
   readonly #space: PartitionSpace

@@ -4,6 +4,7 @@ import type { FileSystem } from '../../base/disk/file-system.js'
 import type { SetAsideEvent } from '../../base/disk/set-aside.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import { Semaphore } from '../../base/semaphore.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import {
   configurationOf,
@@ -46,7 +47,6 @@ import {
   setRecordsAside,
   setReplicaAside,
 } from './recovery/set-aside.js'
-import { TransferQueue } from './replica/catch-up.js'
 
 /** Marks quarantined groups. Their data stays in place, because part of it is in the shared log. */
 const quarantineFolder = 'unknown'
@@ -213,7 +213,7 @@ export class DiskStorage implements PartitionStorage {
   readonly #removing = new Set<bigint>()
   readonly #quarantined = new Set<bigint>()
   /** Bounds the open files when thousands of replicas start or are reset at once. */
-  readonly #fileWork = new TransferQueue()
+  readonly #fileWork = new Semaphore(4)
   #listener: DamageListener | undefined
   #scrub: BackgroundTask | undefined
   #extentTimer: Timer | undefined

@@ -1,3 +1,5 @@
+import { scaleBytes } from '../../base/byte-units.js'
+
 const count = new Intl.NumberFormat('en')
 const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 
@@ -10,9 +12,8 @@ export function formatRate(value: number): string {
 }
 
 export function formatBytes(bytes: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
-  const unit = bytes < 1 ? 0 : Math.min(Math.floor(Math.log2(bytes) / 10), units.length - 1)
-  return `${short.format(bytes / 1024 ** unit)} ${units[unit]}`
+  const { value, unit } = scaleBytes(bytes)
+  return `${short.format(value)} ${unit}`
 }
 
 export function formatMs(value: number): string {

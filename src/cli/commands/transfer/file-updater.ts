@@ -2,14 +2,14 @@
 
 import { createHash } from 'node:crypto'
 import { messageOf } from '../../../base/errors/errors.js'
+import { backoffBoundMs } from '../../../base/time/backoff.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import { QuietPeriod } from '../../../base/time/quiet-period.js'
 import type { Check, OutputFile } from './output-file.js'
 import type { ReloadMarker } from './reload-marker.js'
 import { HookError } from './shell-hook.js'
 
-const firstRetryMs = 1000
-const maxRetryMs = 30_000
+const backoff = { firstMs: 1000, maxMs: 30_000 }
 
 export interface Rendering {
   readonly content: Buffer
@@ -48,7 +48,7 @@ export class FileUpdater {
   /** The revision of a replacement that no reload has followed successfully. */
   #unreloaded: number | undefined
   #retry: Timer | undefined
-  #retryMs = firstRetryMs
+  #retries = 0
   /** The last problem of each kind, so that it is reported once. */
   readonly #reported = new Map<string, string>()
 
@@ -74,7 +74,7 @@ export class FileUpdater {
   /** Updates the file without delay. Resolves with whether it is current and reloaded. */
   async update(): Promise<boolean> {
     this.#needsWrite = true
-    this.#retryMs = firstRetryMs
+    this.#retries = 0
     await this.#enqueue()
     return this.#isCurrent && !this.needsReload
   }
@@ -101,8 +101,8 @@ export class FileUpdater {
     if (this.#needsWrite && !this.#isInBurst) await this.#write()
     await this.#reload()
     if (this.#isClosed || !(this.#needsWrite || this.needsReload)) return
-    this.#retry = this.#options.clock.schedule(this.#retryMs, () => void this.#enqueue())
-    this.#retryMs = Math.min(2 * this.#retryMs, maxRetryMs)
+    const delayMs = backoffBoundMs(backoff, this.#retries++)
+    this.#retry = this.#options.clock.schedule(delayMs, () => void this.#enqueue())
   }
 
   async #write(): Promise<void> {
@@ -136,7 +136,7 @@ export class FileUpdater {
       // Only other keys can fix a failure to render. A check can also fail for a reason outside
       // the file, such as a missing include, but usually the content is wrong, so it waits longer.
       if (digest !== undefined) this.#needsWrite = true
-      if (error instanceof HookError && !this.needsReload) this.#retryMs = maxRetryMs
+      if (error instanceof HookError && !this.needsReload) this.#retries = Number.POSITIVE_INFINITY
     }
   }
 

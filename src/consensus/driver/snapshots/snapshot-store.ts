@@ -3,6 +3,7 @@ import type { FileHandle, FileSystem } from '../../../base/disk/file-system.js'
 import { crc32c } from '../../../base/encoding/crc32c.js'
 import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { currentFormat } from '../../../base/formats.js'
+import { Mutex } from '../../../base/mutex.js'
 import type { MemberId, SnapshotMetadata } from '../../raft/index.js'
 import { BufferedFileReader, creationFailed, makeDurableDirectory } from '../../wal/disk-io.js'
 import { ByteReader, ByteWriter, putSnapshot, takeSnapshot } from '../../wal/format.js'
@@ -56,7 +57,7 @@ export class SnapshotStore {
   /** The indexes of the snapshots, oldest first. */
   #indexes: number[] = []
   #newestSize = 0
-  #publishing: Promise<void> = Promise.resolve()
+  readonly #publishing = new Mutex()
 
   private constructor(options: SnapshotStoreOptions) {
     this.#options = options
@@ -166,7 +167,7 @@ export class SnapshotStore {
   /** Serialized, so that one publish cannot remove the file that another just created. */
   #publish(from: string, index: number, sizeBytes: number): Promise<void> {
     const { fileSystem, directory } = this.#options
-    const published = this.#publishing.then(async () => {
+    return this.#publishing.run(async () => {
       await fileSystem.rename(from, this.#pathOf(index))
       await fileSystem.syncDirectory(directory)
       const others = this.#indexes.filter((other) => other !== index)
@@ -174,8 +175,6 @@ export class SnapshotStore {
       this.#newestSize = sizeBytes
       await this.#removeOld()
     })
-    this.#publishing = published.catch(() => {})
-    return published
   }
 
   async #loadFile(

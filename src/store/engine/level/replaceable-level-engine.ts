@@ -2,6 +2,7 @@ import { BackgroundTask } from '../../../base/background-task.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
 import { hasCode, invariant, type MetastoreError } from '../../../base/errors/errors.js'
+import { Mutex } from '../../../base/mutex.js'
 import { pause, systemClock } from '../../../base/time/clock.js'
 import {
   closedError,
@@ -37,7 +38,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   readonly #replaced = new Map<LevelEngine, Promise<void>>()
   #current: LevelEngine
   #folder: string
-  #replacing: Promise<void> = Promise.resolve()
+  readonly #replacing = new Mutex()
   #resuming: BackgroundTask | undefined
   #closing: Promise<void> | undefined
   #durableListener: (position: number) => void = () => {}
@@ -152,9 +153,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
       replacement instanceof LevelReplacement,
       'a replacement must be used with the engine that created it',
     )
-    const replacing = this.#replacing.then(() => this.#replace(replacement, onReplaced))
-    this.#replacing = replacing.catch(() => {})
-    return replacing
+    return this.#replacing.run(() => this.#replace(replacement, onReplaced))
   }
 
   close(): Promise<void> {
@@ -164,7 +163,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
 
   async #close(): Promise<void> {
     await this.#resuming?.close()
-    await this.#replacing
+    await this.#replacing.idle
     await Promise.all([...this.#replacements].map((replacement) => replacement.discard()))
     for (const engine of this.#replaced.keys()) void engine.close()
     await Promise.all([this.#current.close(), ...this.#replaced.values()])
@@ -196,11 +195,11 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     for (let attempt = 0; failed === this.#current; attempt++) {
       await pause(this.#options.clock ?? systemClock, resumeIntervalMs, closing)
       if (closing.aborted) return
-      const resuming = this.#replacing.then(() => this.#resume(failed, attempt % 4 === 3))
-      this.#replacing = resuming.catch((error: unknown) => {
+      const resuming = this.#replacing.run(() => this.#resume(failed, attempt % 4 === 3))
+      resuming.catch((error: unknown) => {
         if (hasCode(error, 'disk-failed')) this.#failureListener(error)
       })
-      await this.#replacing
+      await this.#replacing.idle
     }
   }
 
@@ -286,8 +285,8 @@ class LevelReplacement implements EngineReplacement {
   /** Resolves when the last batch is durable. */
   #writing: Promise<void> = Promise.resolve()
   #engine: LevelEngine | undefined
-  /** The last call of `add` or `finish`. */
-  #working: Promise<unknown> = Promise.resolve()
+  /** Serializes `add` and `finish`. */
+  readonly #working = new Mutex()
   #state: 'open' | 'finished' | 'taken' | 'discarded' = 'open'
 
   constructor(parts: LevelReplacementParts) {
@@ -342,7 +341,7 @@ class LevelReplacement implements EngineReplacement {
   async discard(): Promise<void> {
     if (this.#state === 'taken' || this.#state === 'discarded') return
     this.#state = 'discarded'
-    await this.#working.catch(() => {})
+    await this.#working.idle
     await this.#writing.catch(() => {})
     await this.#database?.close()
     await this.#engine?.close()
@@ -364,7 +363,7 @@ class LevelReplacement implements EngineReplacement {
   }
 
   #step(work: (database: LevelDatabase) => Promise<void>): Promise<void> {
-    const working = this.#working.then(async () => {
+    return this.#working.run(async () => {
       if (this.#state !== 'open' || this.#database === undefined) throw closedError('engine')
       try {
         await work(this.#database)
@@ -372,7 +371,5 @@ class LevelReplacement implements EngineReplacement {
         throw writeFailure(thrown)
       }
     })
-    this.#working = working.catch(() => {})
-    return working
   }
 }

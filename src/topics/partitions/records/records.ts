@@ -1,5 +1,6 @@
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
+import { Mutex } from '../../../base/mutex.js'
 import { ByteReader, ByteWriter } from '../../../consensus/wal/format.js'
 import { Producers } from './producers.js'
 import { type AppendOrigin, decodeRemoval, headerOf, type Removal } from './record-batch.js'
@@ -61,7 +62,7 @@ export class Records {
   /** Cached timestamp of the oldest batch. */
   #keptSinceMs: number | undefined
   /** Serializes store mutations. */
-  #changes: Promise<unknown> = Promise.resolve()
+  readonly #changes = new Mutex()
   /** The active transfer, which supersedes earlier ones. */
   #transfer: RecordTransfer | undefined
   /** The state of the store before the transfer. */
@@ -296,7 +297,7 @@ export class Records {
   /** Waits for pending mutations and rejects new ones. Idempotent. */
   async close(): Promise<void> {
     this.#closed = true
-    await this.#changes
+    await this.#changes.idle
   }
 
   async #read(reader: RecordReader, endOffset: number): Promise<void> {
@@ -389,12 +390,10 @@ export class Records {
   }
 
   #change<T>(change: () => Promise<T>): Promise<T> {
-    const changed = this.#changes.then(() => {
+    return this.#changes.run(() => {
       if (this.#closed) throw new MetastoreError('server-stopped')
       return change()
     })
-    this.#changes = changed.catch(() => {})
-    return changed
   }
 }
 

@@ -1,5 +1,6 @@
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { isNoSpace } from '../../../base/disk/io-errors.js'
+import { Mutex } from '../../../base/mutex.js'
 import { asDiskError } from '../../../consensus/wal/disk-io.js'
 import type { GroupLog } from '../group-log.js'
 import type { Inventory } from './inventory.js'
@@ -15,7 +16,7 @@ export class AsideLogs {
   readonly #numbers = new Set<number>()
   /** Each log is read once, however many replicas are salvaged from it. */
   readonly #read = new Map<number, Promise<Map<bigint, GroupLog>>>()
-  #retiring: Promise<unknown> = Promise.resolve()
+  readonly #retiring = new Mutex()
 
   constructor(fileSystem: FileSystem, folder: string, inventory: Inventory, copies: KeptCopies) {
     this.#copies = copies
@@ -58,12 +59,11 @@ export class AsideLogs {
       this.#numbers.delete(number)
       this.#read.delete(number)
     }
-    const retiring = this.#retiring.then(async () => {
+    const retiring = this.#retiring.run(async () => {
       const names = await namesIn(this.#fileSystem, this.#folder)
       const retired = names.filter((name) => unneeded.includes(asideNumberOf(name)))
       await this.#copies.keepLog(this.#folder, retired)
     })
-    this.#retiring = retiring.catch(() => {})
     try {
       await retiring
     } catch (error) {

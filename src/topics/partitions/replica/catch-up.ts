@@ -1,6 +1,7 @@
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Semaphore } from '../../../base/semaphore.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { SnapshotRequest, Transport } from '../../../consensus/driver/index.js'
 import type { MemberId } from '../../../consensus/raft/index.js'
@@ -10,32 +11,13 @@ const pieceBytes = 1024 * 1024
 /** A transfer is aborted after this long without progress. */
 const stallMs = 15_000
 /** Maximum concurrent transfers per process. */
-const maxTransfers = 4
-
-/** Limits concurrent transfers in this process. */
-export class TransferQueue {
-  #running = 0
-  readonly #waiting: (() => void)[] = []
-
-  async run(transfer: () => Promise<void>): Promise<void> {
-    if (this.#running >= maxTransfers) {
-      await new Promise<void>((resolve) => void this.#waiting.push(resolve))
-    }
-    this.#running += 1
-    try {
-      await transfer()
-    } finally {
-      this.#running -= 1
-      this.#waiting.shift()?.()
-    }
-  }
-}
+export const maxTransfers = 4
 
 interface RecordSenderOptions {
   readonly records: Records
   readonly transport: Transport
   readonly clock: Clock
-  readonly queue: TransferQueue
+  readonly queue: Semaphore
   /** Called when a transfer succeeds or fails. */
   readonly onEnded: (to: MemberId, arrived: boolean) => void
 }

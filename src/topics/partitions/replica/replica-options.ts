@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../../base/cancel-signal.js'
 import type { Random } from '../../../base/random.js'
+import type { Semaphore } from '../../../base/semaphore.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { Transport, WaitOptions } from '../../../consensus/driver/index.js'
 import type { ReadyScheduler } from '../../../consensus/driver/ready-loop.js'
@@ -10,7 +11,6 @@ import type { PartitionSpace } from '../partition-space.js'
 import type { AppendOrigin } from '../records/record-batch.js'
 import type { Records } from '../records/records.js'
 import type { RebuildSources } from '../recovery/rebuild-plan.js'
-import type { TransferQueue } from './catch-up.js'
 
 export interface ReplicaOptions {
   readonly groupId: bigint
@@ -31,7 +31,7 @@ export interface ReplicaOptions {
   readonly directory: string
   /** Persists Raft state. Resolves when it is durable. */
   readonly store: (write: GroupWrite) => Promise<void>
-  readonly transfers: TransferQueue
+  readonly transfers: Semaphore
   readonly transport: Transport
   readonly isPresent: (member: MemberId) => boolean
   readonly clock: Clock
