@@ -28,6 +28,9 @@ const entries = [
   { file: 'vitest', title: 'metastore-server/vitest', note: 'A server for a Vitest run.' },
 ]
 
+/** Type parameters that only steer inference. Callers never pass them. */
+const hiddenTypeParameter = /<_?Erased>/
+
 type Member = ts.ClassElement | ts.TypeElement
 
 /** Renders the API reference from the TSDoc of the package's entry points. */
@@ -154,6 +157,7 @@ class ApiPage {
       .replace(/\/\*.*?\*\/|\/\/ [^\n]*/gs, '')
       .replace(/(?<=[\w>\])'])\n\s*(?=\w+\??[:(])/g, '; ')
       .replace(/\s+/g, ' ')
+      .replace(hiddenTypeParameter, '')
       .replace(/^get (\w+)\(\)/, '$1')
       .replace(/^\*|(?<=: )\| /g, '')
       .replace(/(?<=[(<]) |,? (?=[)>])|\b(?:async|override) |[;,]? ?$/g, '')
@@ -164,6 +168,8 @@ class ApiPage {
     const { body, questionToken } = node as ts.MethodDeclaration
     if (ts.isBlock(node) || node.kind === ts.SyntaxKind.ReadonlyKeyword) return ''
     if (ts.isIdentifier(node)) return this.#identifier(node)
+    const plain = ts.isTypeReferenceNode(node) ? this.#withoutHelper(node) : undefined
+    if (plain !== undefined) return plain
     if (ts.isParameter(node) && node.initializer?.getText() === '{}' && node.type) {
       return `${ts.isIdentifier(node.name) ? nameOf(node) : 'options'}?: ${this.#print(node.type)}`
     }
@@ -180,6 +186,13 @@ class ApiPage {
     })
     text += source.slice(position, node.end)
     return questionToken && !body ? text.replace(/\s+\| undefined$/, '') : text
+  }
+
+  /** Returns what a compatibility helper means to a caller, or undefined for any other type. */
+  #withoutHelper({ typeName, typeArguments }: ts.TypeReferenceNode): string | undefined {
+    const name = typeName.getText()
+    if (name === 'Unfaked' && typeArguments?.[0]) return this.#print(typeArguments[0])
+    return name === 'PinoOption' ? 'PinoLike' : undefined
   }
 
   #identifier(node: ts.Identifier): string {

@@ -23,3 +23,9 @@ test('it lists inherited members, and uses the exported names of types', () => {
   expect(section('Store')).toContain('`watch(sink: WatchSink): WatchStream`')
   expect(section('Store')).not.toContain('prefixSizes')
 })
+
+test('it shows signatures without compatibility helpers', () => {
+  expect(section('Client')).toContain('WithPrevious): Promise<PutResult<Value>>`')
+  expect(section('LoggerOption')).toContain('Logger | ConsoleLike | PinoLike')
+  expect(page).not.toMatch(/Unfaked|Erased|PinoOverloads|<_/)
+})
