@@ -52,9 +52,11 @@ function verifyAgain(
 ): NodeJS.ErrnoException | null | undefined {
   try {
     const authorities = authoritiesIn(context.ca)
-    const leaf = shareSubject(authorities) ? peerCertificateOf(socket) : undefined
+    const leaf = authorities.length > 1 ? peerCertificateOf(socket) : undefined
     if (leaf === undefined) return undefined
     const chain = chainOf(leaf).slice(0, maxChainLength)
+    // A presented CA counts too, because OpenSSL prefers a trusted one that has its subject.
+    if (!shareSubject([...authorities, ...chain.slice(1)])) return undefined
     const issuers = authorities.filter((ca) => chain.some((each) => vouchesFor(ca, each)))
     let error: NodeJS.ErrnoException | undefined
     for (const issuer of issuers.slice(0, maxIssuers)) {

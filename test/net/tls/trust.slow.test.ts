@@ -125,6 +125,7 @@ test.each<readonly [string, Identity, Identity, Identity]>([
   ['root CAs', await newRoot.issue({ commonName: 'leaf' }), newRoot.identity, root.identity],
   ['roots above an intermediate CA', await leafOf(belowNewRoot), newRoot.identity, root.identity],
   ['pinned certificates', pinned, pinned, alsoPinned],
+  ['intermediate CAs, one only presented,', await leafOf(twin), root.identity, middle],
 ])('both sides try two %s with one subject, in either order', async (_, identity, own, other) => {
   for (const trusts of [bundle(own, other), bundle(other, own)]) {
     expect(await handshake({ identity, trusts }, { identity, trusts })).toBe('leaf')
