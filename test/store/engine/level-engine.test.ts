@@ -195,6 +195,16 @@ describe('a failed write', () => {
 })
 
 describe('sizes', () => {
+  test('count a few rows that are all in a table', async () => {
+    const folder = await folders.make()
+    const first = await LevelEngine.open({ folder })
+    first.commit(rows({ small: 'x' }), 1)
+    await first.close()
+    const engine = await LevelEngine.open({ folder })
+    expect(engine.sizes().inUseBytes).toBeGreaterThan(0)
+    await engine.close()
+  })
+
   test('are measured at most once a second, in the background', async () => {
     let nowMs = 0
     const clock: Clock = { nowMs: () => nowMs, schedule: () => ({ cancel: () => {} }) }

@@ -116,6 +116,8 @@ function fromNumber(number: number): ByteString {
 
 /** Cached sizes are refreshed after this time. */
 const maxAgeMs = 1000
+/** LevelDB's estimate leaves out a table's last block, which in a small store is the only one. */
+const minInUseBytes = 4096
 
 /** Measures a database's size on disk, on demand and in the background. */
 export class FolderSize {
@@ -160,7 +162,8 @@ export class FolderSize {
         totalBytes += sizeBytes
         if (name.endsWith('.log')) logBytes += sizeBytes
       }
-      this.#sizes = { totalBytes, inUseBytes: Math.min(totalBytes, tableBytes + logBytes) }
+      const inUseBytes = Math.min(totalBytes, Math.max(tableBytes + logBytes, minInUseBytes))
+      this.#sizes = { totalBytes, inUseBytes }
     } catch {}
   }
 
