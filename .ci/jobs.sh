@@ -7,6 +7,13 @@ declare -A commands=() packages=() in_background=() partners=()
 # The packages of the jobs that use etcd and other clients.
 etcd_tools=(etcd-server etcd-client nghttp2-client curl python3-etcd3gw)
 
+# Members use the default transport, unless their Vitest project is named after another: the built-in gRPC host, without I/O threads.
+export METASTORE_TEST_HOST=own METASTORE_TEST_IO_THREADS=0
+
+# Random tests without a fixed seed take theirs from the commit, so that a run can be repeated. METASTORE_TEST_SEED overrides it.
+commit=$(git rev-parse --verify --quiet HEAD 2>/dev/null) || commit=1
+export METASTORE_TEST_COMMIT_SEED=$((16#${commit:0:7}))
+
 # job NAME COMMAND [DEBIAN_PACKAGE...]
 job() {
   names+=("$1")
@@ -111,8 +118,13 @@ clean_up() {
   rm -rf "$results"
 }
 
+print_settings() {
+  echo "seed ${METASTORE_TEST_SEED:-$METASTORE_TEST_COMMIT_SEED}, gRPC host $METASTORE_TEST_HOST, $METASTORE_TEST_IO_THREADS I/O threads"
+}
+
 run_jobs() {
   parse_arguments "$@"
+  print_settings
   set_up
   results=$(mktemp -d)
   trap clean_up EXIT
@@ -152,6 +164,7 @@ run_jobs() {
   done
 
   echo '=== Summary'
+  print_settings
   cat "$results/.setup"
   for name in "${selected[@]}"; do
     cat "$results/$name" 2>/dev/null || echo "$name was killed"

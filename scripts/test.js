@@ -7,7 +7,7 @@ const lint = spawn('npm run --silent lint 2>&1', {
   shell: true,
   stdio: ['ignore', 'pipe', 'inherit'],
 })
-const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--exclude', '**/*.slow.test.ts']
+const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--project', 'fast']
 const tests = spawn(
   process.execPath,
   ['--env-file=test/runner/quick.env', ...vitest, ...process.argv.slice(2)],

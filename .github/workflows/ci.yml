@@ -5,6 +5,13 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      command:
+        type: string
+        default: .ci/run
+      timeout-minutes:
+        type: number
+        default: 60
 
 permissions:
   contents: read
@@ -12,7 +19,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: ${{ inputs.timeout-minutes || 60 }}
     # .ci/run installs Debian's packages as root, and its power-loss job mounts loop devices.
     container:
       image: node:20-bookworm
@@ -32,4 +39,4 @@ jobs:
         with:
           path: .releases
           key: releases-${{ hashFiles('test/upgrade/releases.json') }}
-      - run: .ci/run
+      - run: ${{ inputs.command || '.ci/run' }}

@@ -3,7 +3,6 @@ import { delimiter, join } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { s3Variables } from '../support/s3-variables.js'
-import { coreOnly } from '../support/scope.js'
 import { emptyProject, expectServesOnEveryNode } from './project.js'
 import { projectRoot, userEnvironment } from './user.js'
 
@@ -47,8 +46,7 @@ async function expectGlobalInstall([command, ...args]: string[]): Promise<void> 
   await expectServesOnEveryNode(project, join(project.path, 'global', 'bin', 'metastore'))
 }
 
-// An install from git fetches the build tools and builds the package, as `npm ci` does in any scope.
-const sources = coreOnly ? (['tarball'] as const) : (['tarball', 'gitUrl'] as const)
+const sources = ['tarball', 'gitUrl'] as const
 
 const installs = sources.flatMap((kind) => {
   const source = inject(kind)
@@ -65,9 +63,12 @@ const installs = sources.flatMap((kind) => {
     ['yarn 1', false, ['node', yarn1, 'add']],
     ['yarn 1', true, ['node', yarn1, 'global', 'add']],
   ]
-  return commands
-    .filter(([tool]) => !coreOnly || tool === 'npm')
-    .map(([tool, isGlobal, command]) => ({ tool, kind, isGlobal, command: [...command, source] }))
+  return commands.map(([tool, isGlobal, command]) => ({
+    tool,
+    kind,
+    isGlobal,
+    command: [...command, source],
+  }))
 })
 
 for (const group of [['yarn 1'], ['npm', 'pnpm']]) {

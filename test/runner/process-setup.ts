@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect } from 'vitest'
-import { effort } from '../support/effort.js'
+import { seed } from '../support/seed.js'
 
 /** Vitest runs this file before each test file, but the setup is needed only once per process. */
 const marker = 'METASTORE_TEST_PROCESS'
@@ -13,7 +13,7 @@ if (process.env[marker] !== String(process.pid)) {
   // Every child process would parse these certificates, which takes longer than starting Node.
   delete process.env.NODE_EXTRA_CA_CERTS
   endOrderly()
-  chooseSeed()
+  if (seed !== undefined) fc.configureGlobal({ seed })
   compareBytesAtOnce()
 }
 
@@ -27,12 +27,6 @@ function endOrderly(): void {
   process.env.TMPDIR = folder
   process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 10 }))
   for (const event of ['SIGINT', 'SIGTERM', 'disconnect']) process.on(event, () => process.exit(1))
-}
-
-/** Short runs of the random suites use a fixed seed, so that they never fail by chance. */
-function chooseSeed(): void {
-  const seed = process.env.METASTORE_TEST_SEED ?? (effort < 1 ? '1' : undefined)
-  if (seed !== undefined) fc.configureGlobal({ seed: Number(seed) })
 }
 
 /** Vitest compares buffers byte by byte, which would take half the CPU time of some suites. */

@@ -1,10 +1,12 @@
-/**
- * Whether METASTORE_TEST_SCOPE is `core`, as in `.ci/run`. The package, upgrade and compat suites
- * then run only their most important cases, and leave the rest to `.ci/extended`.
- */
-export const coreOnly: boolean = readScope(process.env.METASTORE_TEST_SCOPE ?? 'all') === 'core'
+const scopes = ['core', 'extended', 'all']
 
-function readScope(text: string): 'core' | 'all' {
-  if (text === 'core' || text === 'all') return text
-  throw new Error(`METASTORE_TEST_SCOPE must be "core" or "all", not "${text}"`)
+/**
+ * METASTORE_TEST_SCOPE divides the cases of the upgrade and compat suites between `.ci/run`
+ * (`core`) and `.ci/extended` (`extended`). By default, all of them run.
+ */
+export const scope: string = process.env.METASTORE_TEST_SCOPE ?? 'all'
+if (!scopes.includes(scope)) {
+  throw new Error(`METASTORE_TEST_SCOPE must be one of ${scopes.join(', ')}, not "${scope}"`)
 }
+
+export const coreOnly: boolean = scope === 'core'

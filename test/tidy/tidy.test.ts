@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { freeNames, listFiles, projectRoot, readSources, type SourceFile } from './source-tree.js'
 import { unusedExports } from './unused-exports.js'
@@ -307,7 +307,10 @@ describe('the tests', () => {
 
 describe('the project', () => {
   test('contains no machine-specific paths or registry URLs', () => {
-    const banned = [/\/work\/(?:main|shared)/, /\/home\/\w/, /registry\.npmjs|npmjs\.org/]
+    // A short path such as /app may also be an example in the manual, so a folder must follow it.
+    const root = resolve(projectRoot).replace(/[^\w/]/g, '\\$&')
+    const checkout = new RegExp(`(?<![\\w.}])${root}/(?:src|test|scripts|docs)/`)
+    const banned = [checkout, /\/home\/\w/, /registry\.npmjs|npmjs\.org/]
     const files = [
       ...listFiles('src', () => true),
       ...listFiles('test', () => true),
@@ -320,7 +323,6 @@ describe('the project', () => {
       ...listFiles('.ci', () => true),
     ]
     const guilty = files.filter((path) => {
-      if (path === 'test/tidy/tidy.test.ts') return false
       const text = readFileSync(join(projectRoot, path), 'utf8')
       return banned.some((pattern) => pattern.test(text))
     })

@@ -1,7 +1,8 @@
 import { builtRelease } from '../released-builds.js'
-import { testedReleases } from './tested-releases.js'
+import { latestRelease, testedReleases } from './tested-releases.js'
 
 /** Builds the releases first, so that no build competes with a running cluster for CPU time. */
 export async function setup(): Promise<void> {
-  await Promise.all(testedReleases.map(({ commit }) => builtRelease(commit)))
+  const needed = new Set([...testedReleases, latestRelease])
+  await Promise.all([...needed].map(({ commit }) => builtRelease(commit)))
 }

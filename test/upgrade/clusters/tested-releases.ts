@@ -1,7 +1,10 @@
-import { coreOnly } from '../../support/scope.js'
+import { coreOnly, scope } from '../../support/scope.js'
 import { type Release, releases } from '../releases.js'
 
-/** The releases to upgrade from. Each costs an install and a build, so the core scope has only the latest. */
-export const testedReleases: readonly Release[] = coreOnly ? releases.slice(-1) : releases
+/** The releases to upgrade from. Each costs an install and a build, so the core scope has only the latest, and the extended scope the others. */
+export const testedReleases: readonly Release[] = releases.slice(
+  coreOnly ? -1 : 0,
+  scope === 'extended' ? -1 : undefined,
+)
 
 export const latestRelease = releases.at(-1) as Release

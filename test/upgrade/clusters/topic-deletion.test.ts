@@ -15,11 +15,11 @@ import { bytes } from '../../support/requests.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
-import { testedReleases } from './tested-releases.js'
+import { latestRelease, testedReleases } from './tested-releases.js'
 
 const secret = 'a record of the deleted topic'
 
-test.each(testedReleases.slice(-1))(
+test.each(testedReleases.filter((release) => release === latestRelease))(
   'a member of $version ignores a deletion record, and acts on it once upgraded',
   async ({ commit }) => {
     const [old, current] = [await releasedBuild(commit), currentBuild()]

@@ -1,0 +1,41 @@
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { expect, test } from 'vitest'
+import { listFiles, projectRoot } from './source-tree.js'
+
+const read = (path: string) => readFileSync(join(projectRoot, path), 'utf8')
+const { scripts } = JSON.parse(read('package.json'))
+
+/** Appends what the command runs indirectly: an npm script, or a file that starts Vitest. */
+function expanded(command: string): string {
+  const script = /npm run (\S+?)['\s]/.exec(command)?.[1]
+  if (command.includes('.ci/readme-commands')) return read('scripts/test.js').replace(/[',]/g, '')
+  if (script === 'test:power-loss') return `${command} ${read(scripts[script])}`
+  return script === undefined ? command : `${command} ${scripts[script]}`
+}
+
+const jobs = ['.ci/run', '.ci/extended']
+  .flatMap((script) => read(script).match(/^\w*job .*/gm) ?? [])
+  .map((command) => ({
+    projects: [...expanded(command).matchAll(/--project ([\w-]+)/g)].map(([, name]) => name),
+    filters: command.match(/[\w.-]+\.test\.ts/g) ?? [''],
+  }))
+
+test('every test file belongs to one project, and a CI job runs it there', () => {
+  const words = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json']
+  const output = execFileSync(process.execPath, words, { cwd: projectRoot, encoding: 'utf8' })
+  const listed: { file: string; projectName: string }[] = JSON.parse(output)
+
+  const files = listFiles('test', (path) => path.endsWith('.test.ts'))
+  expect(listed.map(({ file }) => relative(projectRoot, file)).sort()).toEqual([...files].sort())
+
+  const neverRun = listed.filter(
+    ({ file, projectName }) =>
+      !jobs.some(
+        ({ projects, filters }) =>
+          projects.includes(projectName) && filters.some((filter) => file.includes(filter)),
+      ),
+  )
+  expect(neverRun).toEqual([])
+})
