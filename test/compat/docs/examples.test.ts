@@ -18,7 +18,7 @@ const pages = [
   'docs/reference/command-line.md',
   'docs/reference/http-api.md',
 ]
-/** How each block that cannot run here starts. docs/internals/testing.md gives the reasons. */
+/** How each block that cannot run here starts. The README.md in this folder gives the reasons. */
 const blocksNotRun = {
   'docs/guides/install.md': [
     'sha256sum -c',
