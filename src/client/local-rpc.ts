@@ -1,4 +1,4 @@
-import { readCanceledError, writeCanceledError } from '../base/cancel-signal.js'
+import { writeCanceledError } from '../base/cancel-signal.js'
 import { reasonHeader } from '../base/reason.js'
 import { type CallStatus, statusCodes } from '../net/rpc/call-context.js'
 import type { CallTransport } from '../net/rpc/call-transport.js'
@@ -10,7 +10,6 @@ import {
   type CallReceiver,
   type OpenCall,
   responseOf,
-  responsesOf,
   type StartCall,
 } from './transport/open-call.js'
 import type { Method, Rpc } from './transport/rpc.js'
@@ -32,15 +31,6 @@ export function localRpc(starter: CallStarter | undefined, endpoints: readonly s
         return method.response.decode(await responseOf(startOf(method, request, reason), signal))
       } catch (error) {
         throw signal?.aborted ? writeCanceledError(signal.reason) : error
-      }
-    },
-    async *stream(method, request, { signal } = {}) {
-      try {
-        for await (const bytes of responsesOf(startOf(method, request), signal)) {
-          yield method.response.decode(bytes)
-        }
-      } catch (error) {
-        throw signal?.aborted ? readCanceledError(signal.reason) : error
       }
     },
     // The embedding program has no credentials that another server would accept.

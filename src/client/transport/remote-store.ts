@@ -43,7 +43,7 @@ import {
   withReason,
 } from './channel.js'
 import { KeepAliveStream } from './keep-alive-stream.js'
-import { responseOf, responsesOf, type StartCall } from './open-call.js'
+import { responseOf, type StartCall } from './open-call.js'
 import type { Method, Rpc, RpcOptions } from './rpc.js'
 import { WatchStream, type WatchStreamOptions } from './watch-stream.js'
 
@@ -194,44 +194,6 @@ export class RemoteStore implements StoreCalls, Rpc {
     options: RpcOptions = {},
   ): Promise<Response> {
     return this.#call(method, request, options, writeCanceledError)
-  }
-
-  async *stream<Request, Response>(
-    method: Method<Request, Response>,
-    init: Partial<Request>,
-    options: RpcOptions = {},
-  ): AsyncGenerator<Response, void> {
-    const request = method.request.encode(method.request.create(init))
-    const source = new CancelSource()
-    const unlink = this.#link(source, options.signal, readCanceledError)
-    const startMs = this.#clock.nowMs()
-    let hasResponded = false
-    try {
-      for (let failures = 1; ; failures++) {
-        let link: Link | undefined
-        try {
-          link = await this.#channel.connect(source)
-          const start = callOn(link, method.path, request, options)
-          for await (const bytes of responsesOf(start, source)) {
-            hasResponded = true
-            yield method.response.decode(bytes)
-          }
-          return
-        } catch (error) {
-          if (source.aborted) throw source.reason
-          if (link !== undefined) this.#failOver(link, error)
-          const isLate = this.#clock.nowMs() - startMs >= this.#timeoutMs
-          if (hasResponded || isLate || !this.#canBeSentAgain(error, link === undefined))
-            throw error
-          if (this.#channel.shouldGiveUp(error, startMs)) throw error
-        }
-        await pause(this.#clock, this.#channel.retryDelayMs(failures), source)
-      }
-    } catch (error) {
-      throw this.#channel.explain(error, init)
-    } finally {
-      unlink()
-    }
   }
 
   at(endpoint: string): RemoteStore {

@@ -36,38 +36,17 @@ export interface Rpc {
     options?: RpcOptions,
   ): Promise<Response>
   /**
-   * Makes a server-streaming request, with backpressure and without a timeout. A broken stream
-   * throws and is not resumed; the next request goes to the next server.
-   */
-  stream<Request, Response>(
-    method: Method<Request, Response>,
-    request: Partial<Request>,
-    options?: RpcOptions,
-  ): AsyncGenerator<Response, void>
-  /**
    * Connects to one endpoint with the same credentials. The caller must close the result.
    * @throws MetastoreError `configuration-invalid`
    */
   at(endpoint: string): Rpc & { close(): void }
 }
 
-/** Makes pending requests of `rpc`, and waits for a stream's next response, keep the process alive. */
+/** Makes pending requests of `rpc` keep the process alive. */
 export function rpcWithProcessRef(processRef: ProcessRef, rpc: Rpc): Rpc {
   return {
     endpoints: rpc.endpoints,
     call: (method, request, options) => processRef.during(rpc.call(method, request, options)),
-    async *stream(method, request, options) {
-      const responses = rpc.stream(method, request, options)
-      try {
-        for (;;) {
-          const next = await processRef.during(responses.next())
-          if (next.done) return
-          yield next.value
-        }
-      } finally {
-        await responses.return()
-      }
-    },
     at(endpoint) {
       const other = rpc.at(endpoint)
       return { ...rpcWithProcessRef(processRef, other), close: () => other.close() }
