@@ -1,15 +1,9 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { type ByteString, toByteString } from '../base/encoding/bytes.js'
 import { hasCode } from '../base/errors/errors.js'
-import { Compare, CompareResult, CompareTarget, type KeyValue } from '../wire/index.js'
+import { type Compare, CompareResult, isAtRevision, type KeyValue } from '../wire/index.js'
 import type { StoreCalls } from './concurrency/index.js'
 import type { KeyRange } from './keys.js'
-
-/** Holds if `key` was last modified at `revision`, or does not exist and `revision` is 0. */
-export function isAtRevision(key: Buffer, revision: number): Compare {
-  const result = CompareResult.EQUAL
-  return Compare.create({ key, result, target: CompareTarget.MOD, modRevision: revision })
-}
 
 /** Reads at the revision of its first read, and records the conditions for those reads to stay true. */
 export class ReadSet {

@@ -4,6 +4,7 @@ import { isPromise } from '../base/realm.js'
 import {
   DeleteRangeRequest,
   type DeleteRangeResponse,
+  isAtRevision,
   type KeyValue,
   PutRequest,
   RequestOp,
@@ -12,7 +13,6 @@ import {
 import type { ClientCallOptions, ClientContext, Entry } from './context.js'
 import { fencedTxn, type Leadership, type Lock, ownershipOf } from './coordination/lock.js'
 import { type Lease, sessionOf, writeWithLease } from './lease.js'
-import { isAtRevision } from './read-set.js'
 import { checkOptions, encodeChecked } from './values.js'
 
 export interface ReasonOptions extends ClientCallOptions {

@@ -2,7 +2,7 @@ import type { CancelSignal } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
-import { Compare, CompareResult, CompareTarget, PutRequest, RequestOp } from '../../wire/index.js'
+import { isAtRevision, PutRequest, RequestOp } from '../../wire/index.js'
 import { readUrgently, Session, type StoreCalls } from '../concurrency/index.js'
 import { writeWithLease } from '../lease.js'
 
@@ -103,8 +103,7 @@ export class RegisteredKey {
     signal: CancelSignal,
   ): Promise<number | undefined> {
     const { calls, key } = this.#options
-    const condition = { key, result: CompareResult.EQUAL, target: CompareTarget.MOD }
-    const compare = modRevision === undefined ? [] : [Compare.create({ ...condition, modRevision })]
+    const compare = modRevision === undefined ? [] : [isAtRevision(key, modRevision)]
     try {
       const { succeeded, header } = await writeWithLease(session, (lease) => {
         const put = RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })

@@ -9,9 +9,7 @@ import {
 import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import {
-  Compare,
-  CompareResult,
-  CompareTarget,
+  isAtRevision,
   type KeyValue,
   PutRequest,
   RangeRequest,
@@ -76,12 +74,7 @@ export class StoredOffsets {
     const success = [RequestOp.create({ requestPut })]
     const failure = [RequestOp.create({ requestRange: RangeRequest.create({ key }) })]
     for (;;) {
-      const unchanged = Compare.create({
-        key,
-        target: CompareTarget.MOD,
-        result: CompareResult.EQUAL,
-        modRevision: this.#revision,
-      })
+      const unchanged = isAtRevision(key, this.#revision)
       const request = { compare: [unchanged], success, failure }
       const { succeeded, header, responses } = await this.#calls.txn(request, { repeatable: true })
       if (succeeded) {

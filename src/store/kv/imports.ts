@@ -1,12 +1,10 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import {
-  Compare,
-  CompareResult,
-  CompareTarget,
   DeleteRangeRequest,
   ImportKeysRequest,
   ImportKeysResponse,
   ImportLimitsResponse,
+  isAtRevision,
   type KeyChange,
   PutRequest,
   RequestOp,
@@ -64,7 +62,7 @@ export class Imports implements StoreImports {
       throw new MetastoreError('request-too-large')
     }
     const txn = TxnRequest.create({
-      compare: changes.map(compareOf).concat(guards),
+      compare: changes.map(({ key, modRevision }) => isAtRevision(key, modRevision)).concat(guards),
       success: changes.map(operationOf),
     })
     checkTxn(txn, 2 * maxOperations)
@@ -72,15 +70,6 @@ export class Imports implements StoreImports {
     const { header, succeeded } = await this.#parts.proposer.propose<TxnResponse>({ txn }, sized)
     return ImportKeysResponse.create({ header, succeeded })
   }
-}
-
-function compareOf({ key, modRevision }: KeyChange): Compare {
-  return Compare.create({
-    target: CompareTarget.MOD,
-    result: CompareResult.EQUAL,
-    key,
-    modRevision,
-  })
 }
 
 function operationOf({ key, value, isDeletion, ignoreLease }: KeyChange): RequestOp {

@@ -3,11 +3,11 @@ import { essentialTopicController } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { offsetsFolder, withoutOffsets } from '../../base/consumer-offsets.js'
 import { pause } from '../../base/time/clock.js'
-import type { RequestOp } from '../../wire/index.js'
+import { isAtRevision, type RequestOp } from '../../wire/index.js'
 import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata/metadata.js'
 import { type Deletion, deletionKey, encodeDeletion } from './metadata/metadata-schema.js'
-import { modifiedAt, put, remove, txn } from './metadata/requests.js'
+import { put, remove, txn } from './metadata/requests.js'
 
 /** Deletions within one interval share a scan. */
 const intervalMs = 5_000
@@ -47,7 +47,7 @@ async function sweep(options: SweeperOptions, signal: CancelSignal): Promise<voi
     if (owners.length > 0) await clearOffsets(options, key, owners, signal)
   }
   const change = ({ topicId, modRevision }: Deletion, operation: RequestOp) => {
-    const request = txn([modifiedAt(deletionKey(topicId), modRevision)], [operation])
+    const request = txn([isAtRevision(deletionKey(topicId), modRevision)], [operation])
     return store.txn(request, { signal, caller: essentialTopicController })
   }
   all.sort((left, right) => right.revision - left.revision)
@@ -85,7 +85,7 @@ async function clearOffsets(
     const [found] = (await store.range({ key }, { signal })).kvs
     const cleared = found && withoutOffsets(found.value, topicIds)
     if (found === undefined || cleared === undefined) return
-    const request = txn([modifiedAt(key, found.modRevision)], [put(key, cleared, found.lease)])
+    const request = txn([isAtRevision(key, found.modRevision)], [put(key, cleared, found.lease)])
     if ((await store.txn(request, { signal })).succeeded) return
   }
 }

@@ -17,6 +17,7 @@ import {
   DeleteTopicResponse,
   type ElectPreferredLeadersRequest,
   ElectPreferredLeadersResponse,
+  isAtRevision,
   ListBrokersRequest,
   type Reassignment,
   type ReassignPartitionsRequest,
@@ -38,7 +39,7 @@ import {
   topicKey,
   withMoves,
 } from './metadata/metadata-schema.js'
-import { modifiedAt, put, remove, removeAll, txn } from './metadata/requests.js'
+import { put, remove, removeAll, txn } from './metadata/requests.js'
 import { checkTopic, placePartitions, type TopicSpec } from './placement/placement.js'
 import { ReplicaLimits } from './placement/replica-limits.js'
 import { readConfig } from './retention.js'
@@ -412,7 +413,7 @@ export class TopicChanges {
     options: CallOptions,
   ): Promise<TxnResponse> {
     const { store } = this.#parts
-    const conditions = [modifiedAt(topicKey(name), modRevision)]
+    const conditions = [isAtRevision(topicKey(name), modRevision)]
     const removals = [remove(topicKey(name)), removeAll(leadersOf(name))]
     const record = put(deletionKey(id), encodeDeletion({ name, isSwept: false }))
     try {

@@ -11,6 +11,7 @@ import {
   CompareTarget,
   DeleteRangeRequest,
   ImportKeysRequest,
+  isAtRevision,
   KeyChange,
   PutRequest,
   RequestOp,
@@ -216,8 +217,7 @@ function hasNoPutsSince({ prefix, revision }: PrefixRead): Compare {
 }
 
 function hasRevision(key: ByteString, modRevision: number): Compare {
-  const condition = { target: CompareTarget.MOD, result: CompareResult.EQUAL }
-  return Compare.create({ ...condition, key: fromByteString(key), modRevision })
+  return isAtRevision(fromByteString(key), modRevision)
 }
 
 async function describeConflict(

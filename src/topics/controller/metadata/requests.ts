@@ -4,6 +4,7 @@ import {
   CompareResult,
   CompareTarget,
   DeleteRangeRequest,
+  isAtRevision,
   PutRequest,
   RangeRequest,
   RequestOp,
@@ -30,7 +31,7 @@ export function txn(
 export function putTopic(topic: TopicMetadata): Partial<TxnRequest> {
   const key = topicKey(topic.name)
   const brokers = allHostsOf(topic).map((id) => exists(brokerKey(id)))
-  return txn([modifiedAt(key, topic.modRevision), ...brokers], [put(key, encodeTopic(topic))])
+  return txn([isAtRevision(key, topic.modRevision), ...brokers], [put(key, encodeTopic(topic))])
 }
 
 export function exists(key: Buffer): Compare {
@@ -42,12 +43,6 @@ export function exists(key: Buffer): Compare {
 export function createdAt(key: Buffer, createRevision: number): Compare {
   const target = CompareTarget.CREATE
   return Compare.create({ key, target, createRevision, result: CompareResult.EQUAL })
-}
-
-/** Revision 0 means the key does not exist. */
-export function modifiedAt(key: Buffer, modRevision: number): Compare {
-  const target = CompareTarget.MOD
-  return Compare.create({ key, target, modRevision, result: CompareResult.EQUAL })
 }
 
 export function hasValue(key: Buffer, value: Buffer): Compare {

@@ -3,6 +3,7 @@ import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'
+import { isAtRevision } from '../../../wire/index.js'
 import type { RemovalReason } from '../../partitions/index.js'
 import type { BrokerContext } from '../context.js'
 import { GroupsByTopic } from '../metadata/groups-by-topic.js'
@@ -17,7 +18,7 @@ import {
   topicIdOf,
   topicKey,
 } from '../metadata/metadata-schema.js'
-import { createdAt, modifiedAt, put, txn } from '../metadata/requests.js'
+import { createdAt, put, txn } from '../metadata/requests.js'
 import { until } from '../until.js'
 import { Mover, type MoverOptions } from './mover.js'
 
@@ -361,7 +362,7 @@ export class Reconciler {
     // A concurrent write fails these conditions and triggers another pass.
     const conditions = [
       createdAt(topicKey(topic.name), topic.id),
-      modifiedAt(key, known?.modRevision ?? 0),
+      isAtRevision(key, known?.modRevision ?? 0),
     ]
     const request = txn(conditions, [put(key, encodeLeader({ leaderId: memberId, term }))])
     const signal = this.#closing
