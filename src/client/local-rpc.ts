@@ -6,29 +6,19 @@ import type { CallStarter } from '../net/rpc/host.js'
 import { inProcessPeer } from '../net/rpc/in-process-peer.js'
 import type { ServerCall } from '../net/rpc/server-call.js'
 import { connectStore } from './connect.js'
-import {
-  type CallReceiver,
-  type OpenCall,
-  responseOf,
-  type StartCall,
-} from './transport/open-call.js'
-import type { Method, Rpc } from './transport/rpc.js'
+import { type CallReceiver, responseOf } from './transport/open-call.js'
+import type { Rpc } from './transport/rpc.js'
 
 /** Runs an embedded server's handlers directly, with the permissions of the embedding program. */
 export function localRpc(starter: CallStarter | undefined, endpoints: readonly string[]): Rpc {
-  const startOf = <Request>(
-    method: Method<Request, unknown>,
-    init: Partial<Request>,
-    reason?: string,
-  ): StartCall => {
-    const request = method.request.encode(method.request.create(init))
-    return (receiver) => new LocalCall(starter, method.path, { request, reason }, receiver)
-  }
   const rpc: Rpc = {
     endpoints,
-    async call(method, request, { signal, reason } = {}) {
+    async call(method, init, { signal, reason } = {}) {
       try {
-        return method.response.decode(await responseOf(startOf(method, request, reason), signal))
+        const request = method.request.encode(method.request.create(init))
+        const start = (receiver: CallReceiver) =>
+          new LocalCall(starter, method.path, { request, reason }, receiver)
+        return method.response.decode(await responseOf(start, signal))
       } catch (error) {
         throw signal?.aborted ? writeCanceledError(signal.reason) : error
       }
@@ -42,17 +32,14 @@ export function localRpc(starter: CallStarter | undefined, endpoints: readonly s
   return rpc
 }
 
-/** Both ends of an in-process call. */
-class LocalCall implements CallTransport, OpenCall {
+/** Both ends of an in-process unary call. */
+class LocalCall implements CallTransport {
   readonly timeoutMs = undefined
   readonly peer = inProcessPeer
   readonly #call: ServerCall | undefined
   readonly #reason: string | undefined
   #receiver: CallReceiver | undefined
   #request: Buffer | undefined
-  #isPaused = false
-  /** Response bytes that the server still counts as unsent. */
-  #heldBytes = 0
 
   constructor(
     starter: CallStarter | undefined,
@@ -83,8 +70,7 @@ class LocalCall implements CallTransport, OpenCall {
 
   sendMessage(bytes: Buffer): number {
     this.#receiver?.onMessage(bytes)
-    this.#heldBytes += bytes.length
-    if (!this.#isPaused) this.#release()
+    if (bytes.length > 0) this.#call?.onSent(bytes.length)
     return bytes.length
   }
 
@@ -95,7 +81,6 @@ class LocalCall implements CallTransport, OpenCall {
   sendStatus(status: CallStatus): void {
     const receiver = this.#receiver
     this.#receiver = undefined
-    this.#release()
     receiver?.onEnd({ ...status, refused: false })
   }
 
@@ -103,24 +88,9 @@ class LocalCall implements CallTransport, OpenCall {
     this.sendStatus({ code: statusCodes.unavailable, message: 'the server reset the stream' })
   }
 
-  pause(): void {
-    this.#isPaused = true
-  }
-
-  resume(): void {
-    this.#isPaused = false
-    this.#release()
-  }
-
   cancel(): void {
     if (this.#receiver === undefined) return
     this.#receiver = undefined
     this.#call?.onCancel()
-  }
-
-  #release(): void {
-    const bytes = this.#heldBytes
-    this.#heldBytes = 0
-    if (bytes > 0) this.#call?.onSent(bytes)
   }
 }

@@ -26,7 +26,10 @@ export type StartCall = (receiver: CallReceiver) => OpenCall
  * @throws MetastoreError the server's error, `unreachable` if nothing was sent, `connection-lost`,
  * or the signal's reason
  */
-export function responseOf(start: StartCall, signal: CancelSignal | undefined): Promise<Buffer> {
+export function responseOf(
+  start: (receiver: CallReceiver) => Pick<OpenCall, 'cancel'>,
+  signal: CancelSignal | undefined,
+): Promise<Buffer> {
   if (signal?.aborted) return Promise.reject(signal.reason)
   return new Promise((resolve, reject) => {
     let response: Buffer | undefined
