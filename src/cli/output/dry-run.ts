@@ -1,6 +1,6 @@
 import type { ParsedCommand } from '../parsing/command-definition.js'
 import type { CommandProcess } from '../serve/serve.js'
-import { drained, printLine } from './printing.js'
+import { printResult } from './result.js'
 
 /** What a command would do without `--dry-run`. */
 export interface Preview {
@@ -12,10 +12,9 @@ export interface Preview {
 
 export function printPreview(
   { action, fields }: Preview,
-  { flags }: ParsedCommand<{ readonly json: boolean }>,
-  { stdout }: CommandProcess,
+  command: ParsedCommand<{ readonly json: boolean }>,
+  process: CommandProcess,
 ): Promise<void> {
   const text = `would ${action} (dry run: nothing was written)`
-  printLine(stdout, flags.json ? JSON.stringify({ ...fields, dryRun: true }) : text)
-  return drained(stdout)
+  return printResult([text], { ...fields, dryRun: true }, command, process)
 }

@@ -3,11 +3,12 @@ import type { RemoteStore } from '../../../client/index.js'
 import { AuthService } from '../../../wire/generated/services.js'
 import { printPreview } from '../../output/dry-run.js'
 import { printProblem } from '../../output/printing.js'
+import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
+import { ignoring } from './ignoring.js'
 import { readNewPassword } from './new-password.js'
-import { ignoring, printResult } from './results.js'
 
 /** The name of the administrative user and of its role. */
 export const root = 'root'

@@ -10,12 +10,13 @@ import { type RemoteStore, readStatus } from '../../../client/index.js'
 import { KvService } from '../../../wire/generated/services.js'
 import { printPreview } from '../../output/dry-run.js'
 import { counted } from '../../output/printing.js'
+import { printResult } from '../../output/result.js'
 import { revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import { confirm } from '../prompts.js'
-import { ignoring, printResult } from './results.js'
+import { ignoring } from './ignoring.js'
 
 /** Runs `metastore compact`. */
 export function runCompact(command: Subcommand<'compact'>, process: CommandProcess): Promise<void> {

@@ -8,10 +8,10 @@ import { ClusterService } from '../../../wire/generated/services.js'
 import type { Member } from '../../../wire/index.js'
 import { printPreview } from '../../output/dry-run.js'
 import { formatTable, printProblem } from '../../output/printing.js'
+import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
-import { printResult } from './results.js'
 
 const promoteTimeoutMs = 60_000
 /** etcd rejects changes until all members have been connected for 5 s. */

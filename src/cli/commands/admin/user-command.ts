@@ -8,6 +8,7 @@ import { AuthService } from '../../../wire/generated/services.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { printPreview } from '../../output/dry-run.js'
 import { formatTable, printProblem } from '../../output/printing.js'
+import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../client-flags.js'
@@ -19,8 +20,8 @@ import {
   permissionsOf,
 } from './access.js'
 import { grantRootRole, isAuthEnabled, root } from './auth-command.js'
+import { ignoring } from './ignoring.js'
 import { readNewPassword } from './new-password.js'
-import { ignoring, printResult } from './results.js'
 
 const asRead = { repeatable: true }
 const parallelReads = 32

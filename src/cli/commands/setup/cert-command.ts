@@ -3,7 +3,8 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
 import { join, resolve } from 'node:path'
 import { shellWord } from '../../../base/encoding/quoting.js'
-import { printLine, printProblem } from '../../output/printing.js'
+import { printProblem } from '../../output/printing.js'
+import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { readCluster, updatePlan } from './admin-folder.js'
@@ -43,15 +44,13 @@ function openCluster({ flags }: Issuing) {
 }
 
 function report(
-  { flags }: Issuing,
-  { stdout }: CommandProcess,
+  command: Issuing,
+  process: CommandProcess,
   result: { readonly path: string; readonly expires: Date },
   nextSteps: readonly string[],
-): void {
-  const lines = flags.json
-    ? [JSON.stringify(result)]
-    : [`Wrote ${result.path}, valid until ${dateOf(result.expires)}.`, ...nextSteps]
-  for (const line of lines) printLine(stdout, line)
+): Promise<void> {
+  const summary = `Wrote ${result.path}, valid until ${dateOf(result.expires)}.`
+  return printResult([summary, ...nextSteps], result, command, process)
 }
 
 /** Runs `metastore cert member`. */
@@ -98,7 +97,7 @@ export async function issueMember(
         `Then copy the folder to ${member.host} and start it there:`,
         start,
       ]
-  report(command, process, result, nextSteps)
+  await report(command, process, result, nextSteps)
 }
 
 async function issueUser(command: Subcommand<'cert client' | 'cert browser'>) {
@@ -131,7 +130,7 @@ export async function issueClient(
     `  metastore user add ${user} --cert-only --write ${user}/`,
   ]
   const result = { user, path, expires }
-  report(command, process, result, [
+  await report(command, process, result, [
     ...(user === 'root' ? [] : grant),
     `To connect as ${user}:`,
     `  . ${shellWord(join(path, 'env'))}`,
@@ -152,7 +151,7 @@ export async function issueBrowser(
   await createEntries(directory, new Map([[name, file]]))
   const result = { user, path: join(directory, name), password, expires }
   warnOfRoot(user, result.path, process)
-  report(command, process, result, [
+  await report(command, process, result, [
     `Password: ${password}`,
     `Import it into your browser, trust the CA in ${join(directory, adminFolder, 'ca.crt')}, and open:`,
     ...members.slice(0, 1).map((member) => `  ${urlOf(member, 'client')}/`),

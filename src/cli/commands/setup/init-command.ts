@@ -5,7 +5,8 @@ import { isS3Url, parseS3Url, rejectUnsupportedUrl } from '../../../archive/targ
 import { shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { issueCertificate } from '../../../net/tls/certificates.js'
-import { formatTable, printLine, printProblem } from '../../output/printing.js'
+import { formatTable, printProblem } from '../../output/printing.js'
+import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { clusterFiles } from './admin-folder.js'
@@ -31,10 +32,8 @@ import { createEntries } from './new-files.js'
 import { caDays, dateOf, parseDays, validityFor } from './validity.js'
 
 /** Runs `metastore init`. */
-export async function runInit(
-  { operands, flags }: Subcommand<'init'>,
-  { stdout, stderr }: CommandProcess,
-): Promise<void> {
+export async function runInit(command: Subcommand<'init'>, process: CommandProcess): Promise<void> {
+  const { operands, flags } = command
   const directory = flags.dir || '.'
   const members = operands.map(parseMember)
   checkMembers(members)
@@ -68,7 +67,7 @@ export async function runInit(
   await createEntries(directory, entries)
 
   for (const warning of [...memberWarnings(members), ...(await prepareBackup(plan))]) {
-    printProblem(stderr, `warning: ${warning}`)
+    printProblem(process.stderr, `warning: ${warning}`)
   }
   const result = {
     members: members.map((member) => describeMember(directory, member)),
@@ -76,7 +75,6 @@ export async function runInit(
     backupUrl: plan.backupUrl,
     expires: validity.notAfter,
   }
-  if (flags.json) return printLine(stdout, JSON.stringify(result))
   const lines = [
     "Copy each member's folder to its host, and start it there:",
     ...formatTable(members.map((each) => [`  ${each.host}`, startCommand(directory, each)])),
@@ -85,7 +83,7 @@ export async function runInit(
     `Keep ${result.adminPath}${sep} secret, and keep a copy: it has the CA keys.`,
     `Run "metastore cert renew" before ${dateOf(result.expires)}, when the certificates expire.`,
   ]
-  for (const line of lines) printLine(stdout, line)
+  await printResult(lines, result, command, process)
 }
 
 /** What `--json` prints for a member. */
