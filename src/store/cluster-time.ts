@@ -1,9 +1,8 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
+import { clockToleranceMs } from '../base/problems/clocks.js'
 import { type Clock, withDeadline } from '../base/time/clock.js'
 import type { TimeReading } from './clock-glitches.js'
 
-/** A member uses its own clock if that is within this distance of the others'. */
-const toleranceMs = 1000
 /** After this long, the next write refreshes the readings in the background. */
 const refreshAfterMs = 5000
 /** After this long, the next write waits for new readings. */
@@ -21,7 +20,7 @@ const readingTimeoutMs = 500
 export function agreedTime(ownMs: number, peersMs: readonly number[]): number {
   const sorted = [ownMs, ...peersMs].sort((left, right) => left - right)
   const medianMs = sorted[(sorted.length - 1) >> 1] ?? ownMs
-  return Math.abs(ownMs - medianMs) <= toleranceMs ? ownMs : medianMs
+  return Math.abs(ownMs - medianMs) <= clockToleranceMs ? ownMs : medianMs
 }
 
 /** The wall clocks of a cluster, in milliseconds since the Unix epoch. */
@@ -75,7 +74,7 @@ export class ClusterTime {
     const { clock, wallClocks } = this.#parts
     const nowMs = clock.nowMs()
     const ageMs = nowMs - this.#readAtMs
-    const wasSet = Math.abs(wallClocks.ownMs() - nowMs - this.#ownOffsetMs) > toleranceMs
+    const wasSet = Math.abs(wallClocks.ownMs() - nowMs - this.#ownOffsetMs) > clockToleranceMs
     const maxAgeMs = this.#isDisputed ? expireDisputedAfterMs : expireAfterMs
     this.#isAwaited = wasSet || ageMs > maxAgeMs || this.#peerOffsets.size === 0
     if (this.#isAwaited || ageMs > refreshAfterMs) this.#reading ??= this.#read()
@@ -89,7 +88,7 @@ export class ClusterTime {
     if (!this.#hasPeers()) return Math.floor(ownMs)
     if (this.#peerOffsets.size === 0) return 0
     const agreedMs = clock.nowMs() + this.#agreedOffsetMs
-    return Math.floor(Math.abs(ownMs - agreedMs) <= toleranceMs ? ownMs : agreedMs)
+    return Math.floor(Math.abs(ownMs - agreedMs) <= clockToleranceMs ? ownMs : agreedMs)
   }
 
   /** {@link nowMs}, with its distance from the monotonic clock. */
@@ -147,7 +146,7 @@ export class ClusterTime {
     const offsetMs = peerMs - (startMs + endMs) / 2
     this.#peerOffsets.set(id, offsetMs)
     this.#agree()
-    return Math.abs(offsetMs - this.#ownOffsetMs) <= toleranceMs
+    return Math.abs(offsetMs - this.#ownOffsetMs) <= clockToleranceMs
   }
 
   #agree(): void {
@@ -156,7 +155,7 @@ export class ClusterTime {
     const offsets = [...this.#peerOffsets.values()]
     this.#agreedOffsetMs = agreedTime(this.#ownOffsetMs, offsets)
     const agreeing = [this.#ownOffsetMs, ...offsets].filter(
-      (offsetMs) => Math.abs(offsetMs - this.#agreedOffsetMs) <= toleranceMs,
+      (offsetMs) => Math.abs(offsetMs - this.#agreedOffsetMs) <= clockToleranceMs,
     )
     this.#isDisputed = offsets.length < this.#peers.length && agreeing.length < 2
   }

@@ -1,8 +1,8 @@
 import { formatSeconds } from '../time/durations.js'
 import { type Problem, problem } from './kinds.js'
 
-/** Beyond this, a member's clock is overruled when the time of a revision is recorded. */
-const toleranceMs = 1000
+/** A member records its own time if that is this close to the others'. Beyond it, its clock is overruled. */
+export const clockToleranceMs = 1000
 
 /** How far a member's clock is ahead of the observer's. A slow response widens the range. */
 export interface ClockReading {
@@ -17,7 +17,7 @@ export function clockSkewOf(readings: readonly ClockReading[]): Problem | undefi
   const [slow] = readings.toSorted((one, other) => one.atMostMs - other.atMostMs)
   if (fast === undefined || slow === undefined) return undefined
   const skewMs = fast.atLeastMs - slow.atMostMs
-  if (skewMs <= toleranceMs) return undefined
+  if (skewMs <= clockToleranceMs) return undefined
   const skew = formatSeconds(Math.round(skewMs / 1000))
   return problem('clock-skew', `member ${fast.name}'s clock is ${skew} ahead of ${slow.name}'s`)
 }
