@@ -241,6 +241,24 @@ test('a new folder for a known member warns if it cannot take part in a restore'
   expect(await reissue('c=j', 'second')).toContain('c=https://j:2380,d=https://k:2380')
 })
 
+test('a plan of format 1 is read whole', async () => {
+  await succeed('init a=h')
+  writeFileSync(
+    pathOf('admin/cluster.json'),
+    '{"version":1,"token":"0123456789abcdef","members":[{"name":"x","host":"x.test","port":3379,"sans":["own.test"]},{"name":"y","host":"::1","port":2379,"sans":[]}],"hasInitialMembers":true,"sans":["all.test"],"backupUrl":"s3://bucket/p"}',
+  )
+  await succeed('cert member x=x.test:3379')
+  expect(read('x/metastore.yaml').split('\n')).toEqual(
+    expect.arrayContaining([
+      'initial-cluster: x=https://x.test:3380,y=https://[::1]:2380',
+      'initial-cluster-state: new',
+      'initial-cluster-token: "0123456789abcdef"',
+      'backup-directory: "s3://bucket/p"',
+    ]),
+  )
+  expect(certificate('x/peer.crt').subjectAltName).toBe('DNS:x.test, DNS:all.test, DNS:own.test')
+})
+
 test('a plan of a newer format asks for a newer release', async () => {
   await succeed('init a=h')
   writeFileSync(pathOf('admin/cluster.json'), '{ "version": 2 }')
