@@ -26,12 +26,15 @@ function startEtcdctl(cluster: KubeadmCluster, line: string, readyText: string) 
 }
 
 /** Stops etcd with one member behind the others, and starts metastore in its place. */
-async function migrate(cluster: KubeadmCluster, maps: ConfigMaps) {
+async function migrate(cluster: KubeadmCluster, maps: ConfigMaps, watcher: StartedProcess) {
   const leader = await cluster.leader()
   const [behind] = cluster.members.filter((member) => member !== leader)
   if (behind !== undefined) await cluster.stop(behind, 'SIGKILL')
   await maps.create(10)
+  // With TLS, a stopping etcd 3.4 gives a reopened watch a malformed response, on which etcdctl exits.
+  process.kill(watcher.pid, 'SIGSTOP')
   await Promise.all(cluster.members.map((member) => cluster.stop(member, 'SIGTERM')))
+  process.kill(watcher.pid, 'SIGCONT')
   await Promise.all(cluster.members.map((member) => cluster.start(member, 'migration')))
 }
 
@@ -58,7 +61,7 @@ test('running clients lose no write, event or lock in a migration from etcd', as
   ]
   expect([lock.length, leaderKey.length]).toEqual([1, 1])
 
-  await expectNoLoss(maps, () => migrate(cluster, maps))
+  await expectNoLoss(maps, () => migrate(cluster, maps, watcher))
 
   const stored = (await client.list(prefix)).sort((left, right) => left.revision - right.revision)
   const watched = () =>
