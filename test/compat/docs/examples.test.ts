@@ -76,7 +76,7 @@ async function runExample(project, code: string) {
 
 async function runCommand(project, command: string, expected: string | undefined) {
   if (readmeCommands.includes(command)) return
-  if (expected === undefined) throw new Error(`add "The output includes" after "${command}"`)
+  if (expected === undefined) throw new Error(`add <!-- expect: … --> after "${command}"`)
   const isStream = / -N | --follow| --watch/.test(command)
   const script = isStream ? `exec ${command}` : command
   const options = {

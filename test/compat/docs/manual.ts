@@ -3,15 +3,21 @@ import { join } from 'node:path'
 
 export const projectRoot = join(import.meta.dirname, '..', '..', '..')
 
-/** `outputs` holds the quotes of a paragraph after the block that starts with "The output includes". */
+const blockPattern = /^```(\w+)\n(.*?)^```(?:\n+<!-- expect:(.*?)-->(?:\n+```text\n(.*?)^```)?)?/gms
+
+/**
+ * `outputs` holds the quotes of an `<!-- expect: … -->` comment after the block.
+ * A `text` block right after that comment is sample output, and must contain one of them.
+ */
 export async function codeBlocks(page: string) {
   const text = await readFile(join(projectRoot, page), 'utf8')
-  const blocks = text.matchAll(/^```(\w+)\n(.*?)^```(\n\nThe output includes(?:[^\n]+\n)+)?/gms)
-  return [...blocks].map(([, language, code, paragraph = '']) => ({
-    language,
-    code,
-    outputs: [...paragraph.matchAll(/`(.+?)`/g)].map(([, quote]) => quote),
-  }))
+  return [...text.matchAll(blockPattern)].map(([, language, code, comment = '', sample]) => {
+    const outputs = [...comment.matchAll(/`(.+?)`/g)].map(([, quote]) => quote)
+    if (sample !== undefined && !outputs.some((quote) => sample.includes(quote))) {
+      throw new Error(`${page}: this sample output contains nothing that is expected:\n${sample}`)
+    }
+    return { language, code, outputs }
+  })
 }
 
 /** Pairs a shell block's commands with its outputs, if any. A command that writes to a file has none. */
