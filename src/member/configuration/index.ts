@@ -1,18 +1,16 @@
 export type { BackupConfiguration, ContinuousBackupConfiguration } from './backup-settings.js'
 export { readConfigText } from './config-file.js'
-export type { AuditLogConfiguration } from './configuration.js'
-export {
-  type Configuration,
-  type CorruptionCheckConfiguration,
-  type MemberConfiguration,
-  type OwnCertificateConfiguration,
-  resolveConfiguration,
-  type TlsConfiguration,
+export type {
+  AuditLogConfiguration,
+  Configuration,
+  CorruptionCheckConfiguration,
+  MemberConfiguration,
 } from './configuration.js'
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { obsoleteFlagNames, otherFlagNames } from './etcd-flags.js'
 export type { LogRotation } from './log-rotation.js'
 export { checkInitialCluster, comparePeerUrls } from './peer-url-match.js'
+export { resolveConfiguration } from './resolve.js'
 export type { Setting } from './settings/setting.js'
 export {
   type LogLevel,
@@ -31,3 +29,4 @@ export { parseGoDuration } from './syntax/go-syntax.js'
 export { suggestion } from './syntax/suggestion.js'
 export type { HostUrl, InitialMember, ListenUrl, SocketUrl } from './syntax/urls.js'
 export { wordsOf } from './syntax/values.js'
+export type { OwnCertificateConfiguration, TlsConfiguration } from './tls-settings.js'

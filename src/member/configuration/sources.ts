@@ -1,6 +1,6 @@
 import { excerpt } from '../../base/encoding/quoting.js'
 import { readConfigFile } from './config-file.js'
-import { type Configuration, resolveEtcdConfiguration } from './configuration.js'
+import type { Configuration } from './configuration.js'
 import {
   deprecatedFlagWarnings,
   droppedFeatureWarnings,
@@ -9,6 +9,7 @@ import {
   unsupportedFlagProblems,
 } from './etcd-flags.js'
 import { type GivenValues, translateOldNames } from './old-names.js'
+import { resolveEtcdConfiguration } from './resolve.js'
 import { unknownGateWarnings } from './settings/feature-gates.js'
 import { isSettingName, type RawValue, type SettingName, variableOf } from './settings/settings.js'
 import { suggestion } from './syntax/suggestion.js'

@@ -1,0 +1,237 @@
+import { resolve } from 'node:path'
+import { configurationError } from '../../base/errors/errors.js'
+import { backupConfiguration, backupWarnings } from './backup-settings.js'
+import { Checks } from './checks.js'
+import type { Configuration, CorruptionCheckConfiguration } from './configuration.js'
+import { discoveryConfiguration, discoveryConflict } from './discovery-settings.js'
+import { translateEtcdValues } from './etcd-values.js'
+import { readInitialCluster } from './initial-cluster.js'
+import { resolveLeadingZeros } from './leading-zeros.js'
+import { listenerConfiguration, sharedAddressProblem } from './listeners.js'
+import { type LogRotation, readLogRotation } from './log-rotation.js'
+import type { RawValues, SettingName, SettingValues } from './settings/settings.js'
+import { type TlsConfiguration, tlsConfiguration } from './tls-settings.js'
+
+/**
+ * Validates the options of an embedded server and fills in defaults.
+ * @throws MetastoreError `configuration-invalid`, naming the origin of each invalid value
+ */
+export function resolveConfiguration(raw: RawValues): Configuration {
+  const configuration = configurationOf(raw, new Checks(raw, []))
+  const problem = configuration.initialClusterProblem
+  if (problem !== undefined) throw configurationError(problem.message)
+  return configuration
+}
+
+/**
+ * Like {@link resolveConfiguration}, but accepts what etcd starts with. `problems` are earlier
+ * errors to report as well.
+ * @throws MetastoreError `configuration-invalid`
+ */
+export function resolveEtcdConfiguration(
+  given: RawValues,
+  problems: readonly string[],
+): { readonly configuration: Configuration; readonly warnings: readonly string[] } {
+  return resolveLeadingZeros(given, (raw) => {
+    const { values, warnings } = translateEtcdValues(raw)
+    const checks = new Checks(values, problems)
+    const configuration = configurationOf(values, checks)
+    return { configuration, warnings: [...warnings, ...checks.warnings] }
+  })
+}
+
+function configurationOf(raw: RawValues, checks: Checks): Configuration {
+  const { values } = checks
+  const heartbeatIntervalMs = values['heartbeat-interval']
+  const electionTimeoutMs = values['election-timeout']
+  checks.compare('election-timeout', ['heartbeat-interval'], () =>
+    electionTimeoutMs < 5 * heartbeatIntervalMs
+      ? `must be at least 5 times the heartbeat interval of ${heartbeatIntervalMs} ms, ` +
+        `not ${electionTimeoutMs} ms`
+      : undefined,
+  )
+  checks.compare('backup-continuous', ['backup-directory'], () =>
+    values['backup-continuous'] && values['backup-directory'] === undefined
+      ? 'requires --backup-directory'
+      : undefined,
+  )
+  checks.compare('restore-if-empty', ['backup-continuous'], () =>
+    values['restore-if-empty'] && !values['backup-continuous']
+      ? 'requires --backup-continuous'
+      : undefined,
+  )
+  checks.compare('io-threads', ['grpc-server'], () =>
+    values['io-threads'] && values['grpc-server'] === 'grpc-js'
+      ? 'must be 0 with --grpc-server grpc-js'
+      : undefined,
+  )
+  const autoCompaction = checks.readRetention()
+  const hasRetention = raw.has('auto-compaction-retention')
+  const clusterSettings = clusterConfiguration(raw, checks)
+  const clientTls = tlsConfiguration(checks, 'client')
+  checks.compare('initial-auth', ['cert-file', 'trusted-ca-file'], () =>
+    values['initial-auth'] && clientTls?.files.authorities === undefined
+      ? 'requires an https client URL, --cert-file and --trusted-ca-file, or nobody could log in as root'
+      : undefined,
+  )
+  const peerTls = tlsConfiguration(checks, 'peer')
+  const webSettings = webConfiguration(checks, clientTls)
+  const logRotation = logRotationOf(checks)
+  checks.throwProblems()
+  const dataDirectory = resolve(values['data-dir'] ?? `${values.name}.metastore`)
+  checks.warnings.push(...backupWarnings(raw, values, dataDirectory))
+  const walDirectory = values['wal-dir']
+  const auditPath = values['audit-log']
+  return {
+    name: values.name,
+    engine: values.engine,
+    dataDirectory,
+    walDirectory: walDirectory === undefined ? undefined : resolve(walDirectory),
+    listenClientUrls: values['listen-client-urls'],
+    advertiseClientUrls: values['advertise-client-urls']?.map((url) => url.text),
+    clientTls,
+    peerTls,
+    ...clusterSettings,
+    snapshotCatchUpEntries: values['snapshot-catchup-entries'],
+    corruptionChecks: corruptionChecks(values),
+    heartbeatIntervalMs,
+    electionTimeoutMs,
+    watchProgressIntervalMs: values['watch-progress-notify-interval'],
+    autoCompaction,
+    earlyCompaction: values['early-compaction'],
+    initialRetentionMs: hasRetention ? 0 : values['initial-auto-compaction-retention'],
+    backups: backupConfiguration(values),
+    leaseCheckpoints: values['feature-gates'].has('LeaseCheckpoint'),
+    initialAuth: values['initial-auth'],
+    jwt: values['auth-token'].jwt,
+    authTokenTtlMs: values['auth-token-ttl'] * 1000,
+    bcryptCost: values['bcrypt-cost'],
+    maxTxnOps: values['max-txn-ops'],
+    maxRequestBytes: values['max-request-bytes'],
+    quotaBytes: values['quota-backend-bytes'],
+    quotaAlarmClears: values['quota-alarm-clears'],
+    memoryLimitBytes: values['memory-limit-bytes'],
+    rowCacheBytes: values['row-cache-bytes'],
+    maxConcurrentStreams: values['max-concurrent-streams'],
+    maxClientConnections: values['max-client-connections'],
+    maxPartitionReplicas: values['max-partition-replicas'],
+    ...webSettings,
+    ...listenerConfiguration(values),
+    slowCallMs: values['warning-unary-request-duration'],
+    slowApplyMs: values['warning-apply-duration'],
+    grpcServer: values['grpc-server'],
+    ioThreads: values['io-threads'],
+    logLevel: values['log-level'],
+    logOutputs: values['log-outputs'],
+    logRotation,
+    auditLog:
+      auditPath === undefined ? undefined : { path: resolve(auditPath), rotation: logRotation },
+    logFormat: values['log-format'],
+  }
+}
+
+/** As in etcd, the JSON is checked only if rotation is enabled. */
+function logRotationOf(checks: Checks): LogRotation | undefined {
+  if (!checks.values['enable-log-rotation']) return undefined
+  const rotation = readLogRotation(checks.values['log-rotation-config-json'] ?? '{}')
+  if (typeof rotation !== 'string') return rotation
+  checks.compare('log-rotation-config-json', [], () => rotation)
+  return undefined
+}
+
+function corruptionChecks(values: SettingValues): CorruptionCheckConfiguration {
+  const gates = values['feature-gates']
+  return {
+    beforeServing: gates.has('InitialCorruptCheck'),
+    compactionMs: gates.has('CompactHashCheck') ? values['compact-hash-check-time'] : 0,
+    everythingMs: values['corrupt-check-time'],
+  }
+}
+
+type WebSettings = Pick<
+  Configuration,
+  'listenMetricsUrls' | 'timesCalls' | 'hasGateway' | 'hasWebUi' | 'corsOrigins' | 'allowedHosts'
+>
+
+function webConfiguration(checks: Checks, clientTls: TlsConfiguration | undefined): WebSettings {
+  const { values } = checks
+  const listenMetricsUrls = values['listen-metrics-urls'] ?? []
+  const secureUrl = listenMetricsUrls.find(({ isSecure }) => isSecure)
+  checks.compare('listen-client-http-urls', ['listen-client-urls'], () =>
+    sharedAddressProblem(values),
+  )
+  checks.compare('listen-metrics-urls', ['cert-file'], () =>
+    secureUrl !== undefined && clientTls === undefined
+      ? `${secureUrl.text} requires --cert-file and --key-file`
+      : undefined,
+  )
+  return {
+    listenMetricsUrls,
+    timesCalls: values.metrics === 'extensive',
+    hasGateway: values['enable-grpc-gateway'],
+    hasWebUi: values.ui,
+    corsOrigins: values.cors ?? [],
+    allowedHosts: values['host-whitelist'],
+  }
+}
+
+type ClusterSettings = Pick<
+  Configuration,
+  | 'listenPeerUrls'
+  | 'initialAdvertisePeerUrls'
+  | 'initialCluster'
+  | 'discovery'
+  | 'initialClusterProblem'
+  | 'initialClusterState'
+  | 'replacedMember'
+  | 'givenPeerUrls'
+  | 'autoReplace'
+  | 'autoReplaceAfterMs'
+  | 'forceNewCluster'
+  | 'confirmFirstStart'
+  | 'restoreIfEmpty'
+  | 'migrateFromEtcd'
+  | 'initialClusterToken'
+  | 'identityGiven'
+  | 'initialElectionTickAdvance'
+  | 'memberLimits'
+  | 'waitClusterReadyTimeoutMs'
+>
+
+const identitySettings: readonly SettingName[] = [
+  'initial-advertise-peer-urls',
+  'initial-cluster',
+  'initial-cluster-token',
+]
+
+function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
+  const { values } = checks
+  const initial = readInitialCluster(values, checks.originOf('initial-cluster'))
+  checks.compare('discovery-srv', [], () => discoveryConflict(values))
+  const discovery = discoveryConfiguration(raw, values)
+  return {
+    discovery,
+    listenPeerUrls: values['listen-peer-urls'],
+    initialAdvertisePeerUrls: initial.ownUrls,
+    givenPeerUrls: values['initial-advertise-peer-urls'].map(({ text }) => text),
+    initialCluster: initial.members,
+    initialClusterProblem: initial.problem,
+    initialClusterState: values.replace === '' ? values['initial-cluster-state'] : 'existing',
+    replacedMember: values.replace,
+    autoReplace: values['auto-replace'],
+    autoReplaceAfterMs: values['auto-replace-after'],
+    forceNewCluster: values['force-new-cluster'],
+    confirmFirstStart: values['confirm-first-start'],
+    restoreIfEmpty: values['restore-if-empty'],
+    migrateFromEtcd: values['migrate-from-etcd'],
+    initialClusterToken: values['initial-cluster-token'],
+    identityGiven: discovery === undefined && identitySettings.some((name) => raw.has(name)),
+    initialElectionTickAdvance: values['initial-election-tick-advance'],
+    memberLimits: {
+      maxLearners: values['max-learners'],
+      strict: values['strict-reconfig-check'],
+      autoPromote: values['auto-promote'],
+    },
+    waitClusterReadyTimeoutMs: values['wait-cluster-ready-timeout'],
+  }
+}
