@@ -1,6 +1,4 @@
 import type { ByteShare } from '../../base/budgets/byte-budget.js'
-import { invariant, MetastoreError } from '../../base/errors/errors.js'
-import { isOlder } from '../../base/version.js'
 import {
   type Alarm,
   type Command,
@@ -12,10 +10,10 @@ import {
 } from '../../wire/index.js'
 import type { Engine, EngineReplacement } from '../engine/index.js'
 import { AuthTable } from './auth/auth-table.js'
-import { rejectionOf, requestOf, specOf, thisRelease } from './commands/command-rules.js'
-import type { CommandContext, CommandResult } from './commands/command-spec.js'
-import { type ApplyOutcome, type Compaction, Outcome } from './commands/outcome.js'
+import { thisRelease } from './commands/command-rules.js'
+import type { ApplyOutcome, Compaction } from './commands/outcome.js'
 import { type CapturedContents, captureContents } from './contents.js'
+import { EntryApplier } from './entry-applier.js'
 import { hashAt, hashOfAll, hashOfCompaction, type StateHash } from './hash.js'
 import { KeyIndex } from './key-index/key-index.js'
 import { PrefixReservation } from './prefix-reservation.js'
@@ -38,8 +36,7 @@ import {
   type RangeResult,
   rangeOfKey,
 } from './reads/range.js'
-import { Rejection } from './rejection.js'
-import { historyVersion, type Release, requireVersion } from './release.js'
+import type { Release } from './release.js'
 import { InfoTable } from './revision-info/info-table.js'
 import type { RevisionTimes } from './revision-info/revision-times.js'
 import { RowCache } from './rows/row-cache.js'
@@ -49,7 +46,6 @@ import {
   leasePrefix,
   metaRow,
   quotaRow,
-  requiredVersionRow,
   rolePrefix,
   userPrefix,
 } from './rows/rows.js'
@@ -63,7 +59,7 @@ import {
   receiveState,
 } from './snapshot.js'
 import { type Usage, usageAt } from './space.js'
-import { type Pause, runSteps, type Steps } from './steps.js'
+import type { Pause, Steps } from './steps.js'
 import { type Progress, readStoredState, recoverChanges, type StoredState } from './stored-state.js'
 import { estimateRowBytes, sweepStep } from './sweep-step.js'
 import type { SweepTarget } from './sweeper.js'
@@ -71,7 +67,6 @@ import { AlarmTable } from './tables/alarm-table.js'
 import { LeaseTable } from './tables/lease-table.js'
 import { Stage } from './writes/stage.js'
 import { executeTxn } from './writes/txn.js'
-import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
 
 export interface KeyValueStateOptions {
   /**
@@ -112,16 +107,14 @@ export class KeyValueState implements History, SweepTarget {
   readonly #keysPerTurn: number
   readonly #release: Release
   readonly #indexFolder: IndexFolder | undefined
+  readonly #onRequiredVersion: KeyValueStateOptions['onRequiredVersion']
   // The constructor sets these through `install`.
   #index!: KeyIndex
   #cache!: RowCache
   #infos!: InfoTable
   #savedIndex!: SavedIndex
   #reservation!: PrefixReservation
-  #writeParts!: WriteParts
-  #requiredVersion!: string
-  readonly #onRequiredVersion: KeyValueStateOptions['onRequiredVersion']
-  #staged!: Progress
+  #applier!: EntryApplier
   #committed!: Progress
   /** Leases and alarms at the last commit, for backups. {@link leases} and {@link alarms} include uncommitted changes. */
   #committedTables!: { readonly leaseCount: number; readonly alarms: readonly Alarm[] }
@@ -175,7 +168,7 @@ export class KeyValueState implements History, SweepTarget {
       committed: () => this.#committed,
     })
     this.#reservation = new PrefixReservation(this.#stage, index)
-    this.#writeParts = {
+    const writeParts = {
       index,
       cache: this.#cache,
       stage: this.#stage,
@@ -184,9 +177,17 @@ export class KeyValueState implements History, SweepTarget {
       keysPerTurn: this.#keysPerTurn,
       handOverChanges: () => this.#stage.handOverChanges(this.#committed.appliedIndex),
     }
-    this.#requiredVersion = requiredVersion
+    const parts = {
+      writeParts,
+      alarms: this.alarms,
+      auth: this.auth,
+      infos: this.#infos,
+      reservation: this.#reservation,
+      release: this.#release,
+      onRequiredVersion: this.#onRequiredVersion,
+    }
+    this.#applier = new EntryApplier(parts, progress, requiredVersion)
     this.#onRequiredVersion?.(requiredVersion)
-    this.#staged = progress
     this.#committed = progress
     this.#committedTables = { leaseCount: leases.length, alarms }
     this.alarms.replace(alarms)
@@ -242,66 +243,32 @@ export class KeyValueState implements History, SweepTarget {
 
   /** The oldest metastore version that supports all applied entries. */
   get requiredVersion(): string {
-    return this.#requiredVersion
+    return this.#applier.requiredVersion
   }
 
-  /**
-   * Stages one entry; `command` is undefined for an empty entry. Call serially, in log order. The
-   * response omits keys unless a local caller is waiting for it (`isAwaited`).
-   * @throws MetastoreError on corrupt data, a violated invariant or an entry that needs a newer
-   * release. The member must then stop.
-   */
+  /** See {@link EntryApplier.apply}. */
   apply(
     index: number,
     term: number,
     command: Command | undefined,
     isAwaited = true,
   ): ApplyOutcome | undefined | Promise<ApplyOutcome> {
-    const { appliedIndex } = this.#staged
-    invariant(
-      index === appliedIndex + 1,
-      `entry ${index} must directly follow entry ${appliedIndex}`,
-    )
-    if (command === undefined) {
-      this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
-      return undefined
-    }
-    const { header } = command
-    if (header !== undefined && header.requiredVersion !== '') {
-      this.#require(header.requiredVersion, index)
-    }
-    if (command.stamp !== undefined && !this.#infos.isRecording)
-      this.#require(historyVersion, index)
-    const context = this.#newContext(index, isAwaited)
-    try {
-      this.auth.admit(command)
-      this.#reservation.admit(command)
-      const rejection = rejectionOf(context, command)
-      if (rejection !== undefined) throw rejection
-      const { apply, applyInSteps } = specOf(command)
-      const request = requestOf(command)
-      if (apply !== undefined)
-        return this.#applied(term, context, command, apply(context, request, command))
-      return runSteps(
-        this.#applyInSteps(term, context, command, applyInSteps(context, request, command)),
-      )
-    } catch (error) {
-      return this.#rejected(index, term, error)
-    }
+    return this.#applier.apply(index, term, command, isAwaited)
   }
 
   /** Publishes all staged changes atomically. */
   commit(): void {
-    if (this.#staged.appliedIndex === this.#committed.appliedIndex) return
+    const { staged } = this.#applier
+    if (staged.appliedIndex === this.#committed.appliedIndex) return
     this.#infos.commit(this.#stage)
-    this.#stage.set(metaRow, encodeMeta(this.#staged, this.#infos.rowFormat))
-    const { quota } = this.#staged
+    this.#stage.set(metaRow, encodeMeta(staged, this.#infos.rowFormat))
+    const { quota } = staged
     if (quota !== this.#committed.quota) {
       if (quota.bytes > 0) this.#stage.set(quotaRow, SetQuota.encode(quota))
       else this.#stage.delete(quotaRow)
     }
-    this.#stage.commit(this.#staged.appliedIndex)
-    this.#committed = this.#staged
+    this.#stage.commit(staged.appliedIndex)
+    this.#committed = staged
     this.#reservation.committed()
     this.#committedTables = { leaseCount: this.leases.size, alarms: this.alarms.all }
   }
@@ -525,76 +492,5 @@ export class KeyValueState implements History, SweepTarget {
     } finally {
       reader.close()
     }
-  }
-
-  /**
-   * Records the version that an entry requires, so that older releases do not open the resulting
-   * state.
-   */
-  #require(version: string, index: number): void {
-    if (!isOlder(this.#requiredVersion, version)) return
-    // Report it even if this release is too old: the entry is committed, so a restart would fail on
-    // it too.
-    this.#onRequiredVersion?.(version)
-    requireVersion(this.#release.version, version, `entry ${index}`)
-    this.#requiredVersion = version
-    this.#stage.set(requiredVersionRow, Buffer.from(version))
-  }
-
-  *#applyInSteps(
-    term: number,
-    context: CommandContext,
-    command: Command,
-    steps: Steps<CommandResult>,
-  ): Steps<ApplyOutcome> {
-    try {
-      return this.#applied(term, context, command, yield* steps)
-    } catch (error) {
-      return this.#rejected(context.index, term, error)
-    }
-  }
-
-  #newContext(index: number, isAwaited: boolean): CommandContext {
-    const readable = this.#staged
-    const stage = this.#stage
-    const { leases, alarms, auth } = this
-    const write = new WriteTransaction(this.#writeParts, readable.revision, isAwaited)
-    const { quota } = readable
-    const requiredVersion = this.#requiredVersion
-    return { stage, leases, alarms, auth, index, write, readable, quota, requiredVersion }
-  }
-
-  #applied(
-    term: number,
-    { index, write, readable, quota: before }: CommandContext,
-    command: Command,
-    { response, compactedRevision, quota = before }: CommandResult,
-  ): ApplyOutcome {
-    const { revision } = write
-    if (revision > readable.revision) {
-      const kind = specOf(command).revision?.kind(command)
-      invariant(kind !== undefined, 'a command created a revision that its row does not declare')
-      this.#infos.add(revision, write.eventCount, kind, command.stamp)
-    }
-    const previousRevision = readable.compactedRevision
-    this.#staged = {
-      appliedIndex: index,
-      appliedTerm: term,
-      revision,
-      compactedRevision: compactedRevision ?? previousRevision,
-      quota,
-    }
-    if (write.isResponseTooLarge)
-      return new Outcome(new MetastoreError('response-too-large'), revision, write)
-    if (compactedRevision === undefined) return new Outcome(response, revision, write)
-    const compaction = { revision: compactedRevision, previousRevision }
-    return new Outcome(response, revision, write, compaction)
-  }
-
-  /** @throws `error` unless it is a {@link Rejection} */
-  #rejected(index: number, term: number, error: unknown): ApplyOutcome {
-    if (!(error instanceof Rejection)) throw error
-    this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
-    return new Outcome(error, this.#staged.revision, undefined)
   }
 }

@@ -1,0 +1,163 @@
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
+import { isOlder } from '../../base/version.js'
+import type { Command } from '../../wire/index.js'
+import type { AuthTable } from './auth/auth-table.js'
+import { rejectionOf, requestOf, specOf } from './commands/command-rules.js'
+import type { CommandContext, CommandResult } from './commands/command-spec.js'
+import { type ApplyOutcome, Outcome } from './commands/outcome.js'
+import type { PrefixReservation } from './prefix-reservation.js'
+import { Rejection } from './rejection.js'
+import { historyVersion, type Release, requireVersion } from './release.js'
+import type { InfoTable } from './revision-info/info-table.js'
+import { requiredVersionRow } from './rows/rows.js'
+import { runSteps, type Steps } from './steps.js'
+import type { Progress } from './stored-state.js'
+import type { AlarmTable } from './tables/alarm-table.js'
+import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
+
+interface EntryApplierParts {
+  readonly writeParts: WriteParts
+  readonly alarms: AlarmTable
+  readonly auth: AuthTable
+  readonly infos: InfoTable
+  readonly reservation: PrefixReservation
+  readonly release: Release
+  readonly onRequiredVersion: ((version: string) => void) | undefined
+}
+
+/** Runs the commands of log entries and stages their changes, which its owner commits. */
+export class EntryApplier {
+  readonly #parts: EntryApplierParts
+  #staged: Progress
+  #requiredVersion: string
+
+  constructor(parts: EntryApplierParts, progress: Progress, requiredVersion: string) {
+    this.#parts = parts
+    this.#staged = progress
+    this.#requiredVersion = requiredVersion
+  }
+
+  get staged(): Progress {
+    return this.#staged
+  }
+
+  get requiredVersion(): string {
+    return this.#requiredVersion
+  }
+
+  /**
+   * Stages one entry; `command` is undefined for an empty entry. Call serially, in log order. The
+   * response omits keys unless a local caller is waiting for it (`isAwaited`).
+   * @throws MetastoreError on corrupt data, a violated invariant or an entry that needs a newer
+   * release. The member must then stop.
+   */
+  apply(
+    index: number,
+    term: number,
+    command: Command | undefined,
+    isAwaited: boolean,
+  ): ApplyOutcome | undefined | Promise<ApplyOutcome> {
+    const { appliedIndex } = this.#staged
+    invariant(
+      index === appliedIndex + 1,
+      `entry ${index} must directly follow entry ${appliedIndex}`,
+    )
+    if (command === undefined) {
+      this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
+      return undefined
+    }
+    const { header } = command
+    if (header !== undefined && header.requiredVersion !== '') {
+      this.#require(header.requiredVersion, index)
+    }
+    if (command.stamp !== undefined && !this.#parts.infos.isRecording)
+      this.#require(historyVersion, index)
+    const context = this.#newContext(index, isAwaited)
+    try {
+      this.#parts.auth.admit(command)
+      this.#parts.reservation.admit(command)
+      const rejection = rejectionOf(context, command)
+      if (rejection !== undefined) throw rejection
+      const { apply, applyInSteps } = specOf(command)
+      const request = requestOf(command)
+      if (apply !== undefined)
+        return this.#applied(term, context, command, apply(context, request, command))
+      return runSteps(
+        this.#applyInSteps(term, context, command, applyInSteps(context, request, command)),
+      )
+    } catch (error) {
+      return this.#rejected(index, term, error)
+    }
+  }
+
+  /**
+   * Records the version that an entry requires, so that older releases do not open the resulting
+   * state.
+   */
+  #require(version: string, index: number): void {
+    if (!isOlder(this.#requiredVersion, version)) return
+    // Report it even if this release is too old: the entry is committed, so a restart would fail on
+    // it too.
+    this.#parts.onRequiredVersion?.(version)
+    requireVersion(this.#parts.release.version, version, `entry ${index}`)
+    this.#requiredVersion = version
+    this.#parts.writeParts.stage.set(requiredVersionRow, Buffer.from(version))
+  }
+
+  *#applyInSteps(
+    term: number,
+    context: CommandContext,
+    command: Command,
+    steps: Steps<CommandResult>,
+  ): Steps<ApplyOutcome> {
+    try {
+      return this.#applied(term, context, command, yield* steps)
+    } catch (error) {
+      return this.#rejected(context.index, term, error)
+    }
+  }
+
+  #newContext(index: number, isAwaited: boolean): CommandContext {
+    const readable = this.#staged
+    const { alarms, auth, writeParts } = this.#parts
+    const { stage, leases } = writeParts
+    const write = new WriteTransaction(writeParts, readable.revision, isAwaited)
+    const { quota } = readable
+    const requiredVersion = this.#requiredVersion
+    return { stage, leases, alarms, auth, index, write, readable, quota, requiredVersion }
+  }
+
+  #applied(
+    term: number,
+    { index, write, readable, quota: before }: CommandContext,
+    command: Command,
+    { response, compactedRevision, quota = before }: CommandResult,
+  ): ApplyOutcome {
+    const { revision } = write
+    if (revision > readable.revision) {
+      const kind = specOf(command).revision?.kind(command)
+      invariant(kind !== undefined, 'a command created a revision that its row does not declare')
+      this.#parts.infos.add(revision, write.eventCount, kind, command.stamp)
+    }
+    const previousRevision = readable.compactedRevision
+    this.#staged = {
+      appliedIndex: index,
+      appliedTerm: term,
+      revision,
+      compactedRevision: compactedRevision ?? previousRevision,
+      quota,
+    }
+    if (write.isResponseTooLarge)
+      return new Outcome(new MetastoreError('response-too-large'), revision, write)
+    if (compactedRevision === undefined) return new Outcome(response, revision, write)
+    const compaction = { revision: compactedRevision, previousRevision }
+    return new Outcome(response, revision, write, compaction)
+  }
+
+  /** @throws `error` unless it is a {@link Rejection} */
+  #rejected(index: number, term: number, error: unknown): ApplyOutcome {
+    if (!(error instanceof Rejection)) throw error
+    this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
+    return new Outcome(error, this.#staged.revision, undefined)
+  }
+}
