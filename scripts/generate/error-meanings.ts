@@ -74,7 +74,7 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'not-leader': 'The request must be sent to the leader, and this member is not the leader.',
   'offset-out-of-range': 'The requested offset is outside the range that the partition holds.',
   'partition-data-lost':
-    'The partition lost data that no other replica can restore: see `metastore topic accept-loss`.',
+    'The partition lost data that no other replica can restore: see `metastore topic accept-loss --help`.',
   'partition-failed': 'A broker could not start its replica of the partition.',
   'partition-not-lost': 'AcceptDataLoss names a partition that is intact or can still be rebuilt.',
   'peer-url-exists': 'Another member already uses one of the peer URLs.',

@@ -1,13 +1,9 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { alertsFile, alertsPath } from '../../scripts/generate/monitoring/alerts.js'
 import { dashboardFile, dashboardPath } from '../../scripts/generate/monitoring/dashboard.js'
 import { problemKinds } from '../../src/base/problems/kinds.js'
 import { alertRules } from '../support/alert-rules.js'
-import { projectRoot } from '../tidy/source-tree.js'
-
-const read = (path: string): string => readFileSync(join(projectRoot, path), 'utf8')
+import { read } from './pages.js'
 
 test('the alerts and the dashboard are up to date (run `npm run generate`)', () => {
   expect(read(alertsPath)).toBe(alertsFile())

@@ -136,7 +136,8 @@ const archiveRules = [
     labels: { severity: 'warning' },
     annotations: {
       summary: 'Continuous backup has a new gap',
-      description: 'Some revisions cannot be restored. `metastore snapshot list` shows which.',
+      description:
+        'Some revisions cannot be restored. `metastore snapshot list BACKUP_URL` shows which.',
     },
   },
   {

@@ -56,7 +56,7 @@ export const problemKinds = {
     isTransient: true,
     title: 'One more failure stops the cluster',
     remedy:
-      'Bring back the members that are down before you stop another. Grow a cluster of two to three with `metastore member add` and `metastore member promote`.',
+      'Bring back the members that are down before you stop another. Grow a cluster of two to three with `metastore member add NAME --peer-urls URLS` and `metastore member promote NAME`.',
   },
   'peer-link-down': {
     severity: 'warning',
@@ -114,14 +114,14 @@ export const problemKinds = {
     scope: 'cluster',
     title: 'Topic partitions have lost data',
     remedy:
-      'Start any member that is down. Otherwise, find them with `metastore topic describe` and run `metastore topic accept-loss`.',
+      'Start any member that is down. Otherwise, find them with `metastore topic describe TOPIC` and run `metastore topic accept-loss TOPIC --partition NUMBER`.',
   },
   'partitions-offline': {
     severity: 'critical',
     scope: 'cluster',
     isTransient: true,
     title: 'Topic partitions are unavailable',
-    remedy: 'Start the members that are down. `metastore topic describe` shows the replicas.',
+    remedy: 'Start the members that are down. `metastore topic describe TOPIC` shows the replicas.',
   },
   'partitions-under-replicated': {
     severity: 'warning',
@@ -129,7 +129,7 @@ export const problemKinds = {
     isTransient: true,
     title: 'Topic partitions lack a replica',
     remedy:
-      'Start the members that are down, or free disk space. `metastore topic describe` shows the replicas.',
+      'Start the members that are down, or free disk space. `metastore topic describe TOPIC` shows the replicas.',
   },
   'partitions-rebuilding': {
     severity: 'warning',
@@ -157,14 +157,14 @@ export const problemKinds = {
     scope: 'member',
     title: 'The backup would not bring the cluster back',
     remedy:
-      "Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list --verify`. The member's log has any error. It checks again within 5 minutes.",
+      "Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list BACKUP_URL --verify`. The member's log has any error. It checks again within 5 minutes.",
   },
   'backup-gap': {
     severity: 'warning',
     scope: 'cluster',
     title: 'Some history cannot be restored',
     remedy:
-      "See what remains with `metastore snapshot list --verify`, and the cause in the member's log. This clears after an hour.",
+      "See what remains with `metastore snapshot list BACKUP_URL --verify`, and the cause in the member's log. This clears after an hour.",
   },
   'backup-unused': {
     severity: 'critical',

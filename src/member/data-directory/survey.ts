@@ -31,7 +31,7 @@ export interface Survey {
 }
 
 export const unfinishedRestore =
-  'contains an unfinished restore; run "metastore snapshot restore" again'
+  'contains an unfinished restore; run the same snapshot restore command again'
 
 /**
  * Does not modify the disk.

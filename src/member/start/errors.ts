@@ -87,7 +87,7 @@ export function otherClusterError(
 }
 
 export function restoreError(cause: MetastoreError): MetastoreError {
-  const message = `--restore-if-empty: ${cause.message}; to choose what to restore, use metastore snapshot restore --from`
+  const message = `--restore-if-empty: ${cause.message}; to choose what to restore, use metastore snapshot restore --from URL`
   return new MetastoreError(cause.code, message, { cause })
 }
 

@@ -61,7 +61,7 @@ export function planRestore(facts: StartFacts): StartPlan {
   // Only etcd's files have a membership ID. They may be newer than the archive.
   const missing = unlessOffering(facts, others, (offer) => !offer?.membershipId)
   if (missing.length > 0) {
-    const hint = `${startThem}. If they are gone for good, use metastore snapshot restore --from`
+    const hint = `${startThem}. If they are gone for good, use metastore snapshot restore --from URL`
     return awaitAll('loading the backup', missing, hint)
   }
   const identity = {

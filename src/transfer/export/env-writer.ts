@@ -23,7 +23,7 @@ export function writeEnv(input: WriterInput): string {
     const value = checkedText(input, key, text)
     if (/\W/.test(name)) {
       input.reject(
-        'a shell cannot set a name with "." or "-"; use metastore run or nested-json',
+        'a shell cannot set a name with "." or "-"; use nested-json, or see "metastore help run"',
         key,
       )
     }

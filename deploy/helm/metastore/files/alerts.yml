@@ -71,7 +71,7 @@ groups:
           problem: no-fault-tolerance
         annotations:
           summary: One more failure stops the cluster
-          description: Bring back the members that are down before you stop another. Grow a cluster of two to three with `metastore member add` and `metastore member promote`.
+          description: Bring back the members that are down before you stop another. Grow a cluster of two to three with `metastore member add NAME --peer-urls URLS` and `metastore member promote NAME`.
       - alert: MetastorePeerLinkDown
         expr: max by (job, namespace) (metastore_problem{problem="peer-link-down"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
         for: 15m
@@ -143,7 +143,7 @@ groups:
           problem: partitions-lost
         annotations:
           summary: Topic partitions have lost data
-          description: Start any member that is down. Otherwise, find them with `metastore topic describe` and run `metastore topic accept-loss`.
+          description: Start any member that is down. Otherwise, find them with `metastore topic describe TOPIC` and run `metastore topic accept-loss TOPIC --partition NUMBER`.
       - alert: MetastorePartitionsOffline
         expr: max by (job, namespace) (metastore_problem{problem="partitions-offline"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
         for: 10m
@@ -152,7 +152,7 @@ groups:
           problem: partitions-offline
         annotations:
           summary: Topic partitions are unavailable
-          description: Start the members that are down. `metastore topic describe` shows the replicas.
+          description: Start the members that are down. `metastore topic describe TOPIC` shows the replicas.
       - alert: MetastorePartitionsUnderReplicated
         expr: |-
           max by (job, namespace) (metastore_problem{problem="partitions-under-replicated"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
@@ -163,7 +163,7 @@ groups:
           problem: partitions-under-replicated
         annotations:
           summary: Topic partitions lack a replica
-          description: Start the members that are down, or free disk space. `metastore topic describe` shows the replicas.
+          description: Start the members that are down, or free disk space. `metastore topic describe TOPIC` shows the replicas.
       - alert: MetastorePartitionsRebuilding
         expr: max by (job, namespace) (metastore_problem{problem="partitions-rebuilding"} == 1)
         for: 5m
@@ -204,7 +204,7 @@ groups:
           problem: backup-unrestorable
         annotations:
           summary: The backup would not bring the cluster back{{ range $i, $s := printf "metastore_problem{problem='backup-unrestorable',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list --verify`. The member's log has any error. It checks again within 5 minutes.
+          description: Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list BACKUP_URL --verify`. The member's log has any error. It checks again within 5 minutes.
       - alert: MetastoreBackupGap
         expr: |-
           max by (job, namespace) (metastore_problem{problem="backup-gap"} == 1)
@@ -215,7 +215,7 @@ groups:
           problem: backup-gap
         annotations:
           summary: Some history cannot be restored
-          description: See what remains with `metastore snapshot list --verify`, and the cause in the member's log. This clears after an hour.
+          description: See what remains with `metastore snapshot list BACKUP_URL --verify`, and the cause in the member's log. This clears after an hour.
       - alert: MetastoreBackupUnused
         expr: max by (job, namespace) (metastore_problem{problem="backup-unused"} == 1)
         for: 1m
@@ -403,7 +403,7 @@ groups:
           severity: warning
         annotations:
           summary: Continuous backup has a new gap
-          description: Some revisions cannot be restored. `metastore snapshot list` shows which.
+          description: Some revisions cannot be restored. `metastore snapshot list BACKUP_URL` shows which.
       - alert: MetastoreArchiveUnreliable
         expr: |-
           sum by (job, namespace) (increase(metastore_archive_failures_total[10m])) > 0

@@ -14,7 +14,7 @@
     {{- fail (printf "invalid historyRetention \"%v\": use hours or minutes, such as 168h for seven days, or 0 to keep all history" .Values.historyRetention) }}
   {{- end }}
   {{- if and .Values.tls.extraHosts (not .Values.tls.certManager) }}
-    {{- fail "tls.extraHosts needs tls.certManager: for the certificates of `metastore init`, pass the names with --san" }}
+    {{- fail "tls.extraHosts needs tls.certManager: without it, pass the names with --san when you create the certificates (see `metastore init --help`)" }}
   {{- end }}
   {{- with .Values.backup }}
     {{- if and .url .claimName }}

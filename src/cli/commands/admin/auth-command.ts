@@ -42,7 +42,7 @@ export function enableAuth(
     await store.call(AuthService.authEnable, {})
     if (users.includes(root)) printProblem(process.stderr, "replaced root's previous password")
     if (users.every((name) => name === root)) {
-      const warning = 'warning: only root has access now; add others with `metastore user add`'
+      const warning = 'warning: only root has access now; add others with `metastore user add NAME`'
       printProblem(process.stderr, warning)
     }
     const line = 'Authentication is enabled; log in with --user root'

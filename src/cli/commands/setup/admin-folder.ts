@@ -65,7 +65,7 @@ export function readAdminFile<T>(directory: string, name: string, parse: (text: 
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
     const problem = isMissing
-      ? 'does not exist; run this command where "metastore init" wrote admin/, or pass --dir. If it is lost, run "metastore cert rotate start"'
+      ? 'does not exist; run this command where init wrote admin/, or pass --dir. If it is lost, run "metastore cert rotate start"'
       : `is unusable: ${messageOf(error)}`
     throw new Error(`${path} ${problem}`, { cause: error })
   }
@@ -78,7 +78,7 @@ export function readPlan(directory: string): ClusterPlan {
 export function readCluster(directory: string): Cluster {
   if (existsSync(join(directory, adminFolder, nextCasFile))) {
     throw new Error(
-      'the CAs are being replaced; first complete the steps of "metastore cert rotate": start, keys and finish',
+      'the CAs are being replaced; first complete "metastore cert rotate STEP" for start, keys and finish',
     )
   }
   const readCa = (name: string): Identity => {

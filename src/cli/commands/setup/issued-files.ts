@@ -50,7 +50,7 @@ export function findIssuedFiles(
   for (const entry of [...entries, adminFolder]) {
     const folder = join(directory, entry)
     if (entry.endsWith('.p12')) {
-      warnings.push(`skipped ${folder}; replace it afterwards with "metastore cert browser"`)
+      warnings.push(`skipped ${folder}; replace it afterwards with "metastore cert browser USER"`)
     }
     const countBefore = leaves.length
     for (const { name, purpose, ca } of kinds) {

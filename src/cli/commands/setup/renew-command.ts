@@ -77,7 +77,7 @@ async function renewalOf(
   { cas, days, nowMs }: RenewalOptions,
 ): Promise<Renewal | undefined> {
   if (path.endsWith('.p12')) {
-    throw new Error(`${path} cannot be renewed; move it away and run "metastore cert browser"`)
+    throw new Error(`${path} cannot be renewed; move it away and run "metastore cert browser USER"`)
   }
   const text = readTextFile(path, maxFileBytes)
   const certificate = parseCertificate(path, text)
