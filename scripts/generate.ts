@@ -7,6 +7,7 @@ import { flagsPage, flagsPagePath } from './generate/flags-page.js'
 import { generate, generatedDirectories } from './generate/generate.js'
 import { alertsFile, alertsPath } from './generate/monitoring/alerts.js'
 import { dashboardFile, dashboardPath } from './generate/monitoring/dashboard.js'
+import { routesPage, routesPagePath } from './generate/routes-page.js'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const files = generate(join(root, 'proto'))
@@ -29,4 +30,5 @@ for (const path of [alertsPath, dashboardPath]) {
 }
 await writeFile(join(root, flagsPagePath), flagsPage())
 await writeFile(join(root, errorCodesPagePath), errorCodesPage())
+await writeFile(join(root, routesPagePath), routesPage())
 await writeFile(join(root, apiPagePath), apiPage())

@@ -32,7 +32,7 @@ function load(directory: string, paths: string[]): protobuf.Root {
   const root = new protobuf.Root()
   root.resolvePath = (_origin, target) =>
     paths.includes(target) ? target : join(directory, target)
-  root.loadSync(paths, { keepCase: true })
+  root.loadSync(paths, { keepCase: true, alternateCommentMode: true })
   root.resolveAll()
   return root
 }
