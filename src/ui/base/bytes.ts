@@ -1,27 +1,10 @@
+import { prefixEnd } from '../../base/encoding/byte-string.js'
+import { fromText as bytesOf, decodeUtf8 as textOf } from '../../transfer/utf8.js'
+
+export { bytesOf, textOf }
+
 /** A binary string with one character per byte, which sorts like keys on the server. */
 export type Bytes = string
-
-const encoder = new TextEncoder()
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-
-export function bytesOf(text: string): Bytes {
-  const bytes = encoder.encode(text)
-  const parts: string[] = []
-  // Stay below the argument count limit.
-  for (let at = 0; at < bytes.length; at += 8192) {
-    parts.push(String.fromCharCode(...bytes.subarray(at, at + 8192)))
-  }
-  return parts.join('')
-}
-
-/** Returns undefined for invalid UTF-8. */
-export function textOf(bytes: Bytes): string | undefined {
-  try {
-    return decoder.decode(Uint8Array.from(bytes, (unit) => unit.charCodeAt(0)))
-  } catch {
-    return undefined
-  }
-}
 
 /** Formats bytes for display, escaping unprintable ones as `\x00`. */
 export function shown(bytes: Bytes): string {
@@ -48,11 +31,7 @@ export function fromBase64(text = ''): Bytes {
 
 /** Returns the request fields that select all keys with `prefix`. */
 export function prefixRange(prefix: Bytes): { key: string; range_end: string } {
-  const kept = prefix.replace(/\xff+$/, '')
-  const end =
-    kept === ''
-      ? '\0'
-      : kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1)
+  const end = prefixEnd(prefix) ?? '\0'
   return { key: toBase64(prefix || '\0'), range_end: toBase64(end) }
 }
 
