@@ -72,11 +72,11 @@ export class LinkedSet<Item extends Linked> {
 }
 
 /**
- * Binary search for the first index in [`from`, `size`) for which the monotonic predicate `holds`
+ * Binary search for the first index in [0, `size`) for which the monotonic predicate `holds`
  * is true. Returns `size` if there is none.
  */
-export function firstIndex(size: number, holds: (index: number) => boolean, from = 0): number {
-  let low = from
+export function firstIndex(size: number, holds: (index: number) => boolean): number {
+  let low = 0
   let high = size
   while (low < high) {
     const middle = (low + high) >>> 1

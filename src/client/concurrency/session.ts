@@ -105,11 +105,6 @@ export class Session {
     return this.#ended.signal.aborted
   }
 
-  /** The granted TTL, capped at the longest timer delay. */
-  get ttlMs(): number {
-    return this.#ttlMs
-  }
-
   /** Marks the session as lost because its lease or key is gone. */
   lose(message: string): void {
     if (this.#ended.signal.aborted) return

@@ -133,10 +133,6 @@ export class DynamicTable {
     this.#onEvicted = onEvicted
   }
 
-  get length(): number {
-    return this.#length
-  }
-
   get maxBytes(): number {
     return this.#maxBytes
   }
