@@ -5,7 +5,7 @@ import { systemRandom } from '../base/random.js'
 import { isPromise } from '../base/realm.js'
 import { backoffMs } from '../base/time/backoff.js'
 import { pause } from '../base/time/clock.js'
-import { DeleteRangeRequest, PutRequest, RequestOp } from '../wire/index.js'
+import { deleteOp, PutRequest, RequestOp } from '../wire/index.js'
 import type { ClientContext, Entry } from './context.js'
 import { fencedTxn, ownershipOf } from './coordination/lock.js'
 import type { KeyRange } from './keys.js'
@@ -207,5 +207,5 @@ async function versionsOf({
 
 async function operationOf({ key, put }: Write): Promise<RequestOp> {
   if (put !== undefined) return RequestOp.create({ requestPut: await put })
-  return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
+  return deleteOp({ key })
 }

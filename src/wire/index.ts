@@ -37,5 +37,5 @@ export {
   SharedWatchResponse,
   SharingWatchResponse,
 } from './shared-watch-response.js'
-export { isAtRevision, onlyReads } from './transactions.js'
+export { deleteOp, isAtRevision, isCreatedAt, onlyReads, putOp, rangeOp } from './transactions.js'
 export { messageWriter, Writer } from './writer.js'

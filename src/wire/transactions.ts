@@ -2,7 +2,10 @@ import {
   Compare,
   CompareResult,
   CompareTarget,
-  type RequestOp,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
   type TxnRequest,
 } from './generated/etcdserverpb-kv.js'
 
@@ -16,4 +19,22 @@ export function onlyReads({ success = [], failure = [] }: Partial<TxnRequest>): 
 export function isAtRevision(key: Buffer, revision: number): Compare {
   const result = CompareResult.EQUAL
   return Compare.create({ key, result, target: CompareTarget.MOD, modRevision: revision })
+}
+
+/** Holds if `key` was created at `revision`, or does not exist and `revision` is 0. */
+export function isCreatedAt(key: Buffer, revision: number): Compare {
+  const result = CompareResult.EQUAL
+  return Compare.create({ key, result, target: CompareTarget.CREATE, createRevision: revision })
+}
+
+export function rangeOp(request: Partial<RangeRequest>): RequestOp {
+  return RequestOp.create({ requestRange: RangeRequest.create(request) })
+}
+
+export function putOp(request: Partial<PutRequest>): RequestOp {
+  return RequestOp.create({ requestPut: PutRequest.create(request) })
+}
+
+export function deleteOp(request: Partial<DeleteRangeRequest>): RequestOp {
+  return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create(request) })
 }

@@ -9,7 +9,7 @@ import {
 import { hasCode } from '../../base/errors/errors.js'
 import { type RemoteStore, readPages } from '../../client/index.js'
 import type { FirstKeys, StoredEntry, TransactionLimits } from '../../transfer/index.js'
-import { type KeyValue, RangeRequest, RequestOp } from '../../wire/index.js'
+import { type KeyValue, type RequestOp, rangeOp } from '../../wire/index.js'
 
 export type RangeStore = Pick<RemoteStore, 'range'>
 export type TransferStore = Pick<RemoteStore, 'range' | 'txn'>
@@ -41,7 +41,7 @@ export async function* readKeys(
       const key = fromByteString(keys[next] ?? '')
       bytes += key.length
       if (success.length > 0 && bytes > maxBytes / 2) break
-      success.push(RequestOp.create({ requestRange: RangeRequest.create({ key }) }))
+      success.push(rangeOp({ key }))
     }
     const { responses, header } = await store.txn({ success }, { repeatable: true })
     const kvs = responses.flatMap(({ responseRange }) => responseRange?.kvs ?? [])
@@ -53,8 +53,7 @@ export function firstKeysOf(store: TransferStore): FirstKeys {
   return async (ranges) => {
     const success = ranges.map(({ key, rangeEnd }) => {
       const range = { key: fromByteString(key), rangeEnd: fromByteString(rangeEnd) }
-      const requestRange = RangeRequest.create({ ...range, limit: 1, keysOnly: true })
-      return RequestOp.create({ requestRange })
+      return rangeOp({ ...range, limit: 1, keysOnly: true })
     })
     try {
       const { responses } = await store.txn({ success })

@@ -2,16 +2,13 @@ import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.j
 import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
-  Compare,
-  CompareResult,
-  CompareTarget,
-  DeleteRangeRequest,
+  deleteOp,
   FilterType,
+  isCreatedAt,
   type KeyValue,
-  PutRequest,
-  RangeRequest,
-  RequestOp,
+  putOp,
   type ResponseHeader,
+  rangeOp,
   SortOrder,
   SortTarget,
   type TxnRequest,
@@ -64,9 +61,9 @@ export async function enqueue(
   const key = keyOf({ name, lease })
   const request = {
     compare: [isCreatedAt(key, 0)],
-    success: [RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })],
+    success: [putOp({ key, value, lease })],
     // The second read only serves to reject callers without read permission immediately.
-    failure: [readOf({ key }), readOf({ ...queueRange(name), limit: 1, keysOnly: true })],
+    failure: [rangeOp({ key }), rangeOp({ ...queueRange(name), limit: 1, keysOnly: true })],
   }
   const repeatable = { ...options, repeatable: true }
   const { succeeded: isNew, header, responses } = await calls.txn(request, repeatable)
@@ -89,8 +86,8 @@ export async function enqueueIfEmpty(
   const key = keyOf({ name, lease })
   const request = {
     compare: [{ ...isCreatedAt(key, 0), ...queueRange(name) }],
-    success: [RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })],
-    failure: [readOf({ ...queueRange(name), ...oldest, limit: 1 })],
+    success: [putOp({ key, value, lease })],
+    failure: [rangeOp({ ...queueRange(name), ...oldest, limit: 1 })],
   }
   const { succeeded, header, responses } = await calls.txn(request, { signal, repeatable: true })
   const first = responses[0]?.responseRange?.kvs[0]
@@ -144,10 +141,9 @@ export async function proclaim(
   options?: CallOptions,
 ): Promise<ResponseHeader | undefined> {
   // Keep the lease, or the key would outlive its owner.
-  const put = PutRequest.create({ key, value, lease, ignoreLease: lease === 0n })
   const request = {
     compare: [isCreatedAt(key, createRevision)],
-    success: [RequestOp.create({ requestPut: put })],
+    success: [putOp({ key, value, lease, ignoreLease: lease === 0n })],
   }
   const { succeeded, header } = await calls.txn(request, options)
   if (!succeeded) throw new MetastoreError('not-elected')
@@ -168,7 +164,7 @@ export async function txnIfQueued(
     compare: [isCreatedAt(key, createRevision), ...compare],
     success,
     // Tells which comparison failed.
-    failure: [readOf({ key, keysOnly: true })],
+    failure: [rangeOp({ key, keysOnly: true })],
   }
   const response = await calls.txn(request, options)
   const found = response.responses[0]?.responseRange?.kvs[0]
@@ -181,10 +177,9 @@ export async function dequeue(
   { key, createRevision }: Pick<QueueKey, 'key' | 'createRevision'>,
   options?: CallOptions,
 ): Promise<ResponseHeader | undefined> {
-  const requestDeleteRange = DeleteRangeRequest.create({ key })
   const request = {
     compare: [isCreatedAt(key, createRevision)],
-    success: [RequestOp.create({ requestDeleteRange })],
+    success: [deleteOp({ key })],
   }
   return (await calls.txn(request, options)).header
 }
@@ -252,8 +247,8 @@ async function readBefore(
 ): Promise<{ header: ResponseHeader | undefined; before: KeyValue | undefined }> {
   const maxCreateRevision = createRevision - 1
   // With `keysOnly`, newer etcd releases omit the lease.
-  const before = readOf({ ...queueRange(name), ...youngest, limit: 1, maxCreateRevision })
-  const success = [before, readOf({ key, keysOnly: true })]
+  const before = rangeOp({ ...queueRange(name), ...youngest, limit: 1, maxCreateRevision })
+  const success = [before, rangeOp({ key, keysOnly: true })]
   const { header, responses } = await calls.txn({ success }, { signal, repeatable: true })
   const [found, own] = responses.map(({ responseRange }) => responseRange?.kvs[0])
   if (own?.createRevision !== createRevision) throw new MetastoreError('session-expired')
@@ -285,18 +280,4 @@ const youngest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.DESCEND }
 
 export function queueRange(name: Buffer): { readonly key: Buffer; readonly rangeEnd: Buffer } {
   return prefixRange(`${toByteString(name)}/`)
-}
-
-function readOf(request: Partial<RangeRequest>): RequestOp {
-  return RequestOp.create({ requestRange: RangeRequest.create(request) })
-}
-
-/** Revision 0 means the key does not exist. */
-function isCreatedAt(key: Buffer, createRevision: number): Compare {
-  return Compare.create({
-    key,
-    result: CompareResult.EQUAL,
-    target: CompareTarget.CREATE,
-    createRevision,
-  })
 }

@@ -2,7 +2,7 @@ import type { CancelSignal } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
-import { isAtRevision, PutRequest, RequestOp } from '../../wire/index.js'
+import { isAtRevision, putOp } from '../../wire/index.js'
 import { readUrgently, Session, type StoreCalls } from '../concurrency/index.js'
 import { writeWithLease } from '../lease.js'
 
@@ -106,7 +106,7 @@ export class RegisteredKey {
     const compare = modRevision === undefined ? [] : [isAtRevision(key, modRevision)]
     try {
       const { succeeded, header } = await writeWithLease(session, (lease) => {
-        const put = RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })
+        const put = putOp({ key, value, lease })
         return calls.txn({ compare, success: [put] }, { signal })
       })
       return succeeded ? header?.revision : undefined

@@ -10,13 +10,14 @@ import { type Clock, pause } from '../../base/time/clock.js'
 import { TopicsService } from '../../wire/generated/services.js'
 import {
   DeleteRangeRequest,
+  deleteOp,
   type Event,
   EventType,
   type KeyValue,
-  PutRequest,
+  putOp,
   type RangeRequest,
   type RangeResponse,
-  RequestOp,
+  type RequestOp,
   type ResponseHeader,
 } from '../../wire/index.js'
 import { byRevision } from '../by-revision.js'
@@ -159,17 +160,17 @@ export class Mirror {
         this.#leased.add(key)
       }
       while (!other.done && Buffer.compare(other.value.key, key) < 0) {
-        await apply(deletion(other.value.key), 'deleted')
+        await apply(deleteOp({ key: other.value.key }), 'deleted')
         other = await present.next()
       }
       const isPresent = !other.done && other.value.key.equals(key)
-      if (!isPresent) await apply(put(key, value), 'added')
-      else if (!other.value?.value.equals(value)) await apply(put(key, value), 'changed')
+      if (!isPresent) await apply(putOp({ key, value }), 'added')
+      else if (!other.value?.value.equals(value)) await apply(putOp({ key, value }), 'changed')
       if (isPresent) other = await present.next()
       if (++keys % 1000 === 0) onProgress({ kind: 'copying', keys })
     }
     for (; !other.done; other = await present.next()) {
-      await apply(deletion(other.value.key), 'deleted')
+      await apply(deleteOp({ key: other.value.key }), 'deleted')
     }
     return leased
   }
@@ -232,7 +233,7 @@ export class Mirror {
       const revision = first.kv.modRevision
       const left =
         run.length > 1 && (await this.#read(source, { ...range, revision, countOnly: true }))
-      if (left && left.count === 0) operations.push(deletion(range.key, range.rangeEnd))
+      if (left && left.count === 0) operations.push(deleteOp(range))
       else operations.push(...run.map(operationOf))
     }
     return operations
@@ -367,21 +368,14 @@ class Batch {
   }
 }
 
-function put(key: Buffer, value: Buffer): RequestOp {
-  return RequestOp.create({ requestPut: PutRequest.create({ key, value }) })
-}
-
-function deletion(key: Buffer, rangeEnd?: Buffer): RequestOp {
-  const range = rangeEnd === undefined ? { key } : { key, rangeEnd }
-  return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create(range) })
-}
-
 function isLeased({ type, kv }: Event): boolean {
   return type === EventType.PUT && kv.lease !== 0n
 }
 
 function operationOf({ type, kv }: Event): RequestOp {
-  return type === EventType.PUT ? put(kv.key, kv.value) : deletion(kv.key)
+  return type === EventType.PUT
+    ? putOp({ key: kv.key, value: kv.value })
+    : deleteOp({ key: kv.key })
 }
 
 /** Returns the key an operation modifies, or undefined for a range. */

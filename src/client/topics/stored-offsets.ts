@@ -8,13 +8,7 @@ import {
 } from '../../base/consumer-offsets.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import {
-  isAtRevision,
-  type KeyValue,
-  PutRequest,
-  RangeRequest,
-  RequestOp,
-} from '../../wire/index.js'
+import { isAtRevision, type KeyValue, putOp, rangeOp } from '../../wire/index.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
 
@@ -70,9 +64,8 @@ export class StoredOffsets {
       owner: this.#owner,
       offsets: Object.fromEntries(offsets),
     }
-    const requestPut = PutRequest.create({ key, value: Buffer.from(JSON.stringify(stored)) })
-    const success = [RequestOp.create({ requestPut })]
-    const failure = [RequestOp.create({ requestRange: RangeRequest.create({ key }) })]
+    const success = [putOp({ key, value: Buffer.from(JSON.stringify(stored)) })]
+    const failure = [rangeOp({ key })]
     for (;;) {
       const unchanged = isAtRevision(key, this.#revision)
       const request = { compare: [unchanged], success, failure }

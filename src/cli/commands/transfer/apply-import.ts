@@ -9,12 +9,11 @@ import {
   Compare,
   CompareResult,
   CompareTarget,
-  DeleteRangeRequest,
+  deleteOp,
   ImportKeysRequest,
   isAtRevision,
   KeyChange,
-  PutRequest,
-  RequestOp,
+  putOp,
   TxnRequest,
 } from '../../../wire/index.js'
 import { describeKey } from '../../output/diff-printing.js'
@@ -177,11 +176,8 @@ function transactionOf(batch: readonly Change[]): TxnRequest {
     compare: batch.map(({ key, before }) => hasRevision(key, before?.modRevision ?? 0)),
     success: batch.map(({ key: name, before, after }) => {
       const key = fromByteString(name)
-      if (after === undefined) {
-        return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
-      }
-      const put = { key, value: fromByteString(after), ignoreLease: before?.isLeased ?? false }
-      return RequestOp.create({ requestPut: PutRequest.create(put) })
+      if (after === undefined) return deleteOp({ key })
+      return putOp({ key, value: fromByteString(after), ignoreLease: before?.isLeased ?? false })
     }),
   })
 }

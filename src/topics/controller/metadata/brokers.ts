@@ -10,6 +10,7 @@ import type {
 } from '../../../store/index.js'
 import {
   Broker,
+  isCreatedAt,
   type KeyValue,
   type ListBrokersRequest,
   ListBrokersResponse,
@@ -31,7 +32,7 @@ import {
   limitKey,
   onlineKey,
 } from './metadata-schema.js'
-import { allModifiedUpTo, createdAt, put, range, remove, txn } from './requests.js'
+import { allModifiedUpTo, put, range, remove, txn } from './requests.js'
 
 /** The members that host partitions. */
 export class Brokers {
@@ -120,7 +121,7 @@ export class Brokers {
     options: CallerOptions,
   ): Promise<ResponseHeader | undefined> {
     const key = brokerKey(id)
-    const request = txn([createdAt(key, 0)], [put(key, encodeBroker(name))])
+    const request = txn([isCreatedAt(key, 0)], [put(key, encodeBroker(name))])
     return (await this.#store.txn(request, { ...options, caller: topicController })).header
   }
 

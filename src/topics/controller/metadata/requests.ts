@@ -3,11 +3,12 @@ import {
   Compare,
   CompareResult,
   CompareTarget,
-  DeleteRangeRequest,
+  deleteOp,
   isAtRevision,
-  PutRequest,
-  RangeRequest,
-  RequestOp,
+  putOp,
+  type RangeRequest,
+  type RequestOp,
+  rangeOp,
   type TxnRequest,
 } from '../../../wire/index.js'
 import {
@@ -39,12 +40,6 @@ export function exists(key: Buffer): Compare {
   return Compare.create({ key, target, createRevision: 0, result: CompareResult.GREATER })
 }
 
-/** Revision 0 means the key does not exist. */
-export function createdAt(key: Buffer, createRevision: number): Compare {
-  const target = CompareTarget.CREATE
-  return Compare.create({ key, target, createRevision, result: CompareResult.EQUAL })
-}
-
 export function hasValue(key: Buffer, value: Buffer): Compare {
   return Compare.create({ key, target: CompareTarget.VALUE, value, result: CompareResult.EQUAL })
 }
@@ -67,19 +62,17 @@ export function allModifiedUpTo(prefix: string, revision: number): Compare {
 
 /** Reads all keys that start with `prefix`. */
 export function range(prefix: string, options: Partial<RangeRequest> = {}): RequestOp {
-  const requestRange = RangeRequest.create({ ...options, ...prefixRange(prefix) })
-  return RequestOp.create({ requestRange })
+  return rangeOp({ ...options, ...prefixRange(prefix) })
 }
 
 export function put(key: Buffer, value: Buffer, lease = 0n): RequestOp {
-  return RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })
+  return putOp({ key, value, lease })
 }
 
 export function remove(key: Buffer): RequestOp {
-  return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
+  return deleteOp({ key })
 }
 
 export function removeAll(prefix: string): RequestOp {
-  const requestDeleteRange = DeleteRangeRequest.create(prefixRange(prefix))
-  return RequestOp.create({ requestDeleteRange })
+  return deleteOp(prefixRange(prefix))
 }

@@ -3,7 +3,7 @@ import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'
-import { isAtRevision } from '../../../wire/index.js'
+import { isAtRevision, isCreatedAt } from '../../../wire/index.js'
 import type { RemovalReason } from '../../partitions/index.js'
 import type { BrokerContext } from '../context.js'
 import { GroupsByTopic } from '../metadata/groups-by-topic.js'
@@ -18,7 +18,7 @@ import {
   topicIdOf,
   topicKey,
 } from '../metadata/metadata-schema.js'
-import { createdAt, put, txn } from '../metadata/requests.js'
+import { put, txn } from '../metadata/requests.js'
 import { until } from '../until.js'
 import { Mover, type MoverOptions } from './mover.js'
 
@@ -361,7 +361,7 @@ export class Reconciler {
     const key = leaderKey(topic.name, partition)
     // A concurrent write fails these conditions and triggers another pass.
     const conditions = [
-      createdAt(topicKey(topic.name), topic.id),
+      isCreatedAt(topicKey(topic.name), topic.id),
       isAtRevision(key, known?.modRevision ?? 0),
     ]
     const request = txn(conditions, [put(key, encodeLeader({ leaderId: memberId, term }))])

@@ -3,7 +3,7 @@ import { excerpt } from '../../../base/encoding/quoting.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import type { CallerOptions } from '../../../store/index.js'
-import type { Compare, RequestOp } from '../../../wire/index.js'
+import { type Compare, isCreatedAt, type RequestOp } from '../../../wire/index.js'
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import {
@@ -12,7 +12,7 @@ import {
   replicaCountsOf,
   type TopicMetadata,
 } from '../metadata/metadata-schema.js'
-import { createdAt, hasValue, put, putTopic, writtenAtMost } from '../metadata/requests.js'
+import { hasValue, put, putTopic, writtenAtMost } from '../metadata/requests.js'
 
 /** The most replicas that a write may add to a broker without changing its epoch. */
 const smallWrite = 32
@@ -103,7 +103,7 @@ export class ReplicaLimits {
     for (const [id, count] of added) {
       const key = limitKey(id)
       const known = metadata.limits.get(id)
-      if (known === undefined) reservation.conditions.push(createdAt(key, 0))
+      if (known === undefined) reservation.conditions.push(isCreatedAt(key, 0))
       else {
         const tolerated = Math.floor((this.roomOn(id) - count) / smallWrite)
         reservation.conditions.push(
