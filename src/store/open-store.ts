@@ -224,14 +224,14 @@ function connect(
   startup: Pick<ReplicatedStoreParts, 'appliedLog' | 'wasForced' | 'isForcedStart'>,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
-  const { engine, headers, proposer, members, versions, budget, clock, random } = context
-  const { nextTurn, backgroundTurn, onBackgroundError } = context
+  const { headers, members, budget, clock, nextTurn, onBackgroundError } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
   const logMembers = () => startup.appliedLog?.setMembers(members.list())
   logMembers()
   state.onMembers(logMembers)
-  const operations = countOperations(state, clock)
+  const operations = new OperationCounts(clock)
+  state.countIn(operations)
   const hub = new WatchHub({
     history: state.keyValues,
     clock,
@@ -267,28 +267,11 @@ function connect(
     offset: options.offset,
     memoryBudgetBytes: () => memoryGuard.budgetBytes,
   })
-  const indexSaver =
-    indexSaving &&
-    new IndexSaver({ state, clock, backgroundTurn, onBackgroundError, saving: indexSaving })
+  const indexSaver = indexSaving && new IndexSaver({ ...context, saving: indexSaving })
   const cluster = openCluster(options, context, leases)
-  const publisher = new SelfPublisher({
-    engine,
-    state,
-    node,
-    proposer,
-    versions,
-    clock,
-    onBackgroundError,
-    release,
-    quota: quotaOf(limits),
-  })
+  const publisher = new SelfPublisher({ ...context, release, quota: quotaOf(limits) })
   const auth = new AuthService({
-    state,
-    node,
-    headers,
-    proposer,
-    clock,
-    random,
+    ...context,
     passwords: options.passwords ?? new BcryptPasswords(defaultBcryptCost),
     tokenTtlMs: options.tokenTtlMs ?? defaultTokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
@@ -296,18 +279,8 @@ function connect(
   })
   const { memberId, requestTimeoutMs = defaultRequestTimeoutMs } = options.node
   return new ReplicatedStore({
+    ...context,
     gate: new ServingGate({ ...context, memberId, requestTimeoutMs }),
-    engine,
-    state,
-    node,
-    headers,
-    proposer,
-    members,
-    versions,
-    budget,
-    clock,
-    nextTurn,
-    backgroundTurn,
     auth,
     hub,
     leases,
@@ -344,12 +317,6 @@ function openGuards(
       memoryBudgetBytes: () => memoryGuard.budgetBytes,
     })
   return { memoryGuard, earlyCompactor }
-}
-
-function countOperations(state: ReplicatedState, clock: Clock): OperationCounts {
-  const operations = new OperationCounts(clock)
-  state.countIn(operations)
-  return operations
 }
 
 function contextOf(
@@ -394,17 +361,9 @@ function contextOf(
 }
 
 function openLeases(options: OpenStoreOptions, context: StoreContext): LeaseService {
-  const { state, node, headers, proposer, clock, random, onOwnWrite, onBackgroundError } = context
   const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
   return new LeaseService({
-    state,
-    node,
-    headers,
-    proposer,
-    clock,
-    random,
-    onOwnWrite,
-    onBackgroundError,
+    ...context,
     leaseClock: options.leaseClock,
     leaseCheckpoints: options.leaseCheckpoints,
     electionTimeoutMs: options.electionTimeoutMs,
@@ -418,7 +377,7 @@ function openCluster(
   context: StoreContext,
   leases: LeaseService,
 ): ClusterService {
-  const { state, node, headers, proposer, members, clock, random, onBackgroundError } = context
+  const { state, node, members } = context
   const {
     electionTimeoutMs,
     onMembers,
@@ -431,13 +390,7 @@ function openCluster(
   }
   const limits = { ...defaultMemberLimits, ...options.memberLimits }
   const cluster = new ClusterService({
-    node,
-    headers,
-    proposer,
-    members,
-    clock,
-    random,
-    onBackgroundError,
+    ...context,
     limits,
     openToPeers,
     onHealed,
