@@ -1,6 +1,7 @@
 import type { MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import { asProgram } from '../base/caller.js'
 import { toHexId } from '../base/ids.js'
+import { lazy } from '../base/lazy.js'
 import type { Logger } from '../base/logging/logger.js'
 import { type Problem, problem } from '../base/problems/kinds.js'
 import { randomPositiveId } from '../base/random.js'
@@ -8,7 +9,7 @@ import type { Transport } from '../consensus/driver/index.js'
 import { isPeerUrl, type PeerUrls, peerTimeouts } from '../consensus/peers/index.js'
 import { type ReplicatedStore, requireFreeName } from '../store/index.js'
 import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire/index.js'
-import type { ClusterMember } from './data-directory/data-directory.js'
+import type { ClusterMember } from './data-directory/member-identity.js'
 import type { PeerConnections } from './environment.js'
 import { GatedTransport } from './identity/gated-transport.js'
 import { type Identities, newIdentities } from './identity/identities.js'
@@ -47,7 +48,6 @@ export class PeerHost {
   readonly #members: KnownMembers
   readonly #options: PeerHostOptions
   readonly #logger: Logger
-  #listening: Promise<void> | undefined
 
   private constructor(options: PeerHostOptions) {
     const { configuration, environment, start, identity, identities, rejections } = options
@@ -131,13 +131,7 @@ export class PeerHost {
    * another member is added. Idempotent.
    * @throws MetastoreError `address-unusable`; the next call retries
    */
-  listen(): Promise<void> {
-    this.#listening ??= this.#bind().catch((error: unknown) => {
-      this.#listening = undefined
-      throw error
-    })
-    return this.#listening
-  }
+  readonly listen: () => Promise<void> = lazy(() => this.#bind())
 
   async #bind(): Promise<void> {
     const { configuration } = this.#options

@@ -76,11 +76,10 @@ export class PeerRequests implements PeerReceiver {
     bypassCache: boolean,
     signal: CancelSignal,
   ): Promise<HashKVResponse> {
-    const request = ProcessRequest.create({ hashKv: { revision }, hashAnew: bypassCache })
-    const { transport, identityGate } = this.#options
+    const { identityGate } = this.#options
     if (!identityGate.isOpenTo(id)) await identityGate.openTo(id, signal)
-    const response = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
-    return HashKVResponse.decode(response)
+    const request = { hashKv: { revision }, hashAnew: bypassCache }
+    return HashKVResponse.decode(await this.#send(id, request, signal))
   }
 
   async introduce(
@@ -88,16 +87,12 @@ export class PeerRequests implements PeerReceiver {
     introduction: Introduction,
     signal: CancelSignal,
   ): Promise<TakenPartResponse> {
-    const request = ProcessRequest.encode(ProcessRequest.create({ takenPart: { introduction } }))
-    return TakenPartResponse.decode(await this.#options.transport.sendRequest(id, request, signal))
+    return TakenPartResponse.decode(await this.#send(id, { takenPart: { introduction } }, signal))
   }
 
   /** Fetches another member's status. */
   async statusOf(id: bigint, signal: CancelSignal): Promise<MemberStatus> {
-    const request = ProcessRequest.create({ memberStatus: {} })
-    const { transport } = this.#options
-    const response = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
-    return MemberStatus.decode(response)
+    return MemberStatus.decode(await this.#send(id, { memberStatus: {} }, signal))
   }
 
   /** Fetches the activity of another member's clients. */
@@ -106,17 +101,17 @@ export class PeerRequests implements PeerReceiver {
     clientActivity: GetClientActivityRequest,
     signal: CancelSignal,
   ): Promise<GetClientActivityResponse> {
-    const request = ProcessRequest.encode(ProcessRequest.create({ clientActivity }))
-    const { transport } = this.#options
-    return GetClientActivityResponse.decode(await transport.sendRequest(id, request, signal))
+    return GetClientActivityResponse.decode(await this.#send(id, { clientActivity }, signal))
   }
 
   /** Reads another member's wall clock. */
   async dateOf(id: bigint, signal: CancelSignal): Promise<number> {
-    const request = ProcessRequest.create({ wallClock: {} })
-    const { transport } = this.#options
-    const response = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
-    return WallClockResponse.decode(response).timeMs
+    return WallClockResponse.decode(await this.#send(id, { wallClock: {} }, signal)).timeMs
+  }
+
+  #send(id: bigint, init: Partial<ProcessRequest>, signal: CancelSignal): Promise<Buffer> {
+    const request = ProcessRequest.encode(ProcessRequest.create(init))
+    return this.#options.transport.sendRequest(id, request, signal)
   }
 
   /** Idempotent. */

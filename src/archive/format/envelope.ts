@@ -1,6 +1,7 @@
 import * as v from 'valibot'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { crc32 } from '../../base/encoding/crc32.js'
+import { parseJson } from '../../base/encoding/parse-json.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
 
@@ -101,12 +102,4 @@ export function openBody({ key, bytes }: ArchiveFile): Buffer {
 
 function bodyOffset(bytes: Buffer): number {
   return at.header + bytes.readUInt32LE(at.headerBytes)
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }

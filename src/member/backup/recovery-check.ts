@@ -1,6 +1,7 @@
 import {
   type ArchivedMember,
   type BaseManifest,
+  isAt,
   planRestore,
   probePlan,
   readCurrent,
@@ -16,7 +17,7 @@ import type { AppliedLog } from '../../store/index.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
 import type { OpenedData } from '../open-data.js'
 import type { ArchiveFacts } from '../start/facts.js'
-import { isAt, votersOf } from '../start/find-members.js'
+import { votersOf } from '../start/find-members.js'
 import { readArchive } from '../start/read-archive.js'
 
 const pollMs = 500

@@ -20,7 +20,7 @@ import type { Target } from '../../archive/target/index.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { pause } from '../../base/time/clock.js'
-import type { MemberIdentity } from '../data-directory/data-directory.js'
+import type { MemberIdentity } from '../data-directory/member-identity.js'
 import type { RestoreOptions } from './restore.js'
 
 export interface PointRequest {

@@ -27,7 +27,7 @@ import {
 } from '../../topics/backup/index.js'
 import type { RevisionInfo } from '../../wire/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
-import type { DataDirectory, MemberIdentity } from '../data-directory/data-directory.js'
+import type { DataDirectory } from '../data-directory/data-directory.js'
 import {
   type CreateDirectories,
   checkInstall,
@@ -35,6 +35,7 @@ import {
   installData,
 } from '../data-directory/install.js'
 import { type DirectoryLocation, locationOf } from '../data-directory/location.js'
+import type { MemberIdentity } from '../data-directory/member-identity.js'
 import type { RestoreEnvironment } from '../environment.js'
 import { readEtcdLog } from '../etcd/etcd-log.js'
 import { newIdentities } from '../identity/identities.js'

@@ -1,3 +1,5 @@
+import { parseJson } from '../../base/encoding/parse-json.js'
+
 /** When to rotate a log file and which backups to keep. */
 export interface LogRotation {
   readonly maxBytes: number
@@ -41,11 +43,7 @@ export function readLogRotation(text: string): LogRotation | string {
 }
 
 function fieldsOf(text: string): ReadonlyMap<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
-    return new Map(Object.entries(value).map(([key, field]) => [key.toLowerCase(), field]))
-  } catch {
-    return undefined
-  }
+  const value = parseJson(text)
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
+  return new Map(Object.entries(value).map(([key, field]) => [key.toLowerCase(), field]))
 }

@@ -3,12 +3,9 @@ import type { NodeStorage } from '../../consensus/driver/index.js'
 import type { IndexFolder } from '../../store/mvcc/index.js'
 import { type DirectoryLocation, unusable } from './location.js'
 import { LockedDirectories } from './locked-directories.js'
-import type { ClusterMember, MemberIdentity } from './member-identity.js'
+import type { MemberIdentity } from './member-identity.js'
 import { MinVersion } from './min-version.js'
-import { survey, unfinishedRestore } from './survey.js'
-import { checkVersions } from './version-check.js'
-
-export type { ClusterMember, MemberIdentity }
+import { survey } from './survey.js'
 
 /**
  * A member's data directory, locked by one process at a time. It contains `member.json` (identity
@@ -40,19 +37,7 @@ export class DataDirectory {
   }
 
   /**
-   * Returns the identity of the member that owns the data, or undefined if there is none. Does not
-   * modify the disk.
-   * @throws MetastoreError `data-directory-unusable` or `program-too-old`, with a one-line message
-   */
-  static async inspect(location: DirectoryLocation): Promise<MemberIdentity | undefined> {
-    await checkVersions(location)
-    const { identity, unfinished } = await survey(location)
-    if (unfinished === 'loading') throw unusable(location, unfinishedRestore)
-    return identity
-  }
-
-  /**
-   * Validates and locks existing data. A rejected directory is left unchanged. Call {@link inspect}
+   * Validates and locks existing data. A rejected directory is left unchanged. Call `inspectDisk`
    * first, because this checks only the format of the member record.
    * @throws MetastoreError `data-directory-unusable`, with a one-line message
    */

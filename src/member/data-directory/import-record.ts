@@ -7,10 +7,11 @@ import {
   readWholeFile,
   replaceFile,
 } from '../../base/disk/file-system.js'
+import { parseJson } from '../../base/encoding/parse-json.js'
 import { currentFormat } from '../../base/formats.js'
 import { etcdFolderName, importRecordName } from './entries.js'
 import { writeEtcdGuard } from './etcd-guard.js'
-import { newerRecordProblem, parseJson } from './json-record.js'
+import { newerRecordProblem } from './json-record.js'
 import { type DirectoryLocation, directoryError, entriesOf, partsOf } from './location.js'
 
 /** Covers bbolt's meta pages, which every commit changes, and the whole WAL of a restore. */

@@ -4,15 +4,6 @@ import { currentFormat, type FormatKind, newerFormatProblem } from '../../base/f
 /** A 64-bit ID in a JSON record. */
 export const hexId = v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/))
 
-/** Returns undefined for invalid JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
-}
-
 const versionSchema = v.object({ formatVersion: v.number() })
 
 /** Explains why the record in `file` cannot be read, if a newer release wrote it. */

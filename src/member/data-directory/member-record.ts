@@ -1,8 +1,9 @@
 import * as v from 'valibot'
+import { parseJson } from '../../base/encoding/parse-json.js'
 import { currentFormat } from '../../base/formats.js'
 import { toHexId } from '../../base/ids.js'
 import { recordFileName } from './entries.js'
-import { hexId, newerRecordProblem, parseJson } from './json-record.js'
+import { hexId, newerRecordProblem } from './json-record.js'
 import type { MemberIdentity } from './member-identity.js'
 
 const formatVersion = currentFormat('memberRecord')

@@ -18,40 +18,27 @@ import {
   storedVersions,
   versionRows,
 } from '../../store/mvcc/index.js'
-import { type DirectoryLocation, partsOf, withReason } from './location.js'
+import { type DirectoryLocation, type Part, partsOf, withReason } from './location.js'
 import { readMinVersion } from './min-version.js'
-
-interface CheckedDirectory {
-  readonly path: string
-  /** Its name in messages, such as `data directory`. */
-  readonly role: string
-}
-
-/** Applies {@link rejectNewerData} to each of a member's directories. */
-export async function checkVersions(location: DirectoryLocation): Promise<void> {
-  for (const part of partsOf(location)) {
-    await withReason(part, () => rejectNewerData(location.disk.fileSystem, part, location.version))
-  }
-}
 
 /**
  * Rejects a data or WAL directory written by a newer release. Read-only and takes no lock. Older
  * formats pass, as do corrupt or unreadable files, which are reported when they are opened.
  * @throws MetastoreError `program-too-old` if the required release is known,
- * `data-directory-unusable` if only the format number is; a system error if `min-version` is
- * unreadable
+ * `data-directory-unusable` if only the format number is, or if `min-version` is unreadable
  */
-export async function rejectNewerData(
-  files: FileSystem,
-  directory: CheckedDirectory,
-  version: string = metastoreVersion,
-): Promise<void> {
-  const check = new VersionCheck(files, directory, version)
-  check.release(await readMinVersion(files, directory.path))
-  await check.level()
-  await check.snapshots()
-  await check.segments('log')
-  await check.segments(join('partitions', 'log'))
+export async function checkVersions(location: DirectoryLocation): Promise<void> {
+  const { disk, version = metastoreVersion } = location
+  for (const part of partsOf(location)) {
+    await withReason(part, async () => {
+      const check = new VersionCheck(disk.fileSystem, part, version)
+      check.release(await readMinVersion(disk.fileSystem, part.path))
+      await check.level()
+      await check.snapshots()
+      await check.segments('log')
+      await check.segments(join('partitions', 'log'))
+    })
+  }
 }
 
 class VersionCheck {
@@ -60,7 +47,7 @@ class VersionCheck {
   readonly #place: string
   readonly #version: string
 
-  constructor(files: FileSystem, { path, role }: CheckedDirectory, version: string) {
+  constructor(files: FileSystem, { path, role }: Part, version: string) {
     this.#version = version
     this.#files = files
     this.#path = path

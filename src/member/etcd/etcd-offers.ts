@@ -1,6 +1,6 @@
 import { clusterIdOf, initialMemberId } from '../../base/ids.js'
 import { SeedOffer } from '../../wire/index.js'
-import type { ClusterMember } from '../data-directory/data-directory.js'
+import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { EtcdState } from './etcd-state.js'
 
 /** By member ID. */

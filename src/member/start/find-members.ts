@@ -6,8 +6,6 @@ import type { MemberConfiguration } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { PeerFacts, PeerWithData, StartFacts } from './facts.js'
 
-export { isAt }
-
 export type Addressed = Pick<ClusterMember, 'name' | 'peerUrls'>
 
 /**

@@ -1,8 +1,8 @@
-import type { ArchivedMember } from '../../archive/format/index.js'
+import { type ArchivedMember, isAt } from '../../archive/format/index.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ArchiveFacts, PeerFacts, StartFacts } from './facts.js'
-import { isAt, peersToAsk, quorumOf, votersOf } from './find-members.js'
+import { peersToAsk, quorumOf, votersOf } from './find-members.js'
 import { mayRestore } from './plan-seeding.js'
 import { planStart } from './plan-start.js'
 

@@ -1,5 +1,6 @@
 // Restores and migrations. One member loads the data and the others join it, so no two copies have to agree.
 
+import { isAt } from '../../archive/format/index.js'
 import { SeedOffer } from '../../wire/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import { problemWithEtcdOffers } from '../etcd/etcd-offers.js'
@@ -9,7 +10,6 @@ import {
   type Addressed,
   factsOf,
   findSelf,
-  isAt,
   listedPeers,
   peersToAsk,
   quorumOf,

@@ -3,6 +3,7 @@ import {
   type Catalogue,
   contests,
   hasWrites,
+  isAt,
   latestTimelines,
   planRestore,
   readCatalogue,
@@ -17,7 +18,7 @@ import type { MemberConfiguration } from '../configuration/index.js'
 import type { MemberDisk } from '../environment.js'
 import type { Startup } from '../startup.js'
 import type { ArchiveFacts } from './facts.js'
-import { findSelf, isAt } from './find-members.js'
+import { findSelf } from './find-members.js'
 
 export interface FoundArchive {
   readonly facts: ArchiveFacts

@@ -6,6 +6,7 @@ import { DataCopies, type NewCopy } from '../../../src/member/data-directory/dat
 import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
 import { install } from '../../../src/member/data-directory/install.js'
 import type { DirectoryLocation } from '../../../src/member/data-directory/location.js'
+import { inspectDisk } from '../../../src/member/inspect-disk.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'
@@ -68,12 +69,13 @@ function dataFiles({ dataDirectory, walDirectory = dataDirectory }: DirectoryLoc
 }
 
 async function fill(options: DirectoryLocation, text: string): Promise<void> {
-  if (!(await DataDirectory.inspect(options))) await (await install(options, identity)).close()
+  if ((await inspectDisk(options)).kind === 'empty')
+    await (await install(options, identity)).close()
   for (const path of dataFiles(options)) await writeFile(path, text, { flag: 'wx' })
 }
 
 async function expectData(options: DirectoryLocation, text: string): Promise<void> {
-  expect(await DataDirectory.inspect(options)).toMatchObject({ memberId: 2n })
+  expect(await inspectDisk(options)).toMatchObject({ identity: { memberId: 2n } })
   for (const path of dataFiles(options)) expect(await readFile(path, 'utf8')).toBe(text)
 }
 
@@ -116,7 +118,7 @@ describe.each([undefined, 'wal', 'data/wal'])('with the WAL in %s', (wal) => {
     const options = optionsIn('member', wal)
     await fill(options, 'old')
     await writeFile(join(options.walDirectory ?? options.dataDirectory, 'discarded'), '')
-    expect(await DataDirectory.inspect(options)).toBeUndefined()
+    expect(await inspectDisk(options)).toEqual({ kind: 'empty' })
     await fill(options, 'new')
     await expectData(options, 'new')
     await expectData(copyOf(options, 1), 'old')
@@ -173,7 +175,7 @@ test('a restore finishes an interrupted move first, and leaves the copies alone'
   await writeFile(join(options.dataDirectory, 'setting-aside-2'), '')
   const [code, output] = await snapshotCommand('restore', file, '--data-dir', options.dataDirectory)
   expect(code, output).toBe(0)
-  expect(await DataDirectory.inspect(options)).toMatchObject({ name: 'default' })
+  expect(await inspectDisk(options)).toMatchObject({ identity: { name: 'default' } })
   await expectData(copyOf(options, 1), 'oldest')
   await expectData(copyOf(options, 2), 'old')
 })

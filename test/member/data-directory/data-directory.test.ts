@@ -2,11 +2,10 @@ import { chmod, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/pr
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { metastoreVersion } from '../../../src/base/version.js'
-import {
-  DataDirectory,
-  type MemberIdentity,
-} from '../../../src/member/data-directory/data-directory.js'
+import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
 import { install } from '../../../src/member/data-directory/install.js'
+import type { MemberIdentity } from '../../../src/member/data-directory/member-identity.js'
+import { inspectDisk } from '../../../src/member/inspect-disk.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
@@ -43,7 +42,7 @@ async function open(choice: Choice = {}): Promise<DataDirectory> {
   const wanted = { ...identity, ...choice.identity }
   const { walDirectory, setsAside } = choice
   const location = { disk: systemDisk, dataDirectory: path, walDirectory, engine: wanted.engine }
-  const hasData = !setsAside && (await DataDirectory.inspect(location))
+  const hasData = !setsAside && (await inspectDisk(location)).kind === 'data'
   const directory = await (hasData
     ? DataDirectory.open(location)
     : install(location, wanted, { setsAside }))

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
 import { installData } from '../../../src/member/data-directory/install.js'
+import { inspectDisk } from '../../../src/member/inspect-disk.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
 import { filesIn } from '../../storage/file-kinds.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
@@ -78,7 +79,7 @@ describe.each([undefined, 'wal', 'data/wal'])('with WAL directory %s', (wal) => 
         continue
       }
       if (kind === 'repeated' || filesIn(folder.path).some((path) => !path.endsWith('LOCK'))) {
-        await expect(DataDirectory.inspect(optionsOf(wal))).rejects.toThrow('unfinished restore')
+        expect(await inspectDisk(optionsOf(wal))).toEqual({ kind: 'interrupted' })
       }
       await restore(optionsOf(wal), 'new')
       await expectOnly('new')
@@ -91,7 +92,7 @@ describe.each([undefined, 'wal', 'data/wal'])('with WAL directory %s', (wal) => 
     expect(await systemDisk.fileSystem.list(folder.path)).toEqual([])
     await succeeds(restore(optionsOf(wal, dyingAtCommit()), 'old'))
     await expect(fail()).rejects.toThrow('bad')
-    await expect(DataDirectory.inspect(optionsOf(wal))).rejects.toThrow('unfinished restore')
+    expect(await inspectDisk(optionsOf(wal))).toEqual({ kind: 'interrupted' })
   })
 })
 

@@ -9,7 +9,8 @@ import { metastoreVersion } from '../../../src/base/version.js'
 import { SnapshotStore } from '../../../src/consensus/driver/snapshots/snapshot-store.js'
 import { configurationOf } from '../../../src/consensus/raft/index.js'
 import { MinVersion } from '../../../src/member/data-directory/min-version.js'
-import { rejectNewerData } from '../../../src/member/data-directory/version-check.js'
+import { checkVersions } from '../../../src/member/data-directory/version-check.js'
+import { systemDisk } from '../../../src/member/system/disk.js'
 import { peekRows } from '../../../src/store/engine/index.js'
 import { RowChecksum } from '../../../src/store/engine/level/level-database.js'
 import { createMetastore } from '../../support/embedded-server.js'
@@ -197,7 +198,12 @@ test('older formats, a damaged version field and an unknown saved index pass the
   await cp(join(data, segment), join(data, 'log', '0000000000000002.log'))
   await setSegmentFormat(join(data, segment), 1)
   await patch(join(data, 'log', '0000000000000002.log'), (bytes) => bytes.writeUInt32LE(66, 8))
-  const checked = rejectNewerData(systemFileSystem, { path: data, role: 'data directory' })
+  const checked = checkVersions({
+    disk: systemDisk,
+    dataDirectory: data,
+    walDirectory: undefined,
+    engine: 'level',
+  })
   await expect(checked).resolves.toBeUndefined()
 })
 

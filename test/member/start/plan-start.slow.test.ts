@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
+import { isAt } from '../../../src/archive/format/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { identityFromFlags } from '../../../src/member/start/facts.js'
 import {
   findSelf,
-  isAt,
   factsOf as peerFactsOf,
   peersToAsk,
   peersWithData,

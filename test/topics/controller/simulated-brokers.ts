@@ -3,8 +3,7 @@ import type { Random } from '../../../src/base/random.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import type { Transport } from '../../../src/consensus/driver/index.js'
 import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
-import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
-import { install } from '../../../src/member/data-directory/install.js'
+import { checkInstall, install } from '../../../src/member/data-directory/install.js'
 import type { MemberDisk, PeerConnections } from '../../../src/member/environment.js'
 import { Member } from '../../../src/member/member.js'
 import type { ReplicatedStore } from '../../../src/store/index.js'
@@ -187,7 +186,7 @@ export class SimulatedBrokers {
       initialMembers,
     } as const
     const location = { disk, dataDirectory, walDirectory: undefined, engine: identity.engine }
-    if (await DataDirectory.inspect(location)) return
+    if ((await checkInstall(location, { setsAside: true })).identity) return
     const directory = await install(location, identity)
     await directory.close()
   }
