@@ -1,7 +1,8 @@
 import { readdir, symlink, writeFile } from 'node:fs/promises'
-import { delimiter, join } from 'node:path'
+import { basename, delimiter, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
+import { runtimeBin } from '../../package/user.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -26,7 +27,6 @@ const blocksNotRun = {
     'npm ci && npm run build:archive',
     'docker build',
     'npm install git+',
-    'npm ci && npm start',
   ],
   'docs/guides/configuration.md': ['metastore put edge/nginx.conf'],
   'docs/guides/import-export.md': ['consul kv export'],
@@ -57,13 +57,16 @@ async function startProject() {
   }
 }
 
-async function runExample(project, code: string) {
+/** JavaScript runs as it is on the oldest supported Node, whichever version runs this test. */
+async function runExample(project, language: string, code: string) {
   const isTest = code.includes("from 'vitest'")
-  const file = join(project.path, isTest ? 'example.test.ts' : 'example.mts')
+  const file = join(project.path, `example${isTest ? '.test' : ''}.m${language}`)
   await writeFile(file, code)
+  const tools = join(projectRoot, 'node_modules', '.bin')
+  const runtime = language === 'js' ? join(runtimeBin('node-20'), 'node') : join(tools, 'tsx')
   const { code: exitCode, output } = await StartedProcess.run({
-    command: join(projectRoot, 'node_modules', '.bin', isTest ? 'vitest' : 'tsx'),
-    args: isTest ? ['run', '--root', project.path] : [file],
+    command: isTest ? join(tools, 'vitest') : runtime,
+    args: isTest ? ['run', '--root', project.path, basename(file)] : [file],
     cwd: project.path,
   })
   expect(exitCode, output).toBe(0)
@@ -126,7 +129,7 @@ describe('the manual', () => {
       const code = block.code.replace(/(localhost|127\.0\.0\.1):2379/g, project.address)
       const fileName = /^# ([\w.-]+\.\w+)\n/.exec(code)?.[1]
       if (fileName !== undefined) await writeFile(join(project.path, fileName), code)
-      else if (block.language === 'ts') await runExample(project, code)
+      else if (/^[jt]s$/.test(block.language)) await runExample(project, block.language, code)
       else if (block.language === 'json') await importExample(project, code)
       else {
         for (const { command, expected } of shellCommands(code, block.outputs)) {
@@ -135,6 +138,14 @@ describe('the manual', () => {
       }
     }
   })
+
+  test.each(['README.md', ...guides])(
+    'shows JavaScript before any TypeScript in %s',
+    async (page) => {
+      const first = (await codeBlocks(page)).find(({ language }) => /^[jt]s$/.test(language))
+      expect(first?.language).not.toBe('ts')
+    },
+  )
 
   test('starts the README with the commands to install, run and test', async () => {
     const [first] = await codeBlocks('README.md')
