@@ -5,26 +5,15 @@ import { generatedNotice } from './text.js'
 
 type FileDescriptor = NonNullable<descriptor.IFileDescriptorSet['file']>[number]
 
-/** The packages whose messages clients may send as JSON. */
-const packages = ['authpb', 'etcdserverpb', 'metastore.v1', 'mvccpb', 'v3electionpb', 'v3lockpb']
-
-/** The metastore services available as JSON. The rest of their package is left out. */
-const ownServices = ['Admin', 'History', 'Keys', 'Topics']
-
-/**
- * Generates the module with the base64-encoded descriptors of all messages used by the JSON
- * gateway.
- */
+/** Generates the module with the descriptors that reflection and the JSON gateway use. */
 export function descriptorsFile(files: readonly ProtoFile[]): string {
   const root = files[0]?.types[0]?.root
   if (root === undefined) throw new Error('no messages found in the proto files')
   const { file = [] } = root.toDescriptor('proto3') as descriptor.IFileDescriptorSet
-  const needed = file.filter((each) => packages.includes(each.package ?? ''))
-  for (const each of needed) {
+  for (const each of file) {
     for (const message of each.messageType ?? []) complete(root, `.${each.package}`, message)
-    if (each.package === 'metastore.v1') keepOwnServices(each)
   }
-  const bytes = descriptor.FileDescriptorSet.encode({ file: inOrder(needed) }).finish()
+  const bytes = descriptor.FileDescriptorSet.encode({ file: inOrder(file) }).finish()
   const lines =
     Buffer.from(bytes)
       .toString('base64')
@@ -34,27 +23,6 @@ export function descriptorsFile(files: readonly ProtoFile[]): string {
     '/** A google.protobuf.FileDescriptorSet, in base64. */',
     `export const descriptors = \`\n${lines.join('\n')}\n\`\n`,
   ].join('\n')
-}
-
-/** Removes all other services, and the types that the remaining ones do not reference. */
-function keepOwnServices(file: FileDescriptor): void {
-  file.service = (file.service ?? []).filter(({ name }) => ownServices.includes(name ?? ''))
-  const messages = file.messageType ?? []
-  const needed = new Set<(typeof messages)[number]>()
-  const visit = (user: unknown): void => {
-    const text = JSON.stringify(user)
-    for (const message of messages) {
-      if (needed.has(message) || !text.includes(`".${file.package}.${message.name}"`)) continue
-      needed.add(message)
-      visit(message)
-    }
-  }
-  visit(file.service)
-  file.messageType = [...needed]
-  const kept = JSON.stringify(file.messageType)
-  file.enumType = (file.enumType ?? []).filter(({ name }) =>
-    kept.includes(`".${file.package}.${name}"`),
-  )
 }
 
 /** Adds what protobufjs omits: JSON names and fully qualified type names. */
@@ -74,7 +42,7 @@ function complete(root: protobuf.Root, parent: string, message: IDescriptorProto
 function inOrder(files: readonly FileDescriptor[]): FileDescriptor[] {
   const ordered = new Set<FileDescriptor>()
   const visit = (file: FileDescriptor): void => {
-    const text = JSON.stringify(file.messageType)
+    const text = JSON.stringify([file.messageType, file.service])
     const imported = files.filter((each) => each !== file && text.includes(`".${each.package}.`))
     file.dependency = imported.map(({ name }) => name ?? '')
     imported.forEach(visit)

@@ -9,16 +9,14 @@ import { serviceFiles } from './services-file.js'
 
 const deprecatedProto = fileURLToPath(new URL('deprecated-messages.proto', import.meta.url))
 const messageDirectory = 'src/wire/generated'
-const descriptorDirectory = 'src/api/http/generated'
 
 /** Output directories of internal services, which clients do not use. */
 const ownDirectories: ReadonlyMap<string, string> = new Map([
   ['metastore.v1.Peer', 'src/consensus/peers/generated'],
 ])
-const serviceDirectories = [messageDirectory, ...ownDirectories.values()]
 
 /** Directories that contain only generated files. */
-export const generatedDirectories = [descriptorDirectory, ...serviceDirectories]
+export const generatedDirectories = [messageDirectory, ...ownDirectories.values()]
 
 /** Returns the contents of every generated file, keyed by its path relative to the project root. */
 export function generate(protoDirectory: string): Map<string, string> {
@@ -30,8 +28,8 @@ export function generate(protoDirectory: string): Map<string, string> {
   const deprecated = loadProtoFile(protoDirectory, deprecatedProto)
   texts.set(`${messageDirectory}/deprecated-messages.ts`, messageFile(deprecated))
   texts.set(`${messageDirectory}/request-fields.ts`, fieldsFile(protoFiles))
-  texts.set(`${descriptorDirectory}/descriptors.ts`, descriptorsFile(protoFiles))
-  for (const directory of serviceDirectories) {
+  texts.set(`${messageDirectory}/descriptors.ts`, descriptorsFile(protoFiles))
+  for (const directory of generatedDirectories) {
     const messages = posix.relative(directory, 'src/wire/index.js')
     const services = servedBy(protoFiles, directory)
     for (const [name, text] of serviceFiles(protoFiles, services, messages)) {

@@ -7,11 +7,12 @@ import type { CallSink, CallTransport, TransportCall } from '../../net/rpc/call-
 import { parseTimeoutMs } from '../../net/rpc/requests/grpc-timeout.js'
 import type { RequestLimits, Sender } from '../../net/rpc/requests/request-limits.js'
 import { methodRows } from '../../wire/methods.js'
+import { methodDescriptor } from '../../wire/registry.js'
 import { statusNumbers } from '../grpc/error-mapping.js'
 import type { Exchange } from './exchange.js'
 import { BodyError, JsonBody } from './json-body.js'
 import { JsonEncoder } from './json-encoder.js'
-import { type BytesForm, JsonMessages } from './json-messages.js'
+import { type BytesForm, encodeRequest } from './json-messages.js'
 import { highWaterMarkBytes, JsonResponse } from './json-response.js'
 
 export interface GatewayOptions {
@@ -39,7 +40,6 @@ interface GatewayMethod {
 /** Translates JSON requests into calls to the gRPC handlers. */
 export class Gateway {
   readonly #options: GatewayOptions
-  readonly #messages = new JsonMessages()
   readonly #methods = new Map<string, GatewayMethod>()
   /** Resolves once all of a connection's requests so far have started or failed. */
   readonly #started = new WeakMap<Peer, Promise<void>>()
@@ -49,7 +49,7 @@ export class Gateway {
     for (const served of options.calls.methods()) {
       const { path, limits } = served.method
       for (const route of methodRows.get(path)?.routes ?? []) {
-        const method = this.#messages.method(path)
+        const method = methodDescriptor(path)
         if (method !== undefined && limits !== undefined)
           this.#methods.set(route, { method, limits })
       }
@@ -109,7 +109,7 @@ export class Gateway {
       respondStatus(exchange, { code: statusNumbers.InvalidArgument, message })
       return
     }
-    const requests = new Requests(exchange, found, this.#messages, form, maxReceiveBytes)
+    const requests = new Requests(exchange, found, form, maxReceiveBytes)
     const problem = await requests.prepare()
     if (problem !== undefined) {
       respondStatus(exchange, problem)
@@ -136,7 +136,6 @@ export class Gateway {
 class Requests {
   readonly #method: DescMethod
   readonly #limits: RequestLimits
-  readonly #messages: JsonMessages
   readonly #form: BytesForm
   readonly #maxReceiveBytes: number
   readonly #body: JsonBody
@@ -145,13 +144,11 @@ class Requests {
   constructor(
     exchange: Exchange,
     { method, limits }: GatewayMethod,
-    messages: JsonMessages,
     form: BytesForm,
     maxReceiveBytes: number,
   ) {
     this.#method = method
     this.#limits = limits
-    this.#messages = messages
     this.#form = form
     this.#maxReceiveBytes = maxReceiveBytes
     const options = {
@@ -201,7 +198,7 @@ class Requests {
   }
 
   #encode(json: string): Buffer {
-    const encoded = this.#messages.encode(this.#method.input, json, this.#form, this.#limits)
+    const encoded = encodeRequest(this.#method.input, json, this.#form, this.#limits)
     if (encoded.length > this.#maxReceiveBytes) {
       // Matches the grpc-go error that etcd's gateway passes on.
       const sizes = `${encoded.length} vs. ${this.#maxReceiveBytes}`

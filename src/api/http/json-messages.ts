@@ -1,44 +1,33 @@
 import {
-  createFileRegistry,
   type DescField,
   type DescMessage,
-  type DescMethod,
-  type FileRegistry,
-  fromBinary,
   fromJson,
   type JsonValue,
   ScalarType,
   toBinary,
 } from '@bufbuild/protobuf'
 import { type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
-import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { descriptors } from './generated/descriptors.js'
 import { type ElementLimit, fieldsByName, parseMessage } from './json-parser.js'
 
 /** How bytes fields appear in JSON: `base64` (the protobuf mapping) or UTF-8 `text`. */
 export type BytesForm = 'base64' | 'text'
 
-/** Converts JSON requests to protobuf using the proto descriptors. */
-export class JsonMessages {
-  readonly #registry: FileRegistry = createFileRegistry(
-    fromBinary(FileDescriptorSetSchema, Buffer.from(descriptors, 'base64')),
-  )
-
-  /** Looks up a method by gRPC path, such as `/etcdserverpb.KV/Put`. */
-  method(path: string): DescMethod | undefined {
-    const [, service = '', name = ''] = path.split('/')
-    return this.#registry.getService(service)?.methods.find((method) => method.name === name)
-  }
-
-  /** @throws Error if the JSON does not match the message type */
-  encode(type: DescMessage, text: string, form: BytesForm, limit: ElementLimit): Uint8Array {
-    const json = parseMessage(type, text, limit)
-    const attach = text.length < longValueLength ? undefined : detachLongValues(type, json, form)
-    const value = form === 'text' ? mapBytes(type, json, toBase64) : json
-    const message = fromJson(type, value, { ignoreUnknownFields: true })
-    attach?.(reflect(type, message))
-    return toBinary(type, message)
-  }
+/**
+ * Converts a JSON request to protobuf.
+ * @throws Error if the JSON does not match the message type
+ */
+export function encodeRequest(
+  type: DescMessage,
+  text: string,
+  form: BytesForm,
+  limit: ElementLimit,
+): Uint8Array {
+  const json = parseMessage(type, text, limit)
+  const attach = text.length < longValueLength ? undefined : detachLongValues(type, json, form)
+  const value = form === 'text' ? mapBytes(type, json, toBase64) : json
+  const message = fromJson(type, value, { ignoreUnknownFields: true })
+  attach?.(reflect(type, message))
+  return toBinary(type, message)
 }
 
 /** From this length on, Node decodes base64 several times faster than protobuf-es. */

@@ -121,6 +121,12 @@ describe('descriptors', () => {
     expect(rest).toEqual([])
   })
 
+  test('have no JSON names', async () => {
+    const files = decodeFiles(await askOne({ fileByFilename: 'metastore_v1.proto' }))
+    expect(JSON.stringify(files)).toContain('range_end')
+    expect(JSON.stringify(files)).not.toContain('jsonName')
+  })
+
   test('resolve completely for every listed service', async () => {
     for (const service of services) {
       const files = decodeFiles(await askOne({ fileContainingSymbol: service }))

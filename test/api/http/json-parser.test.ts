@@ -1,20 +1,20 @@
 import { fromBinary, toJson } from '@bufbuild/protobuf'
 import { expect, test } from 'vitest'
-import { JsonMessages } from '../../../src/api/http/json-messages.js'
+import { encodeRequest } from '../../../src/api/http/json-messages.js'
 import { parseMessage } from '../../../src/api/http/json-parser.js'
+import { methodDescriptor } from '../../../src/wire/registry.js'
 
-const messages = new JsonMessages()
 const limit = { maxElements: 300, tooManyElements: () => new Error('too many elements') }
 
 function inputOf(method: string) {
-  const type = messages.method(`/etcdserverpb.${method}`)?.input
+  const type = methodDescriptor(`/etcdserverpb.${method}`)?.input
   if (type === undefined) throw new Error(`no method ${method}`)
   return type
 }
 
 function roundTrip(method: string, text: string): unknown {
   const type = inputOf(method)
-  const encoded = messages.encode(type, text, 'base64', limit)
+  const encoded = encodeRequest(type, text, 'base64', limit)
   return toJson(type, fromBinary(type, encoded), { useProtoFieldName: true })
 }
 
@@ -118,7 +118,7 @@ test('long text keeps its quotes and backslashes', () => {
   const type = inputOf('KV/Txn')
   const text = 'é"\\"\\\\'.repeat(300)
   const base64 = Buffer.from(text).toString('base64')
-  expect(messages.encode(type, JSON.stringify(txnOf(text)), 'text', limit)).toEqual(
-    messages.encode(type, JSON.stringify(txnOf(base64)), 'base64', limit),
+  expect(encodeRequest(type, JSON.stringify(txnOf(text)), 'text', limit)).toEqual(
+    encodeRequest(type, JSON.stringify(txnOf(base64)), 'base64', limit),
   )
 })

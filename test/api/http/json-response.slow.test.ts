@@ -1,31 +1,21 @@
 import { Readable } from 'node:stream'
 import type { DescField, DescMessage, JsonValue } from '@bufbuild/protobuf'
-import {
-  create,
-  createFileRegistry,
-  fromBinary,
-  ScalarType,
-  toBinary,
-  toJson,
-} from '@bufbuild/protobuf'
-import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
+import { create, fromBinary, ScalarType, toBinary, toJson } from '@bufbuild/protobuf'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Exchange, type Fields } from '../../../src/api/http/exchange.js'
-import { descriptors } from '../../../src/api/http/generated/descriptors.js'
 import { chunkLength, JsonEncoder } from '../../../src/api/http/json-encoder.js'
 import type { BytesForm } from '../../../src/api/http/json-messages.js'
 import { JsonResponse } from '../../../src/api/http/json-response.js'
 import { nextTurn } from '../../../src/base/time/timers.js'
 import type { SocketPeer } from '../../../src/net/rpc/call-context.js'
+import { methodRows } from '../../../src/wire/methods.js'
+import { methodDescriptor, registry } from '../../../src/wire/registry.js'
 import { cases } from '../../support/effort.js'
 
-const registry = createFileRegistry(
-  fromBinary(FileDescriptorSetSchema, Buffer.from(descriptors, 'base64')),
-)
-const responseTypes = [...registry].flatMap((type) =>
-  type.kind === 'service' ? type.methods.map(({ output }) => output) : [],
-)
+const responseTypes = [...methodRows]
+  .filter(([, { routes }]) => routes.length > 0)
+  .map(([path]) => methodDescriptor(path)?.output as DescMessage)
 const range = registry.getMessage('etcdserverpb.RangeResponse') as DescMessage
 const forms = ['base64', 'text'] as const
 

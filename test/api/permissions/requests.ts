@@ -1,18 +1,7 @@
 import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2'
-import {
-  createFileRegistry,
-  fromBinary,
-  fromJson,
-  type JsonObject,
-  toBinary,
-  toJsonString,
-} from '@bufbuild/protobuf'
-import { EmptySchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { descriptors } from '../../../src/api/http/generated/descriptors.js'
+import { fromBinary, fromJson, type JsonObject, toBinary, toJsonString } from '@bufbuild/protobuf'
+import { methodDescriptor } from '../../../src/wire/registry.js'
 
-const registry = createFileRegistry(
-  fromBinary(FileDescriptorSetSchema, Buffer.from(descriptors, 'base64')),
-)
 const frameHeaderBytes = 5
 
 /** The first response as JSON, or the error. */
@@ -26,15 +15,14 @@ export function sendGrpc(
   path: string,
   request: JsonObject,
 ): Promise<Outcome> {
-  const [, service = '', name] = path.split('/')
-  const method = registry.getService(service)?.methods.find((each) => each.name === name)
-  // Health and reflection have no JSON descriptors, and their samples are empty.
-  const { input = EmptySchema, output = EmptySchema } = method ?? {}
+  const method = methodDescriptor(path)
+  if (method === undefined) throw new Error(`no descriptor for ${path}`)
+  const { input, output } = method
   const message = toBinary(input, fromJson(input, request))
   const frame = Buffer.concat([Buffer.alloc(frameHeaderBytes), message])
   frame.writeUInt32BE(message.length, 1)
   return exchange(session, path, 'application/grpc', frame, (bytes, isComplete) => {
-    if (!isComplete && method?.methodKind === 'unary') return undefined
+    if (!isComplete && method.methodKind === 'unary') return undefined
     const body = bytes.subarray(frameHeaderBytes)
     if (bytes.length < frameHeaderBytes || body.length < bytes.readUInt32BE(1)) return undefined
     const response = fromBinary(output, body.subarray(0, bytes.readUInt32BE(1)))
