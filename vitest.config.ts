@@ -71,7 +71,7 @@ const random = readdirSync(join(import.meta.dirname, 'test'), { recursive: true,
 /** Tests that take long and that few changes can break. Only `.ci/extended` runs them. */
 const rare = {
   slow: [
-    'test/**/{release-script,watch-load,certificate-fuzz,completion}.slow.test.ts',
+    'test/**/{release-script,watch-load,certificate-fuzz,completion,sim-command}.slow.test.ts',
     'test/api/grpc/{lock-waiters,reflection,fuzz/fuzz}.slow.test.ts',
     'test/api/{http/slow-headers,overload/overload}.slow.test.ts',
     'test/archive/format/merge-limits.slow.test.ts',

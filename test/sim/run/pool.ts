@@ -1,82 +1,62 @@
 import { type ChildProcess, fork } from 'node:child_process'
-import { runSeed, type SeedOptions, type SeedResult } from './run-seed.js'
+import type { Outcome, Simulation } from './simulation.js'
 
-/** A run that takes longer is considered hung. */
-const longestRunMs = 120_000
+/** Runs do not shut their members down, so a worker is replaced before their memory can add up. */
+const workerLifeMs = 60_000
 
-/** Runs seeds, optionally in parallel processes, and reports each result as it arrives. */
-export async function runSeeds(
-  seeds: readonly number[],
-  options: SeedOptions,
-  jobs: number,
-  worker: string,
-  onResult: (result: SeedResult) => void,
-): Promise<void> {
-  const waiting = [...seeds]
-  if (jobs > 1) {
-    await Promise.all(Array.from({ length: jobs }, () => work(waiting, options, worker, onResult)))
-    return
-  }
-  for (const seed of waiting) onResult(await runSeed(seed, options))
+export interface PoolOptions {
+  readonly simulation: Simulation
+  readonly jobs: number
+  /** A seed that takes longer is considered hung. */
+  readonly timeoutMs: number
+  readonly onOutcome: (seed: number, outcome: Outcome) => void
 }
 
-async function work(
-  waiting: number[],
-  options: SeedOptions,
-  worker: string,
-  onResult: (result: SeedResult) => void,
-): Promise<void> {
+/** Yields up to `count` consecutive seeds until the time is up, and always the first. */
+export function* seedsFrom(first: number, count: number, durationMs: number): Generator<number> {
+  const endMs = Date.now() + durationMs
+  let seed = first
+  do yield seed++
+  while (seed < first + count && Date.now() < endMs)
+}
+
+/** Runs seeds in child processes, so that a crash or a hang fails only the seed that caused it. */
+export async function runSeeds(seeds: Generator<number>, options: PoolOptions): Promise<void> {
+  await Promise.all(Array.from({ length: options.jobs }, () => work(seeds, options)))
+}
+
+async function work(seeds: Generator<number>, options: PoolOptions): Promise<void> {
   let child: ChildProcess | undefined
-  for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
-    child ??= fork(worker, [])
-    const result = await ask(child, seed, options)
-    if (result === undefined) {
+  let startMs = 0
+  for (const seed of seeds) {
+    if (child === undefined) {
+      const worker = new URL('../worker.ts', import.meta.url)
+      child = fork(worker, [JSON.stringify(options.simulation)], { execArgv: ['--import=tsx'] })
+      startMs = Date.now()
+    }
+    const outcome = await ask(child, seed, options.timeoutMs)
+    options.onOutcome(seed, outcome)
+    if (outcome.failure !== undefined || Date.now() - startMs > workerLifeMs) {
       child.kill('SIGKILL')
       child = undefined
-      onResult(lost(seed))
-    } else onResult(result)
-  }
-  child?.disconnect()
-}
-
-/** Resolves to undefined if the process exits or hangs. */
-function ask(child: ChildProcess, seed: number, options: SeedOptions) {
-  return new Promise<SeedResult | undefined>((resolve) => {
-    const settle = (result: SeedResult | undefined) => {
-      clearTimeout(timer)
-      child.off('message', take)
-      child.off('exit', gone)
-      resolve(result)
     }
-    const take = (message: unknown) => settle(message as SeedResult)
-    const gone = () => settle(undefined)
-    const timer = setTimeout(gone, longestRunMs)
-    child.on('message', take)
-    child.on('exit', gone)
-    child.send({ seed, options })
-  })
+  }
+  child?.kill('SIGKILL')
 }
 
-function lost(seed: number): SeedResult {
-  const counts = {
-    operations: 0,
-    answered: 0,
-    revisions: 0,
-    elections: 0,
-    lives: 0,
-    snapshots: 0,
-    watchEvents: 0,
-    leasesExpired: 0,
-    denied: 0,
-    membersChanged: 0,
-    hashesCompared: 0,
-    backups: 0,
-    restores: 0,
-    gaps: 0,
-    infosChecked: 0,
-    rollbacks: 0,
-    simulatedMs: 0,
-  }
-  const failure = 'the run did not terminate'
-  return { seed, failure, fingerprint: '', counts, kind: '', lines: [] }
+function ask(child: ChildProcess, seed: number, timeoutMs: number): Promise<Outcome> {
+  return new Promise((resolve) => {
+    const settle = (outcome: Outcome) => {
+      clearTimeout(timer)
+      child.off('message', settle).off('exit', onExit)
+      resolve(outcome)
+    }
+    const onExit = (code: number | null, signal: string | null) =>
+      settle({ failure: `the process exited with ${signal ?? `code ${code}`}` })
+    const hung = { failure: `the run did not finish within ${timeoutMs / 1000} s` }
+    const timer = setTimeout(settle, timeoutMs, hung)
+    child.on('message', settle).on('exit', onExit)
+    // Sending fails only if the process is gone, which `onExit` reports.
+    child.send(seed, () => {})
+  })
 }

@@ -1,46 +1,53 @@
 import type { RunCounts } from './cluster-run.js'
-import type { SeedResult } from './run-seed.js'
+import { type Outcome, replayCommand, type Simulation } from './simulation.js'
 
 const reportEveryMs = 10_000
 
 /** Reports each seed as it completes, and the totals at the end. */
 export class Summary {
-  failed = 0
+  readonly failed: number[] = []
   private done = 0
   private readonly beganMs = Date.now()
   private reportedMs = Date.now()
   private readonly sums = new Map<keyof RunCounts, number>()
 
-  constructor(
-    private readonly count: number,
-    private readonly members: number | undefined,
-  ) {}
+  constructor(private readonly simulation: Simulation) {}
 
-  add({ seed, failure, counts, kind }: SeedResult): void {
+  add(seed: number, { failure, counts }: Outcome): void {
     this.done++
-    for (const [name, figure] of Object.entries(counts) as [keyof RunCounts, number][]) {
+    for (const [name, figure] of Object.entries(counts ?? {}) as [keyof RunCounts, number][]) {
       this.sums.set(name, (this.sums.get(name) ?? 0) + figure)
     }
     if (failure !== undefined) {
-      this.failed++
-      const members = this.members === undefined ? '' : ` --members ${this.members}`
-      process.stdout.write(
-        `seed ${seed}: ${failure}\n  ${kind}\n  replay: npm run sim -- --seed ${seed}${members}\n`,
-      )
+      this.failed.push(seed)
+      process.stdout.write(`seed ${seed}: ${failure}\n`)
+      this.printReplay(seed)
     }
     if (Date.now() - this.reportedMs < reportEveryMs) return
     this.reportedMs = Date.now()
-    process.stderr.write(`${this.done} of ${this.count} seeds, ${this.failed} failed\n`)
+    process.stderr.write(`${this.done} seeds, ${this.failed.length} failed\n`)
   }
 
   print(): void {
     const seconds = (Date.now() - this.beganMs) / 1000
     const perMinute = Math.round((this.done * 60) / seconds)
+    process.stdout.write(
+      `${this.done} seeds, ${this.failed.length} failed; ${seconds.toFixed(0)} s, ${perMinute} runs per minute\n`,
+    )
+    if (this.sums.size > 0) this.printCounts()
+    // CI shows the end of the output, and a failure may be an hour old.
+    for (const seed of this.failed) this.printReplay(seed)
+  }
+
+  private printReplay(seed: number): void {
+    process.stdout.write(`  replay: ${replayCommand(this.simulation, seed)}\n`)
+  }
+
+  private printCounts(): void {
     const sum = (name: keyof RunCounts) => (this.sums.get(name) ?? 0).toLocaleString('en')
     const simulated = Math.round((this.sums.get('simulatedMs') ?? 0) / 60_000)
     process.stdout.write(
       [
-        `${this.done} seeds, ${this.failed} failed; ${seconds.toFixed(0)} s, ${perMinute} runs per minute`,
         `${simulated} minutes simulated, ${sum('operations')} requests, ${sum('answered')} responses`,
         `${sum('revisions')} revisions, ${sum('watchEvents')} events watched, ${sum('hashesCompared')} hashes compared`,
         `${sum('elections')} elections, ${sum('lives')} member starts, ${sum('snapshots')} snapshots sent`,

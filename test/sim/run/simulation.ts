@@ -1,0 +1,30 @@
+import type { RunCounts } from './cluster-run.js'
+
+export const modes = ['volumes', 'drill', 'ageing', 'topic-changes'] as const
+
+/** What `npm run sim` does with each seed. The fields are named after its flags. */
+export interface Simulation {
+  /** Undefined for a cluster under random faults. */
+  readonly mode?: (typeof modes)[number]
+  readonly members?: number
+  readonly plant?: string
+  readonly twice?: boolean
+  readonly trace?: boolean
+}
+
+export interface Outcome {
+  /** Undefined if the seed passed. */
+  readonly failure?: string
+  readonly counts?: RunCounts
+}
+
+export function replayCommand({ mode, members, plant, twice }: Simulation, seed: number): string {
+  const flags = [
+    mode && `--${mode}`,
+    `--seed ${seed}`,
+    members && `--members ${members}`,
+    plant && `--plant='${plant.replaceAll("'", "'\\''")}'`,
+    twice && '--twice',
+  ]
+  return `npm run sim -- ${flags.filter(Boolean).join(' ')}`
+}
