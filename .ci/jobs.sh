@@ -6,6 +6,8 @@ declare -A commands=() packages=() in_background=() partners=()
 
 # The packages of the jobs that use etcd and other clients.
 etcd_tools=(etcd-server etcd-client nghttp2-client curl python3-etcd3gw)
+# The packages of the jobs that run test/compat/. They also need `.ci/install-runtimes compose`.
+compat_tools=("${etcd_tools[@]}" python3-yaml nginx-light zsh prometheus)
 
 # Members use the default transport, unless their Vitest project is named after another: the built-in gRPC host, without I/O threads.
 export METASTORE_TEST_HOST=own METASTORE_TEST_IO_THREADS=0
@@ -15,6 +17,7 @@ commit=$(git rev-parse --verify --quiet HEAD 2>/dev/null) || commit=1
 export METASTORE_TEST_COMMIT_SEED=$((16#${commit:0:7}))
 
 # job NAME COMMAND [DEBIAN_PACKAGE...]
+# On GitHub, each job has a machine to itself, so it cannot rely on what another job installs or builds.
 job() {
   names+=("$1")
   commands[$1]=$2
@@ -43,6 +46,7 @@ export -f on_node
 usage() {
   echo "usage: $0 [--parallel] [JOB...]"
   echo 'Runs the named jobs, or all of them. --parallel starts them all at once, and needs about two cores per job.'
+  echo '--list prints only the names of the jobs.'
   for name in "${names[@]}"; do printf '  %-12s %s\n' "$name" "${commands[$name]}"; done
 }
 
@@ -56,6 +60,7 @@ parse_arguments() {
   for argument; do
     case $argument in
       --parallel) parallel=true ;;
+      --list) printf '%s\n' "${names[@]}" && exit ;;
       -h | --help) usage && exit ;;
       *)
         if [[ -z $argument || -z ${commands[$argument]-} ]]; then

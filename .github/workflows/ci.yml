@@ -17,7 +17,29 @@ permissions:
   contents: read
 
 jobs:
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      jobs: ${{ steps.list.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        # Naming the shell turns on pipefail.
+        shell: bash
+        run: |
+          jobs=$(${{ inputs.command || '.ci/run' }} --list | jq -Rnc '[inputs]')
+          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
+
   ci:
+    name: ${{ matrix.job }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        job: ${{ fromJSON(needs.list.outputs.jobs) }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.timeout-minutes || 60 }}
     # .ci/run installs Debian's packages as root, and its power-loss job mounts loop devices.
@@ -38,11 +60,13 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: .releases
-          key: releases-${{ hashFiles('test/upgrade/releases.json') }}
-      - run: ${{ inputs.command || '.ci/run' }}
+          # Jobs build different releases, and a key is saved only once. Both scripts have a job named upgrade.
+          key: releases-${{ github.workflow }}-${{ matrix.job }}-${{ hashFiles('test/upgrade/releases.json') }}
+      - run: ${{ inputs.command || '.ci/run' }} ${{ matrix.job }}
 
   image:
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}

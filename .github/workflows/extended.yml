@@ -12,6 +12,6 @@ jobs:
   extended:
     uses: ./.github/workflows/ci.yml
     with:
-      # Each run explores a new seed, and prints it.
-      command: METASTORE_TEST_SEED=$(shuf -i 2-999999 -n 1) .ci/extended
-      timeout-minutes: 240
+      # All jobs share the seed: the run's number times 100,000. Re-running a job repeats its seeds.
+      command: METASTORE_TEST_SEED=${{ github.run_number }}00000 METASTORE_SIM_MINUTES=60 .ci/extended
+      timeout-minutes: 120
