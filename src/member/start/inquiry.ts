@@ -28,7 +28,8 @@ export class Inquiry {
   /** How many requests have timed out, for each URL that is being asked. */
   readonly #timeouts = new Map<string, number>()
   readonly #closing = new CancelSource()
-  /** The archive's clients need a native signal. */
+  /** The archive's clients need a native signal. Two reads on one would exceed Node's listener limit. */
+  readonly #polling = new AbortController()
   readonly #reading = new AbortController()
   #changed = new CancelSource()
   /** How many reads have begun, and which of them {@link archive} comes from. */
@@ -79,11 +80,11 @@ export class Inquiry {
   }
 
   /** Afterwards, the archive's facts are newer than all earlier responses. */
-  async readArchive(): Promise<void> {
+  async readArchive(signal: AbortSignal = this.#reading.signal): Promise<void> {
     const { backupTarget } = this.#startup
     if (backupTarget === undefined) return
     const read = ++this.#archiveReads
-    const found = await readArchive(this.#startup, backupTarget, this.#reading.signal)
+    const found = await readArchive(this.#startup, backupTarget, signal)
     if (read < this.#archiveRead) return
     this.#archiveRead = read
     this.archive = found
@@ -93,6 +94,7 @@ export class Inquiry {
   /** Cancels all requests. Idempotent. */
   readonly close = (): void => {
     this.#closing.abort(undefined)
+    this.#polling.abort()
     this.#reading.abort()
     this.#changed.abort(undefined)
   }
@@ -120,7 +122,7 @@ export class Inquiry {
       this.archive = { facts: { kind: 'none', members: [] } }
     })
     for (; !signal.aborted; await pause(environment.clock, archiveIntervalMs, signal)) {
-      await this.readArchive()
+      await this.readArchive(this.#polling.signal)
     }
   }
 }
