@@ -53,11 +53,15 @@ async function post({ endpoint }, route, body = {}) {
   return response.text()
 }
 
-test.each(['--io-threads=0', '--io-threads=1', '--grpc-server=grpc-js'])(
-  'an empty member serves only probes and status (%s)',
-  async (flag) => {
+test.each([
+  ['--grpc-server=own', '--io-threads=0'],
+  ['--grpc-server=own', '--io-threads=1'],
+  ['--grpc-server=grpc-js', '--io-threads=0'],
+])(
+  'an empty member serves only probes and status (%s %s)',
+  async (...flags) => {
     await using folder = await temporaryFolder('empty')
-    await using member = await startAlone(await allocateMemberSpecs(folder.path), [flag])
+    await using member = await startAlone(await allocateMemberSpecs(folder.path), flags)
     const client = new RawClient(member.endpoint)
     onTestFinished(() => client.close())
     await Promise.all(
