@@ -65,3 +65,8 @@ test('every source file that a page names exists', () => {
 test('the README is under 10 KB', () => {
   expect(readFileSync(join(projectRoot, 'README.md')).length).toBeLessThan(10_000)
 })
+
+test('the hand-written manual is under 45,000 words', () => {
+  const written = manual.map(read).filter((text) => !/^<!-- Generated /m.test(text))
+  expect(written.join('\n').split(/\s+/).length).toBeLessThan(45_000)
+})
