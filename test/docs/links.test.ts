@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { projectRoot } from '../tidy/source-tree.js'
-import { manual, pages, shipped } from './pages.js'
+import { manual, pages, read, shipped } from './pages.js'
 
 function prose(page: string): string {
   return readFileSync(join(projectRoot, page), 'utf8').replace(/^ *```.*?^ *```/gms, '')
