@@ -1,8 +1,9 @@
-import { program } from '../base/caller.js'
+// Must stay first: any other import may load classic-level.
 import '../base/encoding/text-globals.js'
 import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { endpointOf } from '../base/address.js'
+import { program } from '../base/caller.js'
 import { CancelSource } from '../base/cancel-signal.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { isLoggerOption, type LoggerOption, toLogger } from '../base/logging/logger-adapter.js'
