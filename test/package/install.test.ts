@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { describe, expect, inject, test } from 'vitest'
+import { expect, inject, test } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { s3Variables } from '../support/s3-variables.js'
 import { emptyProject, expectServesOnEveryNode } from './project.js'
@@ -71,20 +71,11 @@ const installs = sources.flatMap((kind) => {
   }))
 })
 
-for (const group of [['yarn 1'], ['npm', 'pnpm']]) {
-  if (!installs.some(({ tool }) => group.includes(tool))) continue
-  // Two yarn 1 processes corrupt each other's entries in the cache that they share.
-  const concurrent = !group.includes('yarn 1')
-
-  describe.concurrent(group.join(' and '), () => {
-    for (const { tool, kind, isGlobal, command } of installs) {
-      if (!group.includes(tool)) continue
-      const what = isGlobal ? 'the command globally' : 'the command and the library'
-      test(`${tool} installs ${what} from a ${kind}`, { concurrent }, () =>
-        isGlobal ? expectGlobalInstall(command) : expectLocalInstall(command),
-      )
-    }
-  })
+// One at a time: each install from git runs a whole build, and two yarn 1 processes corrupt their shared cache.
+for (const { tool, kind, isGlobal, command } of installs) {
+  const what = isGlobal ? 'the command globally' : 'the command and the library'
+  test(`${tool} installs ${what} from a ${kind}`, () =>
+    isGlobal ? expectGlobalInstall(command) : expectLocalInstall(command))
 }
 
 test("yarn 4 runs the command and the library with Plug'n'Play", async () => {
