@@ -59,9 +59,18 @@ export class SimulatedCluster {
 
   /** Creates the machine on first use. */
   machine(name: string): SimulatedMachine {
-    if (this.#machines.has(name)) return this.#machines.get(name)
+    return this.#machines.get(name) ?? this.#addMachine(name, this.#world)
+  }
+
+  /** Adds a machine that reaches only the bucket. A network routes by member ID, so a copy of a running member needs its own. */
+  addIsolatedMachine(name: string): SimulatedMachine {
+    const network = new SimulatedNetwork(this.clock, this.#world.random)
+    return this.#addMachine(name, { ...this.#world, network })
+  }
+
+  #addMachine(name: string, world: World): SimulatedMachine {
     const lines: LogLine[] = []
-    const machine = new SimulatedMachine(this.#world, name, { onLog: (line) => lines.push(line) })
+    const machine = new SimulatedMachine(world, name, { onLog: (line) => lines.push(line) })
     this.#logs.set(name, lines)
     this.#machines.set(name, machine)
     return machine

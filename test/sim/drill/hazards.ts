@@ -103,12 +103,11 @@ async function reviveOldMember(site: Site, workload: Workload): Promise<void> {
   const { cluster } = site
   const name = site.pick(site.names)
   const flags = [...site.flagsOf(name), ...(site.names.size > 1 ? ['--force-new-cluster'] : [])]
-  const old = cluster.machine('old')
+  const old = cluster.addIsolatedMachine('old')
   old.disk = cluster.machine(name).disk
   await restoreBackup(site, workload, await fullyArchived(site, workload))
   await fullyArchived(site, workload)
   site.note(`the old volume of ${name} is started`)
-  cluster.partition('old')
   old.start(flags)
   const { header } = await site.retry('the old member takes a write', async () =>
     site.servicesOf('old').store.put({ key: bytes('abandoned') }),
@@ -120,5 +119,4 @@ async function reviveOldMember(site: Site, workload: Workload): Promise<void> {
     if (!problems.findings.some(({ id }) => id === 'backup-not-current')) throw new Error('none')
   })
   old.kill()
-  cluster.heal()
 }
