@@ -65,6 +65,7 @@ export {
   hasWrites,
   latestTimelines,
   lineageFrom,
+  mayReplace,
   succeeds,
   unforkedId,
 } from './succession.js'

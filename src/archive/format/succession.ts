@@ -68,6 +68,16 @@ export function contests({ lineage }: Timeline, other: Timeline): boolean {
   return lineage?.contests?.includes(unforkedId(other)) === true
 }
 
+/** Whether `timeline` may take the place of `other`, once it has a base. */
+export function mayReplace(
+  timeline: Timeline,
+  other: Timeline,
+  current: Timelines['current'],
+): boolean {
+  if (current?.passedOver.includes(unforkedId(timeline)) || contests(timeline, other)) return false
+  return timeline.lineage?.supersedes.includes(unforkedId(other)) === true
+}
+
 export function succeeds({ periods, lineage }: Timeline, id: string): boolean {
   return periods.length > 0 && lineage?.supersedes.includes(id) === true
 }

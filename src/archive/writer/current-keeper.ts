@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/time/clock.js'
 import {
   type CurrentRecord,
-  contests,
   hasWrites,
   latestTimelines,
+  mayReplace,
   readCatalogue,
   readCurrent,
   succeeds,
@@ -62,10 +62,8 @@ export class CurrentKeeper {
     const own = timelines.find((each) => unforkedId(each) === timeline && each.periods.length > 0)
     if (own === undefined) return undefined
     const isNew = !current?.passedOver.includes(timeline)
-    const replaces = (other: Timeline) =>
-      isNew && succeeds(own, unforkedId(other)) && !contests(own, other)
     const rival = latestTimelines(catalogue).findLast(
-      (each) => hasWrites(each) && unforkedId(each) !== timeline && !replaces(each),
+      (each) => hasWrites(each) && unforkedId(each) !== timeline && !mayReplace(own, each, current),
     )
     const wasDeleted = last !== undefined && current === undefined
     // A copy on another machine can have the same name and address, such as the default ones.

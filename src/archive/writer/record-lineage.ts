@@ -6,6 +6,7 @@ import {
   hasWrites,
   isAt,
   latestTimelines,
+  mayReplace,
   type RestoredStart,
   readCatalogue,
   readLatestMembers,
@@ -70,7 +71,8 @@ export async function recordLineage(
 
 /**
  * Compares a new cluster with the current one. A restored cluster has taken its place if it has the
- * name and address of one of its members, and a forced cluster if it has its whole history.
+ * name and address of one of its members, and a forced cluster if it has the whole history of
+ * that cluster, or of one that was about to replace it.
  */
 async function findPlace(
   target: Target,
@@ -84,10 +86,11 @@ async function findPlace(
   const holders = latest.filter((each) => !latest.some((other) => contests(each, other)))
   const isReplaced = ({ name, peerUrls }: ArchivedMember) =>
     members.some((each) => each.name === name && isAt(each, peerUrls))
+  const parent = others.find(({ id }) => id === continued)
   for (const holder of holders) {
     const isTaken = isRestore
       ? (await readLatestMembers(target, holder, signal))?.some(isReplaced)
-      : holder.id === continued
+      : parent && (parent === holder || mayReplace(parent, holder, current))
     if (isTaken) return { taken: [unforkedId(holder)], contested: [] }
   }
   return { taken: [], contested: holders.filter(hasWrites).map(unforkedId) }

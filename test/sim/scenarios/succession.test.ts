@@ -42,24 +42,36 @@ test('a cluster that started empty reports it, also after a restart, until the r
   expect(await problemsOf(cluster)).not.toContain('backup-not-current')
 })
 
-test.each([false, true])(
-  'a forced survivor is current unless it is behind: %s',
-  async (isBehind) => {
-    const cluster = await SimulatedCluster.start({ flags })
-    await put(cluster, 'a', 'key', 'old')
-    await cluster.advance(settleMs)
-    if (isBehind) await cluster.stop('a')
-    await cluster.advance(settleMs)
-    await put(cluster, 'b', 'key', 'new')
-    await cluster.advance(settleMs)
-    for (const name of cluster.running) cluster.kill(name)
+test.each([
+  { isBehind: false, earlierStarts: 0 },
+  { isBehind: false, earlierStarts: 2 },
+  { isBehind: true, earlierStarts: 0 },
+  { isBehind: true, earlierStarts: 2 },
+])('a forced survivor is current unless it is behind: %j', async ({ isBehind, earlierStarts }) => {
+  const cluster = await SimulatedCluster.start({ flags })
+  await put(cluster, 'a', 'key', 'old')
+  await cluster.advance(settleMs)
+  if (isBehind) await cluster.stop('a')
+  await cluster.advance(settleMs)
+  await put(cluster, 'b', 'key', 'new')
+  await cluster.advance(settleMs)
+  for (const name of cluster.running) cluster.kill(name)
+  // Each of these begins a timeline, and ends before its first snapshot is stored.
+  cluster.bucket.snapshotUploadMs = 10 * settleMs
+  for (let count = 0; count < earlierStarts; count++) {
     await cluster.start('a', ['--force-new-cluster'])
-    expect((await problemsOf(cluster)).includes('backup-not-current')).toBe(isBehind)
-    cluster.bucket.objects.delete(currentKey)
+    const learner = { peerUrls: [`http://new-${count}:2380`], isLearner: true }
+    await cluster.complete(cluster.store('a').cluster.addMember(learner))
     await cluster.advance(settleMs)
-    expect(await problemsOf(cluster)).not.toContain('backup-not-current')
-  },
-)
+    cluster.kill('a')
+  }
+  cluster.bucket.snapshotUploadMs = 0
+  await cluster.start('a', ['--force-new-cluster'])
+  expect((await problemsOf(cluster)).includes('backup-not-current')).toBe(isBehind)
+  cluster.bucket.objects.delete(currentKey)
+  await cluster.advance(settleMs)
+  expect(await problemsOf(cluster)).not.toContain('backup-not-current')
+})
 
 test.each(['automatic', 'archive', 'file'])(
   'repeated %s restores become current and raise the term',
