@@ -56,10 +56,11 @@ test.each([
   await put(cluster, 'b', 'key', 'new')
   await cluster.advance(settleMs)
   for (const name of cluster.running) cluster.kill(name)
-  // Each of these begins a timeline, and ends before its first snapshot is stored.
+  // Each of these archives a change in a new timeline, and ends before its first snapshot is stored.
   cluster.bucket.snapshotUploadMs = 10 * settleMs
   for (let count = 0; count < earlierStarts; count++) {
     await cluster.start('a', ['--force-new-cluster'])
+    await cluster.advance(settleMs)
     const learner = { peerUrls: [`http://new-${count}:2380`], isLearner: true }
     await cluster.complete(cluster.store('a').cluster.addMember(learner))
     await cluster.advance(settleMs)
