@@ -66,7 +66,7 @@ export function grow(site: Site): Promise<void> {
 
 export async function shrink(site: Site, name: string): Promise<void> {
   await remove(site, name)
-  site.hasDroppedReplicas ||= site.down.has(name)
+  site.hasDroppedReplicas ||= site.down.size > 0
   site.discard(name)
   site.settings.membersChanged(site.names)
 }

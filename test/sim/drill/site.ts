@@ -41,7 +41,7 @@ export class Site {
   readonly note: (line: string) => void
   /** The errors and hints that each machine has printed since it last lost its volume. */
   readonly advice = new Map<string, Set<string>>()
-  /** Whether a member was removed for good while it was down, so that its partitions could not move first. */
+  /** Whether a member was removed for good while it or another was down, so that its partitions may not have moved first. */
   hasDroppedReplicas = false
   /** The name of what complicates each total loss. */
   hazard: string | undefined
