@@ -24,7 +24,7 @@ class Archive extends SampleArchive {
   locate = () => 's3://bucket'
 
   /** Adds a timeline of two hours, and returns the check of its writer. */
-  async begin(timeline: string, hour: number, how = 'empty', hosts = 'a') {
+  async begin(timeline: string, hour: number, how = 'empty', hosts = 'a', hasBase = true) {
     const { timelines } = await readCatalogue(this)
     const members = [...hosts].map((name) => ({
       id: 1n,
@@ -48,7 +48,7 @@ class Archive extends SampleArchive {
     )
     await this.put(key, bytes)
     await this.run('a', [hour, hour + 2], { timeline })
-    this.base('a', hour, { timeline })
+    if (hasBase) this.base('a', hour, { timeline })
     return this.writer(timeline)
   }
 
@@ -59,10 +59,14 @@ class Archive extends SampleArchive {
   }
 
   /** What `--restore-if-empty` finds on a host. */
-  async found(host = 'a') {
+  read(host = 'a') {
     const flags = [`--name=${host}`, `--initial-advertise-peer-urls=${urlOf(host)}`]
     const startup = { configuration: configurationOf(flags), environment: {} }
-    const { source, facts } = await readArchive(startup, this, signal)
+    return readArchive(startup, this, signal)
+  }
+
+  async found(host = 'a') {
+    const { source, facts } = await this.read(host)
     return source?.timeline.id[0] ?? facts.kind
   }
 
@@ -101,6 +105,25 @@ test.each(['empty', 'copied'])(
     expect(list).not.toHaveBeenCalled()
     await archive.delete(currentKey)
     expect([await second(), await archive.found()]).toEqual([undefined, '2'])
+  },
+)
+
+test.each([
+  { how: 'restored', hosts: 'abc', wentOn: false, awaited: 'abc' },
+  { how: 'forced', hosts: 'abc', wentOn: false, awaited: 'abc' },
+  { how: 'restored', hosts: 'abc', wentOn: true, awaited: 'a' },
+  { how: 'restored', hosts: 'xyz', wentOn: false, awaited: 'a' },
+  { how: 'copied', hosts: 'abc', wentOn: false, awaited: 'a' },
+])(
+  "a restore takes a successor's members before its first snapshot, but not a copy's: %j",
+  async ({ how, hosts, wentOn, awaited }) => {
+    const archive = new Archive()
+    await (await archive.begin('1', 1))()
+    await archive.begin('2', 10, how, hosts, false)
+    if (wentOn) await archive.run('a', [3, 11])
+    const { source, facts } = await archive.read()
+    expect(source.timeline.id).toBe(id('1'))
+    expect(facts.members.map(({ name }) => name).join('')).toBe(awaited)
   },
 )
 

@@ -66,6 +66,7 @@ export {
   latestTimelines,
   lineageFrom,
   mayReplace,
+  pendingSuccessor,
   succeeds,
   unforkedId,
 } from './succession.js'

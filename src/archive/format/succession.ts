@@ -78,6 +78,19 @@ export function mayReplace(
   return timeline.lineage?.supersedes.includes(unforkedId(other)) === true
 }
 
+/** Returns the newest successor without a base, unless `timeline` went on after that began. */
+export function pendingSuccessor(
+  { timelines, current }: Timelines,
+  timeline: Timeline,
+): Timeline | undefined {
+  return timelines.findLast(
+    (each) =>
+      each.periods.length === 0 &&
+      mayReplace(each, timeline, current) &&
+      lastActiveMs(timeline) <= (each.lineage?.startMs ?? 0),
+  )
+}
+
 export function succeeds({ periods, lineage }: Timeline, id: string): boolean {
   return periods.length > 0 && lineage?.supersedes.includes(id) === true
 }
@@ -97,8 +110,12 @@ export function lineageFrom({ timelines }: Catalogue, parent: Timeline): Lineage
 /** Whether `other` has taken the place of `timeline`, which has been silent since. */
 function supersedes(other: Timeline, timeline: Timeline): boolean {
   if (!succeeds(other, unforkedId(timeline)) || contests(other, timeline)) return false
+  return lastActiveMs(timeline) <= startMsOf(other)
+}
+
+function lastActiveMs(timeline: Timeline): number {
   const snapshotMs = snapshotDateMs(timeline.periods.at(-1)?.bases.at(-1)?.snapshot ?? '') ?? 0
-  return Math.max(timeline.end.timeMs, snapshotMs) <= startMsOf(other)
+  return Math.max(timeline.end.timeMs, snapshotMs)
 }
 
 /** A timeline's first writer can die before its snapshot, and the next start or continue another. */

@@ -5,6 +5,7 @@ import {
   hasWrites,
   isAt,
   latestTimelines,
+  pendingSuccessor,
   planRestore,
   readCatalogue,
   readLatestMembers,
@@ -75,11 +76,15 @@ async function findCandidates(
   catalogue: Catalogue,
   signal: AbortSignal,
 ): Promise<{ id: string; members: readonly ArchivedMember[] }[]> {
+  const membersOf = async (timeline: Timeline | undefined) =>
+    timeline && readLatestMembers(target, timeline, signal)
+  // A successor can change its members before it has a base, and they may still be running.
   const withMembers = (timelines: readonly Timeline[]) =>
     Promise.all(
       timelines.map(async (each) => ({
         ...each,
-        members: (await readLatestMembers(target, each, signal)) ?? [],
+        members:
+          (await membersOf(pendingSuccessor(catalogue, each))) ?? (await membersOf(each)) ?? [],
       })),
     )
   const mayBeOwn = ({ members }: { members: readonly ArchivedMember[] }) =>
