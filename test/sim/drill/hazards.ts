@@ -51,7 +51,6 @@ export const hazards: Record<string, Hazard> = {
     },
   },
   'the data has grown, and the volumes are as small as the estimate': {
-    outlastsLoad: true,
     async prepare(site) {
       for (let count = 0; count < 8; count++) {
         const request = { key: bytes(`large-${count}`), value: Buffer.alloc(2 ** 18) }
@@ -72,7 +71,13 @@ export const hazards: Record<string, Hazard> = {
       const records = site.cluster.bucket.objects.get(recordsPathOf(bases.at(-1).snapshot))
       const sizes = { engine, peakBytes, recordsBytes: records?.length }
       resize(restoreSpaceBytes({ bases: bases.toReversed() }, sizes))
-      return () => resize(Number.POSITIVE_INFINITY)
+      // The estimate covers the restore and a first write, not the space that a running member keeps free.
+      const { clock } = site.cluster
+      const lostMs = clock.nowMs()
+      const poll = () =>
+        site.servedMs > lostMs ? resize(Number.POSITIVE_INFINITY) : clock.schedule(10, poll)
+      poll()
+      return undefined
     },
   },
   '--replace is still set': {
