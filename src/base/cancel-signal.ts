@@ -128,3 +128,11 @@ export async function withLinkedSource<T>(
     signal?.removeEventListener('abort', abort)
   }
 }
+
+/** For APIs that need a native signal. It listens to `source` for as long as that exists. */
+export function toAbortSignal(source: CancelSignal): AbortSignal {
+  if (source.aborted) return AbortSignal.abort(source.reason)
+  const controller = new AbortController()
+  source.addEventListener('abort', () => controller.abort(source.reason))
+  return controller.signal
+}

@@ -1,7 +1,7 @@
 import type { Target } from '../target/index.js'
 import type { Period, Timeline } from './catalogue.js'
 import { segmentKey } from './names.js'
-import { ArchiveReader, inParallel } from './survey.js'
+import { ArchiveReader } from './survey.js'
 
 /** Reads every segment of a period without applying it, and returns what is wrong with each. */
 export async function findDamagedSegments(
@@ -19,7 +19,7 @@ export async function findDamagedSegments(
     const ids = (await reader.listRun(stretch.run)).segments.filter(
       ({ firstIndex, last }) => last.index > afterIndex && firstIndex <= lastIndex,
     )
-    const found = await inParallel(ids, async (id) => {
+    const found = await reader.map(ids, async (id, reader) => {
       const parts = await reader.parts(id)
       return Array.isArray(parts) ? [] : [{ key: segmentKey(id), problem: parts.message }]
     })

@@ -112,7 +112,9 @@ async function trimMemberLists(
       index <= position.index && !others.some((other) => includes(other, writer, index)),
   )
   const replaced = earlier.filter(({ index }) => index !== earlier[0]?.index)
-  await inParallel(replaced, (list) => target.delete(memberListKey(list), { signal }))
+  await inParallel(replaced, signal, (list, signal) =>
+    target.delete(memberListKey(list), { signal }),
+  )
 }
 
 /** The entry whose segment shows that `fork` differs. Without it, the two would be merged. */
@@ -194,7 +196,9 @@ async function trimRun(
   const expired = segments.filter(
     ({ firstIndex, lastIndex }) => lastIndex < index && isOwn(run.writer, firstIndex, lastIndex),
   )
-  await inParallel(expired, ({ name }) => target.delete(`${folder}/${name}`, { signal }))
+  await inParallel(expired, signal, ({ name }, signal) =>
+    target.delete(`${folder}/${name}`, { signal }),
+  )
   const isEmpty = expired.length === segments.length
   if (isEmpty && !isOpen && isOwn(run.writer, run.afterIndex, run.afterIndex)) {
     if (names.includes(runManifestName)) await target.delete(runKey(run), { signal })

@@ -1,3 +1,4 @@
+import { toAbortSignal, withLinkedSource } from '../../base/cancel-signal.js'
 import { hasCode, type MetastoreError } from '../../base/errors/errors.js'
 import type { Target } from '../target/index.js'
 import { asMissing } from './bases.js'
@@ -87,16 +88,16 @@ export class ArchiveReader {
     const problems: string[] = []
     const bases: BaseManifest[] = []
     const isOwn = (id: BaseId | RunId) => id.timeline === timeline
-    await inParallel(listing.bases.filter(isOwn), async (id) => {
-      const base = await this.#manifest(baseKey(id), decodeBase, problems)
+    await this.map(listing.bases.filter(isOwn), async (id, reader) => {
+      const base = await reader.#manifest(baseKey(id), decodeBase, problems)
       if (base !== undefined) bases.push(base)
     })
     bases.sort((a, b) => a.position.index - b.position.index || compareNames(a, b))
     const runs = select(listing.runs.filter(isOwn), bases)
-    const found = await inParallel(runs, async (run) => {
-      const { segments, hasManifest } = await this.listRun(run)
+    const found = await this.map(runs, async (run, reader) => {
+      const { segments, hasManifest } = await reader.listRun(run)
       const manifest = hasManifest
-        ? await this.#manifest(runKey(run), decodeRun, problems)
+        ? await reader.#manifest(runKey(run), decodeRun, problems)
         : undefined
       return { manifest, stretches: stretchesOf(segments, manifest?.after.timeMs ?? 0) }
     })
@@ -108,6 +109,16 @@ export class ArchiveReader {
       bases,
       problems: problems.sort(),
     }
+  }
+
+  /** Like {@link inParallel}, with a reader in place of the signal. */
+  map<Item, Result>(
+    items: readonly Item[],
+    read: (item: Item, reader: ArchiveReader) => Promise<Result>,
+  ): Promise<Result[]> {
+    return inParallel(items, this.#signal, (item, signal) =>
+      read(item, new ArchiveReader(this.#target, signal)),
+    )
   }
 
   /** Returns the segments in order of their first entry. */
@@ -210,16 +221,23 @@ export function stretchesOf(segments: readonly SegmentId[], startMs: number): St
   return stretches
 }
 
-/** Like `map`, a few items at a time. After a failure, it waits for those in progress. */
-export async function inParallel<Item, Result>(
+/**
+ * Like `map`, a few items at a time. After a failure, it waits for those in progress. `work` gets a
+ * linked signal, so that callers who share `signal` stay within Node's listener limit.
+ */
+export function inParallel<Item, Result>(
   items: readonly Item[],
-  work: (item: Item) => Promise<Result>,
+  signal: AbortSignal | undefined,
+  work: (item: Item, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result[]> {
-  const results: Result[] = []
-  for (let at = 0; at < items.length; at += concurrentRequests) {
-    const batch = items.slice(at, at + concurrentRequests).map(work)
-    await Promise.allSettled(batch)
-    results.push(...(await Promise.all(batch)))
-  }
-  return results
+  return withLinkedSource(signal, async (source) => {
+    const linked = toAbortSignal(source)
+    const results: Result[] = []
+    for (let at = 0; at < items.length; at += concurrentRequests) {
+      const batch = items.slice(at, at + concurrentRequests).map((item) => work(item, linked))
+      await Promise.allSettled(batch)
+      results.push(...(await Promise.all(batch)))
+    }
+    return results
+  })
 }

@@ -64,8 +64,6 @@ export class ContinuousBackup implements BaseArchive {
   readonly #writer: ArchiveWriter
   readonly #merges: MergeTask
   readonly #closing = new AbortController()
-  /** On one signal, the requests of merges and retention would exceed Node's listener limit. */
-  readonly #merging = new AbortController()
   #elections: BackgroundTask | undefined
   #baseRequest = new AbortController()
   #isRetaining = false
@@ -91,7 +89,7 @@ export class ContinuousBackup implements BaseArchive {
       },
       onFailure: (error) => this.onFailure(error),
     })
-    this.#merges = new MergeTask({ ...this.#options, signal: this.#merging.signal }, this.#writer)
+    this.#merges = new MergeTask({ ...this.#options, signal: this.#closing.signal }, this.#writer)
   }
 
   /** Call once, when bases can be taken. */
@@ -134,7 +132,6 @@ export class ContinuousBackup implements BaseArchive {
     const elections = this.#elections
     this.#elections = undefined
     this.#closing.abort(new MetastoreError('server-stopped'))
-    this.#merging.abort(this.#closing.signal.reason)
     await elections?.close()
     // A halted member stops like one that crashed.
     if (elections !== undefined && store.getRaftStatus().state !== 'unknown') {

@@ -1,4 +1,4 @@
-import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal, toAbortSignal } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 
@@ -31,9 +31,7 @@ export class TargetCalls {
         await abortable(Promise.race(this.#unfinished), source)
       }
       if (source.aborted) throw source.reason
-      const controller = new AbortController()
-      source.addEventListener('abort', () => controller.abort(source.reason))
-      const result = call(controller.signal)
+      const result = call(toAbortSignal(source))
       const forget = () => void this.#unfinished.delete(settled)
       const settled: Promise<void> = result.then(forget, forget)
       this.#unfinished.add(settled)

@@ -22,9 +22,7 @@ export class Backups {
   readonly #target: Target
   readonly #continuous: ContinuousBackup | undefined
   readonly #recovery: RecoveryCheck | undefined
-  /** One per task, because their parallel requests would exceed Node's listener limit for a signal. */
-  readonly #keeping = new AbortController()
-  readonly #checking = new AbortController()
+  readonly #closing = new AbortController()
   #scheduled: ScheduledBackups | undefined
 
   constructor(data: OpenedData, configuration: BackupConfiguration, target: Target) {
@@ -59,14 +57,13 @@ export class Backups {
     if (this.#continuous === undefined) return
     this.#continuous.start()
     // Never awaited, because a call to a hung file system cannot be canceled.
-    void keepTimelineCurrent(this.#data, this.#target, this.#continuous, this.#keeping.signal)
-    void this.#recovery?.run(this.#checking.signal)
+    void keepTimelineCurrent(this.#data, this.#target, this.#continuous, this.#closing.signal)
+    void this.#recovery?.run(this.#closing.signal)
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
-    this.#keeping.abort()
-    this.#checking.abort()
+    this.#closing.abort()
     // From here on, peers take over instead of waiting for this member.
     this.#data.work.archive = undefined
     await this.#continuous?.close()

@@ -28,8 +28,7 @@ export class Inquiry {
   /** How many requests have timed out, for each URL that is being asked. */
   readonly #timeouts = new Map<string, number>()
   readonly #closing = new CancelSource()
-  /** The archive's clients need a native signal. Two reads on one would exceed Node's listener limit. */
-  readonly #polling = new AbortController()
+  /** The archive's clients need a native signal. */
   readonly #reading = new AbortController()
   #changed = new CancelSource()
   /** How many reads have begun, and which of them {@link archive} comes from. */
@@ -80,11 +79,11 @@ export class Inquiry {
   }
 
   /** Afterwards, the archive's facts are newer than all earlier responses. */
-  async readArchive(signal: AbortSignal = this.#reading.signal): Promise<void> {
+  async readArchive(): Promise<void> {
     const { backupTarget } = this.#startup
     if (backupTarget === undefined) return
     const read = ++this.#archiveReads
-    const found = await readArchive(this.#startup, backupTarget, signal)
+    const found = await readArchive(this.#startup, backupTarget, this.#reading.signal)
     if (read < this.#archiveRead) return
     this.#archiveRead = read
     this.archive = found
@@ -94,7 +93,6 @@ export class Inquiry {
   /** Cancels all requests. Idempotent. */
   readonly close = (): void => {
     this.#closing.abort(undefined)
-    this.#polling.abort()
     this.#reading.abort()
     this.#changed.abort(undefined)
   }
@@ -122,7 +120,7 @@ export class Inquiry {
       this.archive = { facts: { kind: 'none', members: [] } }
     })
     for (; !signal.aborted; await pause(environment.clock, archiveIntervalMs, signal)) {
-      await this.readArchive(this.#polling.signal)
+      await this.readArchive()
     }
   }
 }
