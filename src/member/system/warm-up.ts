@@ -8,9 +8,8 @@ import { KvService } from '../../wire/generated/services.js'
 import {
   CompactionRequest,
   Compare,
-  PutRequest,
+  putOp,
   RangeRequest,
-  RequestOp,
   TxnRequest,
   TxnResponse,
 } from '../../wire/index.js'
@@ -69,7 +68,7 @@ async function sendRequests(socket: Socket): Promise<void> {
   try {
     const txn = TxnRequest.create({
       compare: [Compare.create({ key, version: 0 })],
-      success: [RequestOp.create({ requestPut: PutRequest.create({ key, value: key }) })],
+      success: [putOp({ key, value: key })],
     })
     const created = await call(connection, KvService.txn.path, TxnRequest.encode(txn))
     await call(connection, KvService.range.path, RangeRequest.encode(RangeRequest.create({ key })))

@@ -1,13 +1,13 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import {
-  DeleteRangeRequest,
+  deleteOp,
   ImportKeysRequest,
   ImportKeysResponse,
   ImportLimitsResponse,
   isAtRevision,
   type KeyChange,
-  PutRequest,
-  RequestOp,
+  putOp,
+  type RequestOp,
   TxnRequest,
   type TxnResponse,
 } from '../../wire/index.js'
@@ -64,7 +64,5 @@ export class Imports implements StoreImports {
 }
 
 function operationOf({ key, value, isDeletion, ignoreLease }: KeyChange): RequestOp {
-  return isDeletion
-    ? RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
-    : RequestOp.create({ requestPut: PutRequest.create({ key, value, ignoreLease }) })
+  return isDeletion ? deleteOp({ key }) : putOp({ key, value, ignoreLease })
 }
