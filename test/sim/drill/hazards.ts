@@ -18,8 +18,8 @@ interface Hazard {
   prepare?(site: Site, workload: Workload): Promise<void>
   /** Runs once the volumes are empty. Returns what undoes it after the restore. */
   inject?(site: Site, backup: Archived, storedBytes: number): Undo
-  /** Whether it stays until all members are ready and take a write. Default: until one has loaded the backup. */
-  readonly outlastsLoad?: boolean
+  /** Until one member has loaded the backup (default), the cluster takes a write, or all members are ready too. */
+  readonly until?: 'loaded' | 'written' | 'recovered'
 }
 
 export const hazards: Record<string, Hazard> = {
@@ -51,6 +51,8 @@ export const hazards: Record<string, Hazard> = {
     },
   },
   'the data has grown, and the volumes are as small as the estimate': {
+    // The estimate covers the restore and a first write, not the space that a running member keeps free.
+    until: 'written',
     async prepare(site) {
       for (let count = 0; count < 8; count++) {
         const request = { key: bytes(`large-${count}`), value: Buffer.alloc(2 ** 18) }
@@ -71,17 +73,11 @@ export const hazards: Record<string, Hazard> = {
       const records = site.cluster.bucket.objects.get(recordsPathOf(bases.at(-1).snapshot))
       const sizes = { engine, peakBytes, recordsBytes: records?.length }
       resize(restoreSpaceBytes({ bases: bases.toReversed() }, sizes))
-      // The estimate covers the restore and a first write, not the space that a running member keeps free.
-      const { clock } = site.cluster
-      const lostMs = clock.nowMs()
-      const poll = () =>
-        site.servedMs > lostMs ? resize(Number.POSITIVE_INFINITY) : clock.schedule(10, poll)
-      poll()
-      return undefined
+      return () => resize(Number.POSITIVE_INFINITY)
     },
   },
   '--replace is still set': {
-    outlastsLoad: true,
+    until: 'recovered',
     inject(site) {
       for (const name of site.below(3) === 0 ? [site.pick(site.names)] : site.names) {
         site.leftovers.set(name, [`--replace=${memberNameOf(name)}`])
@@ -96,9 +92,12 @@ export function injectHazard(site: Site, backup: Archived, storedBytes: number):
   const { cluster, names } = site
   const hazard = hazards[site.hazard]
   const undo = hazard?.inject?.(site, backup, storedBytes)
-  if (undo === undefined || hazard.outlastsLoad) return undo
+  if (undo === undefined || hazard.until === 'recovered') return undo
   const isLoaded = (name: string) => cluster.machine(name).disk.has(`${dataDirectory}/member.json`)
-  const poll = () => ([...names].some(isLoaded) ? undo() : cluster.clock.schedule(10, poll))
+  const lostMs = cluster.clock.nowMs()
+  const isOver = () =>
+    hazard.until === 'written' ? site.servedMs > lostMs : [...names].some(isLoaded)
+  const poll = () => (isOver() ? undo() : cluster.clock.schedule(10, poll))
   poll()
   return undefined
 }
