@@ -1,11 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { projectRoot } from '../tidy/source-tree.js'
 import { manual, pages, read, shipped } from './pages.js'
 
 function prose(page: string): string {
-  return readFileSync(join(projectRoot, page), 'utf8').replace(/^ *```.*?^ *```/gms, '')
+  return read(page).replace(/^ *```.*?^ *```/gms, '')
 }
 
 /** The relative links of a page, with paths from the project root. */
@@ -38,7 +38,7 @@ test('every link leads to an existing file and heading', () => {
 })
 
 test('the packaged pages link only to packaged files', () => {
-  const { files } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'))
+  const { files } = JSON.parse(read('package.json'))
   const roots = files.map((pattern) => pattern.split('/')[0])
   expect(
     shipped.flatMap(linksOf).filter(({ path }) => !roots.includes(path.split('/')[0])),
@@ -52,18 +52,8 @@ test('the README leads to the index, and the index to every page of the manual',
   expect(manual.filter((page) => !linked.includes(page))).toEqual([])
 })
 
-test('every source file that a page names exists', () => {
-  const missing = pages.flatMap((page) => {
-    const roots = [dirname(page), 'src', 'test', '.'].map((root) => join(projectRoot, root))
-    return [...prose(page).matchAll(/`([\w./-]+\.tsx?)`/g)]
-      .filter(([, path]) => !roots.some((root) => existsSync(join(root, path))))
-      .map(([, path]) => `${page} names ${path}`)
-  })
-  expect(missing).toEqual([])
-})
-
 test('the README is under 10 KB', () => {
-  expect(readFileSync(join(projectRoot, 'README.md')).length).toBeLessThan(10_000)
+  expect(Buffer.byteLength(read('README.md'))).toBeLessThan(10_000)
 })
 
 test('the hand-written manual is under 45,000 words', () => {

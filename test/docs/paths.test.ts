@@ -1,5 +1,5 @@
-import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { listFiles, projectRoot } from '../tidy/source-tree.js'
 import { pages, read } from './pages.js'
@@ -46,4 +46,14 @@ test('every path in a proto, a source comment or a page exists, as does every pa
   expect(
     texts.flatMap(([path, text]) => missingPathsIn(text).map((each) => `${path} names ${each}`)),
   ).toEqual([])
+})
+
+test('a page names a source file from its own folder, src, test or the root', () => {
+  const missing = pages.flatMap((page) => {
+    const roots = [dirname(page), 'src', 'test', '.'].map((root) => join(projectRoot, root))
+    return [...read(page).matchAll(/`([\w./-]+\.tsx?)`/g)]
+      .filter(([, path]) => !roots.some((root) => existsSync(join(root, path))))
+      .map(([, path]) => `${page} names ${path}`)
+  })
+  expect(missing).toEqual([])
 })
