@@ -3,8 +3,10 @@ import { RecoveryCheck } from '../../../src/member/backup/recovery-check.js'
 import { OwnDirectory } from '../../../src/member/identity/own-directory.js'
 import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import { Readiness } from '../../../src/topics/controller/health/readiness.js'
+import { fullyArchived, recoveryProblems } from './archived.js'
 import { runDrillSeed } from './drill.js'
 import { hazards } from './hazards.js'
+import { grow, shrink, updateOutdatedLists } from './membership.js'
 import { type Plan, planOf } from './plan.js'
 import { losses, procedures } from './procedures.js'
 import type { Setup } from './settings.js'
@@ -92,6 +94,25 @@ test('the drill finds a second cluster', async () => {
   await site.cluster.stop('a')
   site.launch('a', '--force-new-cluster')
   await expect(site.wait(10_000)).rejects.toThrow('two clusters acknowledge writes')
+})
+
+test('a list of mostly removed members is reported, and the member restores once it is updated', async () => {
+  const { site, workload } = await startSite({ ...three, machines: ['a'] })
+  await grow(site)
+  await grow(site)
+  for (const name of ['a', 'm1']) await shrink(site, name)
+  const problems = async () => {
+    await fullyArchived(site, workload)
+    return site.retry('the status is read', () => recoveryProblems(site))
+  }
+  expect(await problems()).toContain('without its data, member m2 would not restore')
+  await updateOutdatedLists(site)
+  expect(await problems()).toEqual([])
+  const backup = await fullyArchived(site, workload)
+  workload.acceptLoss(backup)
+  site.loseVolume('m2')
+  await site.ready('m2')
+  expect(await workload.put()).toBeGreaterThan(backup.revision)
 })
 
 test('a replacement beside a quorum does not recommend forcing a new cluster', async () => {

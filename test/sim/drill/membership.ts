@@ -1,6 +1,7 @@
 import { hasCode } from '../../../src/base/errors/errors.js'
 import { ClusterService } from '../../../src/wire/generated/services.js'
 import { peerUrlOf } from '../simulated-cluster.js'
+import { configurationOf } from '../world/machine.js'
 import { memberNameOf } from './settings.js'
 import type { Site } from './site.js'
 
@@ -69,6 +70,24 @@ export async function shrink(site: Site, name: string): Promise<void> {
   site.hasDroppedReplicas ||= site.down.size > 0
   site.discard(name)
   site.settings.membersChanged(site.names)
+}
+
+/**
+ * Follows the remedy for `initial-cluster-outdated`, but only where removed members are a majority of
+ * a new cluster's list. Any other list must work unedited.
+ */
+export async function updateOutdatedLists(site: Site): Promise<void> {
+  for (const name of site.names) {
+    const { initialCluster, initialClusterState } = configurationOf(site.flagsOf(name))
+    if (initialClusterState !== 'new' || initialCluster.length <= 2 * site.names.size) continue
+    await site.settle()
+    const { findings } = site.servicesOf(name).statuses.own().problems
+    if (!findings.some(({ id }) => id === 'initial-cluster-outdated')) continue
+    site.note(`${name} restarts with the current list`)
+    site.settings.updateList(name, site.names)
+    await site.cluster.stop(name)
+    await site.ready(name)
+  }
 }
 
 /** Gives a member another address, and takes its volume there. */

@@ -2,7 +2,7 @@ import { hasCode } from '../../../src/base/errors/errors.js'
 import { Violation } from '../check/violation.js'
 import { fullyArchived, readArchived, recoveryProblems } from './archived.js'
 import { hazards, injectHazard } from './hazards.js'
-import { add } from './membership.js'
+import { add, updateOutdatedLists } from './membership.js'
 import { restoreBackup } from './restore.js'
 import type { Site } from './site.js'
 import type { Kept, Workload } from './workload.js'
@@ -81,6 +81,7 @@ async function loseEveryVolume(site: Site, workload: Workload): Promise<void> {
   const names = [...site.names]
   const hazard = hazards[site.hazard]
   const isSudden = hazard === undefined && site.below(2) === 0
+  if (!isSudden) await updateOutdatedLists(site)
   await hazard?.prepare?.(site, workload)
   if (hazard) await fullyArchived(site, workload)
   const problems = await site.retry('the status has no problem', async () => {

@@ -90,7 +90,11 @@ export class Settings {
 
   membersChanged(members: ReadonlySet<string>): void {
     if (!this.setup.isEdited) return
-    for (const machine of members) this.#install(machine, planOf(members))
+    for (const machine of members) this.updateList(machine, members)
+  }
+
+  updateList(machine: string, members: Iterable<string>): void {
+    this.#install(machine, planOf(members))
   }
 
   /** The flags by which `snapshot restore` learns the members. */
