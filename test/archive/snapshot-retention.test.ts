@@ -86,6 +86,22 @@ test('a replacement applies retention to the backups of a removed member', async
   expect(minutesOf(await readdir(folder.path))).toEqual(['20'])
 })
 
+test('a clock that steps back is no gap in the backups, but their deletion afterwards is', async () => {
+  await using folder = await temporaryFolder('bucket')
+  await using server = await openStore()
+  let nowMs = 30 * minuteMs
+  let gaps = 0
+  const options = { dateMs: () => nowMs, onGap: () => gaps++ }
+  await using member = await startBackups(folder.path, 1n, () => server.store.snapshot(), options)
+  await member.idle()
+  nowMs = 10 * minuteMs
+  await member.next()
+  expect([gaps, minutesOf(await readdir(folder.path))]).toEqual([0, ['10', '30']])
+  for (const minute of [10, 30]) await rm(`${folder.path}/${snapshotName(minute * minuteMs)}`)
+  await member.next()
+  expect(gaps).toBe(1)
+})
+
 test('clusters that share a target keep their own backups, even with the same timestamp', async () => {
   await using folder = await temporaryFolder('bucket')
   await using server = await openStore()

@@ -1,6 +1,7 @@
 export {
   type Backup,
   type BackupOwner,
+  listBackups,
   listOwnedAlike,
   markSaved,
   reserveName,

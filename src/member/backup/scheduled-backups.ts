@@ -8,6 +8,7 @@ import {
 import {
   type Backup,
   type BackupOwner,
+  listBackups,
   markSaved,
   reserveName,
   type SharedTarget,
@@ -139,11 +140,7 @@ export class ScheduledBackups {
     const last = await this.#findLast()
     // An archive checks its own files, and each new timeline starts without a backup.
     if (last === undefined && work.lastBackupMs !== undefined && archive === undefined) {
-      const { logger, target, onGap } = this.#options
-      logger.error('the backups have disappeared; were they deleted or unmounted?', {
-        location: target.locate(),
-      })
-      onGap?.()
+      await this.#reportIfGone()
     }
     work.lastBackupMs = last?.dateMs
     // Another member may have written a complete backup since.
@@ -156,6 +153,16 @@ export class ScheduledBackups {
       if (!writesBackup(store.getRaftStatus().nodeId, members)) return
     }
     await this.#backUp(origin, signal)
+  }
+
+  /** Unlike the schedule, this counts backups of any date, because the clock may have stepped back. */
+  async #reportIfGone(): Promise<void> {
+    if ((await listBackups(this.#options)).some(({ state }) => state === 'saved')) return
+    const { logger, target, onGap } = this.#options
+    logger.error('the backups have disappeared; were they deleted or unmounted?', {
+      location: target.locate(),
+    })
+    onGap?.()
   }
 
   /** The backup that the schedule counts from. An archive needs bases of its own timeline. */
