@@ -452,15 +452,25 @@ describe('retention', () => {
     expect(await archive.periods()).toEqual(['6-10'])
   })
 
-  test('passes its signal to every deletion', async () => {
-    const { archive, snapshots } = await sample()
-    for (const name of snapshots) archive.files.set(`${name}.records`, Buffer.of(1))
-    const { signal } = new AbortController()
-    const remove = vi.spyOn(archive, 'delete')
-    await retain(archive, { signal })
-    expect(new Set(remove.mock.calls.map(([, options]) => options.signal))).toEqual(
-      new Set([signal]),
-    )
+  test('its signal aborts any deletion in progress', async () => {
+    const abortDeletion = async (place: number) => {
+      const { archive, snapshots } = await sample()
+      for (const name of snapshots) archive.files.set(`${name}.records`, Buffer.of(1))
+      const closing = new AbortController()
+      const reasons = []
+      vi.spyOn(archive, 'delete').mockImplementation(async (name, { signal }) => {
+        if (reasons.length === place) closing.abort('closed')
+        reasons.push(signal?.reason)
+        archive.files.delete(name)
+      })
+      await retain(archive, { signal: closing.signal })
+      return reasons
+    }
+    const { length } = await abortDeletion(-1)
+    expect(length).toBeGreaterThan(2)
+    for (let place = 0; place < length; place++) {
+      expect((await abortDeletion(place))[place]).toBe('closed')
+    }
   })
 
   test.each([
