@@ -19,6 +19,7 @@ export interface LeaderKill {
 }
 
 type Scenario = (client: Client, kill: LeaderKill) => Promise<void>
+type Step = () => Promise<unknown>
 
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => index)
 
@@ -27,24 +28,32 @@ async function failOver(kill: LeaderKill): Promise<void> {
   await kill.newLeader()
 }
 
-/** Repeats `step` from before the kill until it has succeeded three times under the new leader. */
-async function throughout(kill: LeaderKill, step: () => Promise<unknown>) {
-  await step()
-  const counts = { succeeded: 1, unknown: 0 }
-  let last = Number.POSITIVE_INFINITY
-  void failOver(kill).then(() => {
-    last = counts.succeeded + 3
+/**
+ * Repeats the steps side by side, from before the kill until each has succeeded three times under
+ * the new leader. Returns their total counts. A scenario calls this once, because it allows the kill.
+ */
+async function throughout(kill: LeaderKill, ...steps: Step[]) {
+  await Promise.all(steps.map((step) => step()))
+  const counts = { succeeded: steps.length, unknown: 0 }
+  let hasNewLeader = false
+  const failedOver = failOver(kill).then(() => {
+    hasNewLeader = true
   })
-  await waitFor('steps succeed under the new leader', async () => {
-    try {
-      await step()
-      counts.succeeded++
-    } catch (error) {
-      if (!(error instanceof MetastoreError && error.status === 'Unavailable')) throw error
-      counts.unknown++
-    }
-    return counts.succeeded >= last
-  })
+  const repeat = (step: Step) => {
+    let remaining = 3
+    return waitFor('steps succeed under the new leader', async () => {
+      try {
+        await step()
+        counts.succeeded++
+        if (hasNewLeader) remaining--
+      } catch (error) {
+        if (!(error instanceof MetastoreError && error.status === 'Unavailable')) throw error
+        counts.unknown++
+      }
+      return remaining === 0
+    })
+  }
+  await Promise.all([failedOver, ...steps.map(repeat)])
   return counts
 }
 
@@ -84,10 +93,10 @@ export const scenarios: Record<string, Scenario> = {
         tx.put(key, 'placed')
       })
     }
-    const [one, other] = await Promise.all([throughout(kill, order), throughout(kill, order)])
+    const { succeeded } = await throughout(kill, order, order)
     const { count, revision } = await client.range('orders/')
     expect(await client.get('sold', { revision })).toBe(String(count))
-    expect(count).toBeGreaterThanOrEqual(one.succeeded + other.succeeded)
+    expect(count).toBeGreaterThanOrEqual(succeeded)
     expect(count).toBeLessThanOrEqual(orders)
   },
 
