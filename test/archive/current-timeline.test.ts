@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { setImmediate } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import {
   currentKey,
@@ -279,4 +280,20 @@ test.each([
   const archive = new Archive()
   await writeLineage(archive, 'key', { parent: id('1'), supersedes: [], startMs })
   expect((await archive.get('key')).readUInt32LE(8)).toBe(version)
+})
+
+test('the members of many timelines are read eight at a time', async () => {
+  const archive = new Archive()
+  for (const timeline of '123456789bc') await archive.begin(timeline, 1, 'empty', 'z')
+  await archive.begin('a', 1)
+  const requests = { pending: 0, most: 0 }
+  const get = archive.get.bind(archive)
+  vi.spyOn(archive, 'get').mockImplementation(async (...args) => {
+    requests.most = Math.max(requests.most, ++requests.pending)
+    await setImmediate()
+    requests.pending--
+    return get(...args)
+  })
+  expect(await archive.found('a')).toBe('a')
+  expect(requests.most).toBe(8)
 })

@@ -70,5 +70,6 @@ export {
   succeeds,
   unforkedId,
 } from './succession.js'
+export { inParallel } from './survey.js'
 export { findTip, type Tip } from './tip.js'
 export { skippingUnreadable } from './unreadable.js'

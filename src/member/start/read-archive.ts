@@ -3,6 +3,7 @@ import {
   type Catalogue,
   contests,
   hasWrites,
+  inParallel,
   isAt,
   latestTimelines,
   pendingSuccessor,
@@ -76,17 +77,13 @@ async function findCandidates(
   catalogue: Catalogue,
   signal: AbortSignal,
 ): Promise<{ id: string; members: readonly ArchivedMember[] }[]> {
-  const membersOf = async (timeline: Timeline | undefined) =>
-    timeline && readLatestMembers(target, timeline, signal)
   // A successor can change its members before it has a base, and they may still be running.
   const withMembers = (timelines: readonly Timeline[]) =>
-    Promise.all(
-      timelines.map(async (each) => ({
-        ...each,
-        members:
-          (await membersOf(pendingSuccessor(catalogue, each))) ?? (await membersOf(each)) ?? [],
-      })),
-    )
+    inParallel(timelines, signal, async (each, signal) => {
+      const successor = pendingSuccessor(catalogue, each)
+      const newer = successor && (await readLatestMembers(target, successor, signal))
+      return { ...each, members: newer ?? (await readLatestMembers(target, each, signal)) ?? [] }
+    })
   const mayBeOwn = ({ members }: { members: readonly ArchivedMember[] }) =>
     members.length === 0 || findSelf(flags, members) !== undefined
   const latest = await withMembers(latestTimelines(catalogue))
