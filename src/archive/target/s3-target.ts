@@ -1,7 +1,12 @@
 import { createHash, getFips } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import type { CompletedPart, GetObjectCommandOutput, S3Client } from '@aws-sdk/client-s3'
-import { abortable, type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
+import {
+  abortable,
+  type CancelSignal,
+  toAbortSignal,
+  withLinkedSource,
+} from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemClock, withDeadline } from '../../base/time/clock.js'
 import { connectToS3, type S3Connection } from './s3-client.js'
@@ -267,15 +272,14 @@ export class S3Target implements Target {
   ): Promise<T> {
     return withLinkedSource(operation.signal, async (source) => {
       if (source.aborted) throw source.reason
-      const controller = new AbortController()
-      source.addEventListener('abort', () => controller.abort())
+      const abortSignal = toAbortSignal(source)
       for (let isRepeat = false; ; isRepeat = true) {
         const { client } = this.#connection
         await abortable(client.config.credentials(), source).catch((error: unknown) => {
           throw this.#failure(operation, error, 'cannot get AWS credentials')
         })
         try {
-          return await abortable(send(client, { abortSignal: controller.signal }), source)
+          return await abortable(send(client, { abortSignal }), source)
         } catch (error) {
           const failure = this.#failure(operation, error)
           if (isRepeat || !hasCode(failure, 'backup-denied')) throw failure

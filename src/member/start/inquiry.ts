@@ -1,4 +1,4 @@
-import { CancelSource } from '../../base/cancel-signal.js'
+import { CancelSource, toAbortSignal } from '../../base/cancel-signal.js'
 import { pause } from '../../base/time/clock.js'
 import {
   backedOffMs,
@@ -29,7 +29,7 @@ export class Inquiry {
   readonly #timeouts = new Map<string, number>()
   readonly #closing = new CancelSource()
   /** The archive's clients need a native signal. */
-  readonly #reading = new AbortController()
+  readonly #reading = toAbortSignal(this.#closing)
   #changed = new CancelSource()
   /** How many reads have begun, and which of them {@link archive} comes from. */
   #archiveReads = 0
@@ -83,7 +83,7 @@ export class Inquiry {
     const { backupTarget } = this.#startup
     if (backupTarget === undefined) return
     const read = ++this.#archiveReads
-    const found = await readArchive(this.#startup, backupTarget, this.#reading.signal)
+    const found = await readArchive(this.#startup, backupTarget, this.#reading)
     if (read < this.#archiveRead) return
     this.#archiveRead = read
     this.archive = found
@@ -93,7 +93,6 @@ export class Inquiry {
   /** Cancels all requests. Idempotent. */
   readonly close = (): void => {
     this.#closing.abort(undefined)
-    this.#reading.abort()
     this.#changed.abort(undefined)
   }
 
