@@ -1,0 +1,70 @@
+import { execFileSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished } from 'vitest'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
+import { freePort } from '../../src/embed/testing/free-ports.js'
+import { readConfigText } from '../../src/member/configuration/index.js'
+import { Member } from '../../src/member/member.js'
+import { system } from '../../src/member/system/index.js'
+import { type Line, recordingLogger } from './recording-logger.js'
+import { runLine } from './run-command.js'
+import { temporaryFolder } from './temporary-folder.js'
+
+/** Runs `init` for members on their own loopback addresses. */
+export async function createCluster(names: readonly string[], hasBackup = false) {
+  const folder = await temporaryFolder('setup')
+  const running = new Map<string, Promise<Member>>()
+  const closing = new AbortController()
+  const lines: Line[] = []
+  const [network, port] = [`127.${randomInt(1, 255)}.${randomInt(1, 255)}`, await freePort()]
+  const cluster = {
+    port,
+    lines,
+    path: (name: string) => join(folder.path, name),
+    host: (name: string) => `${network}.${name.charCodeAt(0)}`,
+    async setUp(line: string) {
+      const { code, out, err } = await runLine(`${line} --dir ${folder.path}`, {})
+      expect(code, err).toBe(0)
+      return out
+    },
+    start(name: string, ...flags: string[]) {
+      const words = ['--config-file', cluster.path(`${name}/metastore.yaml`), ...flags]
+      const { configuration } = readInvocation({ words, environment: {}, readFile: readConfigText })
+      const environment = { logger: recordingLogger(lines), signal: closing.signal, onFatal() {} }
+      running.set(name, Member.start(configuration, { ...system, ...environment }))
+      return running.get(name)
+    },
+    async stop(...stopped: string[]) {
+      await Promise.allSettled(stopped.map(async (name) => (await running.get(name)).close()))
+    },
+    wipe: (name: string) => rmSync(cluster.path(`${name}/data`), { recursive: true }),
+    /** Runs a command with the variables of a folder's env file, and returns all its output. */
+    async as(user: string, line: string) {
+      const { out, err } = await runLine(line, sourced('sh', cluster.path(`${user}/env`)))
+      return out + err
+    },
+  }
+  onTestFinished(async () => {
+    closing.abort()
+    await cluster.stop(...running.keys())
+    await folder[Symbol.asyncDispose]()
+  })
+  const members = names.map((name) => `${name}=${cluster.host(name)}:${port}`)
+  const backup = hasBackup ? ` --backup-url ${cluster.path('backups')}` : ''
+  await cluster.setUp(`init ${members.join(' ')}${backup}`)
+  return cluster
+}
+
+export function sourced(shell: string, path: string, cwd = '/'): Record<string, string> {
+  const script = 'set -eu; . "$1"; env'
+  const text = execFileSync(shell, ['-c', script, shell, path], {
+    cwd,
+    encoding: 'utf8',
+    stdio: 'pipe',
+  })
+  return Object.fromEntries(
+    [...text.matchAll(/^(ETCDCTL_\w+)=(.*)$/gm)].map((each) => each.slice(1)),
+  )
+}
