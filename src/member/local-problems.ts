@@ -3,9 +3,9 @@
 import { asProgram } from '../base/caller.js'
 import type { DiskGuard } from '../base/disk/disk-guard.js'
 import { type Problem, problem } from '../base/problems/kinds.js'
-import type { LoadedCredentials } from '../net/tls/index.js'
 import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../store/index.js'
 import type { TopicCounts } from '../topics/controller/index.js'
+import type { MemberConfiguration } from './configuration/index.js'
 
 const mebibytes = (bytes: number): string => `${Math.max(0, Math.round(bytes / 2 ** 20))} MiB`
 
@@ -21,51 +21,30 @@ export function diskProblems(name: string, disks: readonly Disk[]): Problem[] {
   })
 }
 
-export function reloadProblems(
-  name: string,
-  shownTo: string,
-  loaded: LoadedCredentials,
+export function storeProblems(
+  { name, initialAuth }: MemberConfiguration,
+  store: ReplicatedStore,
 ): Problem[] {
-  if (loaded.isStale) {
-    return [
-      problem('certificate-unusable', `member ${name} keeps its previous files for ${shownTo}`),
-    ]
-  }
-  // Client certificates need not come from the CA of the server's.
-  if (shownTo !== 'peers' || loaded.ownTrust !== 'lost') return []
   return [
-    problem('certificate-untrusted', `member ${name} no longer trusts its own peer certificate`),
+    ...waitProblems(name, store.gate),
+    ...(initialAuth ? authProblems(store) : []),
+    ...memoryProblems(name, store.memoryStatus()),
   ]
 }
 
-export function renewalProblems(
-  name: string,
-  members: readonly { readonly id: bigint; readonly name: string }[],
-  failures: ReadonlyMap<bigint, string> | undefined,
-): Problem[] {
-  return members.flatMap((peer) => {
-    const reason = failures?.get(peer.id)
-    if (reason === undefined) return []
-    return problem(
-      'certificate-untrusted',
-      `member ${name} cannot reconnect to ${peer.name}: ${reason}`,
-    )
-  })
-}
-
 /** For a member that is configured for authentication. */
-export function authProblems({ gate, auth }: ReplicatedStore): Problem[] {
+function authProblems({ gate, auth }: ReplicatedStore): Problem[] {
   if (!gate.isOpen || auth.status(asProgram).enabled) return []
   return [problem('auth-disabled', 'every client can read and write every key')]
 }
 
-export function waitProblems(name: string, gate: ReplicatedStore['gate']): Problem[] {
+function waitProblems(name: string, gate: ReplicatedStore['gate']): Problem[] {
   if (gate.isOpen) return []
   const state = gate.hasData ? 'finished its initial setup' : "received the cluster's data"
   return [problem('member-waiting', `member ${name} has not ${state} yet`)]
 }
 
-export function memoryProblems(name: string, memory: MemoryStatus): Problem[] {
+function memoryProblems(name: string, memory: MemoryStatus): Problem[] {
   const { usedBytes, budgetBytes, historyBytes, needsCompaction, alarms } = memory
   const used = `member ${name} uses ${mebibytes(usedBytes)} of its ${mebibytes(budgetBytes)} for data`
   const history = `history takes ${mebibytes(historyBytes)} of member ${name}'s memory`

@@ -1,6 +1,7 @@
 import { openTarget, type Target } from '../archive/target/index.js'
 import { backupFiles } from '../archive/writer/index.js'
 import { hasCode } from '../base/errors/errors.js'
+import { ProblemSources } from '../base/problems/problem-sources.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { Backups } from './backup/backups.js'
 import type { MemberConfiguration } from './configuration/index.js'
@@ -98,7 +99,13 @@ export class Member {
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     try {
       const backupTarget = await openBackupTarget({ ...context, cleanup })
-      const startup = { ...context, cleanup, fatalErrors, backupTarget }
+      const startup = {
+        ...context,
+        cleanup,
+        fatalErrors,
+        backupTarget,
+        problems: new ProblemSources(),
+      }
       const data = await withAuditLog(startup, async (audited) => {
         const identified = await begin(audited, failure)
         onDecided()

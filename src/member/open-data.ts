@@ -1,10 +1,13 @@
 import { ActivityLog } from '../api/grpc/index.js'
+import type { Problem } from '../base/problems/kinds.js'
+import type { ProblemSource } from '../base/problems/problem-sources.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { DataCopies } from './data-directory/data-copies.js'
 import type { DataDirectory } from './data-directory/data-directory.js'
 import { etcdGuardProblem } from './data-directory/etcd-guard.js'
 import { readIdentities } from './identity/identities-file.js'
 import { withInitialRetention } from './initial-retention.js'
+import { storeProblems } from './local-problems.js'
 import { migrateData } from './migrations/index.js'
 import { openSpace } from './open-space.js'
 import { type MemberStoreOptions, openMemberStore } from './open-store.js'
@@ -12,10 +15,12 @@ import { PeerHost } from './peer-host.js'
 import { PeerRejections } from './peer-rejections.js'
 import { ProcessStatuses } from './process-statuses.js'
 import { removedError } from './start/errors.js'
+import { listProblems } from './start/list-problems.js'
 import { directoryOf } from './start/read-disk.js'
 import { reviewWhileEmpty } from './start/review.js'
 import { startsEmpty } from './start/start-plan.js'
 import type { IdentifiedStartup, Startup } from './startup.js'
+import { tlsProblems } from './tls-status.js'
 
 export interface OpenedData extends MemberStoreOptions {
   readonly store: ReplicatedStore
@@ -24,17 +29,20 @@ export interface OpenedData extends MemberStoreOptions {
 
 /** Opens the member's peer connections and store. */
 export async function openData(startup: IdentifiedStartup): Promise<OpenedData> {
-  const { configuration, environment, cleanup, start, identity, directory } = startup
+  const { configuration, environment, cleanup, start, identity, directory, problems } = startup
   const { clock, disk, tuning } = environment
   if (directory !== undefined && !startsEmpty(start.kind)) await migrate(startup, directory)
   await warnOfDirectory(startup)
   const place = directoryOf(startup)
   const unguarded = place && (await etcdGuardProblem(place, configuration.name))
+  if (unguarded) problems.register(() => [unguarded])
   const location = disk.logStorage ?? directory?.storage
   const identities = location && (await readIdentities(location))
   const rejections = new PeerRejections(startup)
   const peers = await PeerHost.open({ ...startup, identities, rejections })
   cleanup.defer(() => peers.close())
+  problems.register(() => peers.problems)
+  problems.register(() => tlsProblems(startup, peers.members))
   const space = await openSpace(startup)
   const { log, snapshotThresholdBytes } = space
   const storage = location && {
@@ -50,6 +58,8 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
     configuration: await withInitialRetention(startup, isNewCluster),
   })
   cleanup.defer(() => store.close())
+  problems.register(() => storeProblems(configuration, store))
+  problems.register(listProblemSource(startup, peers, store))
   store.pauseLeaseExpiry()
   rejections.storeOpened(() => peers.members.some(({ id }) => id !== identity.memberId))
   space.start(() => store.storedBytes)
@@ -58,11 +68,27 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   const activity = new ActivityLog(clock)
   cleanup.defer(async () => activity.close())
   const statuses = new ProcessStatuses({ ...storeOptions, store, activity })
-  if (unguarded) statuses.report(unguarded)
   await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   reviewWhileEmpty(startup, peers)
   return { ...storeOptions, store, statuses }
+}
+
+/** Plans again only when the members have changed, because that is costly. */
+function listProblemSource(
+  { configuration, identity }: IdentifiedStartup,
+  peers: PeerHost,
+  store: ReplicatedStore,
+): ProblemSource {
+  let planned: { readonly members: object; readonly found: Problem[] } | undefined
+  return () => {
+    if (!store.gate.isOpen) return []
+    const members = peers.recordedMembers
+    if (planned?.members !== members) {
+      planned = { members, found: listProblems(configuration, members, identity.clusterId) }
+    }
+    return planned.found
+  }
 }
 
 async function warnOfDirectory(startup: IdentifiedStartup): Promise<void> {

@@ -3,6 +3,7 @@ import { isError } from '../base/realm.js'
 import { Topics } from '../topics/controller/index.js'
 import type { PartitionGroups } from '../topics/partitions/index.js'
 import { AlarmType } from '../wire/index.js'
+import { partitionProblems } from './local-problems.js'
 import type { OpenedData } from './open-data.js'
 import { startsEmpty } from './start/start-plan.js'
 
@@ -19,6 +20,7 @@ export function openTopics(data: OpenedData): Topics {
   // Entries up to the stored commit index may have created replicas in an earlier run.
   const isNew = () =>
     startsEmpty(data.start.kind) || (!hadTopics && store.getRaftStatus().applied >= commit)
+  data.problems.register(() => partitionProblems(work.topics.unhealthy()))
   return new Topics({
     store,
     network: peers,

@@ -123,6 +123,7 @@ const portable = [
   'src/base/archive-summary.ts',
   'src/base/byte-units.ts',
   'src/base/problems/kinds.ts',
+  ...listFiles('src/base/problems/kinds', () => true),
   'src/base/time/durations.ts',
   'src/base/paging.ts',
   'src/base/secrets.ts',

@@ -4,7 +4,7 @@ import type { Target } from '../../archive/target/index.js'
 import { ContinuousBackup } from '../../archive/writer/index.js'
 import { program } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { problem } from '../../base/problems/kinds.js'
+import { type Problem, problem } from '../../base/problems/kinds.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
 import type { OpenedData } from '../open-data.js'
@@ -24,6 +24,7 @@ export class Backups {
   readonly #recovery: RecoveryCheck | undefined
   readonly #closing = new AbortController()
   #scheduled: ScheduledBackups | undefined
+  #gapFoundMs = Number.NEGATIVE_INFINITY
 
   constructor(data: OpenedData, configuration: BackupConfiguration, target: Target) {
     this.#data = data
@@ -34,7 +35,7 @@ export class Backups {
     data.work.archive = continuous && (() => continuous.status())
     const log = data.store.appliedLog
     this.#recovery = continuous && log && new RecoveryCheck(data, target, continuous, log)
-    data.statuses.recovery = this.#recovery
+    data.problems.register(() => [...(this.#recovery?.problems() ?? []), ...this.#gapProblems()])
   }
 
   start(topics: Topics): void {
@@ -76,9 +77,14 @@ export class Backups {
   }
 
   readonly #onGap = (): void => {
-    const { statuses, configuration } = this.#data
+    this.#gapFoundMs = this.#data.environment.clock.nowMs()
+  }
+
+  #gapProblems(): Problem[] {
+    const { configuration, environment } = this.#data
+    if (environment.clock.nowMs() >= this.#gapFoundMs + gapReportMs) return []
     const message = `member ${configuration.name} found that backup files are gone, or left a gap`
-    statuses.report(problem('backup-gap', message), gapReportMs)
+    return [problem('backup-gap', message)]
   }
 
   #openContinuous(): ContinuousBackup | undefined {

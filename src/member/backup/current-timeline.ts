@@ -2,7 +2,7 @@ import type { Timeline } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { type ContinuousBackup, CurrentKeeper } from '../../archive/writer/index.js'
 import { toHexId } from '../../base/ids.js'
-import { hintFor, problem } from '../../base/problems/kinds.js'
+import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
 import { pause } from '../../base/time/clock.js'
 import type { OpenedData } from '../open-data.js'
 import { startsEmpty } from '../start/start-plan.js'
@@ -21,15 +21,15 @@ export async function keepTimelineCurrent(
   const keeper = new CurrentKeeper(target, clock)
   const wasEmpty = startsEmpty(data.start.kind) || data.store.recorded.revision <= 1
   let rival: Timeline | undefined
-  let withdraw: (() => void) | undefined
+  let problems: Problem[] = []
+  data.problems.register(() => problems)
   let isFailing = false
   while (!signal.aborted) {
     const origin = backup.status().archivedIndex > 0 ? backup.origin() : undefined
     try {
       const found = origin && (await keeper.check(origin.timeline, signal))
       if (found?.id !== rival?.id) {
-        withdraw?.()
-        withdraw = found && report(data, target.locate(), found, wasEmpty)
+        problems = found ? [report(data, target.locate(), found, wasEmpty)] : []
       }
       rival = found
       isFailing = false
@@ -41,13 +41,13 @@ export async function keepTimelineCurrent(
   }
 }
 
-/** Returns a function that withdraws the report. */
+/** Logs the problem, and returns it. */
 function report(
-  { identity, peers, statuses, environment: { logger } }: OpenedData,
+  { identity, peers, environment: { logger } }: OpenedData,
   location: string,
   { id: timeline, clusterId, end: { revision } }: Timeline,
   wasEmpty: boolean,
-): () => void {
+): Problem {
   const isUnused =
     wasEmpty && !peers.directory.isRestored && clusterId === toHexId(identity.clusterId)
   const kind = isUnused ? 'backup-unused' : 'backup-not-current'
@@ -55,12 +55,10 @@ function report(
   if (isUnused)
     logger.error('this cluster started empty, but its backup holds earlier data', fields)
   else logger.error("this cluster's timeline is not the backup's current one", fields)
-  const found = problem(
+  return problem(
     kind,
     isUnused
       ? `this cluster started empty, but its backup at ${location} holds earlier data up to revision ${revision}`
       : `this cluster's timeline is not the current one in ${location}, which also holds timeline ${timeline} up to revision ${revision}`,
   )
-  statuses.report(found)
-  return () => statuses.report(found, 0)
 }

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { problem } from '../../../src/base/problems/kinds.js'
 import { newRelease, oldRelease } from '../../support/releases.js'
 import { bytes } from '../../support/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
@@ -121,13 +120,7 @@ describe.each([
     cluster.machine('a').disk.erase('/backups')
     await cluster.advance(65_000)
     expect(await kindsOf(cluster)).toEqual(['backup-gap'])
+    await cluster.advance(3_600_000)
+    expect(await kindsOf(cluster)).toEqual([])
   })
-})
-
-test('a reported problem expires', async () => {
-  const cluster = await SimulatedCluster.start({ names: ['a'] })
-  cluster.machine('a').port.services.statuses.report(problem('backup-gap', 'gone'), 5000)
-  expect(await kindsOf(cluster)).toEqual(['backup-gap'])
-  await cluster.advance(5000)
-  expect(await kindsOf(cluster)).toEqual([])
 })

@@ -108,6 +108,24 @@ groups:
         annotations:
           summary: A new member serves no clients yet{{ range $i, $s := printf "metastore_problem{problem='member-waiting',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
           description: It serves once it has caught up with a leader. If it has none, start a majority of the voting members, and check the peer URLs and firewalls.
+      - alert: MetastoreClockSkew
+        expr: max by (job, namespace) (metastore_problem{problem="clock-skew"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: clock-skew
+        annotations:
+          summary: The members' clocks differ
+          description: Synchronize the clocks of their machines, for example with NTP.
+      - alert: MetastoreMixedReleases
+        expr: max by (job, namespace) (metastore_problem{problem="mixed-releases"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
+        for: 6h
+        labels:
+          severity: warning
+          problem: mixed-releases
+        annotations:
+          summary: Members run different releases
+          description: Finish the upgrade, one member at a time. New features stay off until then.
       - alert: MetastoreInitialClusterOutdated
         expr: max by (job, namespace) (metastore_problem{problem="initial-cluster-outdated"} == 1)
         for: 5m
@@ -369,24 +387,6 @@ groups:
         annotations:
           summary: History takes most of the memory for data{{ range $i, $s := printf "metastore_problem{problem='history-large',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
           description: Set or shorten `--auto-compaction-retention`, for example to 1h, set `--early-compaction=on`, or run `metastore compact 1h`.
-      - alert: MetastoreClockSkew
-        expr: max by (job, namespace) (metastore_problem{problem="clock-skew"} == 1)
-        for: 5m
-        labels:
-          severity: warning
-          problem: clock-skew
-        annotations:
-          summary: The members' clocks differ
-          description: Synchronize the clocks of their machines, for example with NTP.
-      - alert: MetastoreMixedReleases
-        expr: max by (job, namespace) (metastore_problem{problem="mixed-releases"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
-        for: 6h
-        labels:
-          severity: warning
-          problem: mixed-releases
-        annotations:
-          summary: Members run different releases
-          description: Finish the upgrade, one member at a time. New features stay off until then.
   - name: metastore-backup
     rules:
       - alert: MetastoreArchiveBehind

@@ -1,0 +1,47 @@
+import type { ProblemKind } from './kind.js'
+
+export const backupKinds = {
+  'backup-failing': {
+    severity: 'critical',
+    scope: 'cluster',
+    title: 'Backups fail',
+    remedy:
+      "Check that the backup directory or bucket exists, has room and is writable. The member's log has the error.",
+  },
+  'backup-behind': {
+    severity: 'critical',
+    scope: 'cluster',
+    isTransient: true,
+    title: 'Recent changes are not backed up',
+    remedy:
+      "Check the members' logs, and that the backup directory or bucket is reachable and fast enough.",
+  },
+  'backup-unrestorable': {
+    severity: 'critical',
+    scope: 'member',
+    title: 'The backup would not bring the cluster back',
+    remedy:
+      "Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list BACKUP_URL --verify`. The member's log has any error. It checks again within 5 minutes.",
+  },
+  'backup-gap': {
+    severity: 'warning',
+    scope: 'cluster',
+    title: 'Some history cannot be restored',
+    remedy:
+      "See what remains with `metastore snapshot list BACKUP_URL --verify`, and the cause in the member's log. This clears after an hour.",
+  },
+  'backup-unused': {
+    severity: 'critical',
+    scope: 'cluster',
+    title: 'The cluster started without its data',
+    remedy:
+      'To restore it, stop all members, move their data directories away, and start them with `--restore-if-empty`. To keep the new cluster instead, delete `continuous/current` from the backup while it runs.',
+  },
+  'backup-not-current': {
+    severity: 'critical',
+    scope: 'cluster',
+    title: 'A restore would not choose this cluster',
+    remedy:
+      'If this is a copy, an old cluster or an unrelated one, stop it or give it its own `--backup-directory`. Otherwise, stop any other cluster that writes there, and delete `continuous/current` from the backup while this one runs.',
+  },
+} as const satisfies Record<string, ProblemKind>

@@ -1,0 +1,53 @@
+import type { ProblemKind } from './kind.js'
+
+export const dataKinds = {
+  'initial-cluster-outdated': {
+    severity: 'warning',
+    scope: 'member',
+    title: "A member's initial cluster is unsafe after a lost volume",
+    remedy:
+      'Put the current members in its `--initial-cluster` and its own address in `--initial-advertise-peer-urls`, and restart it. With `--backup-continuous` and `--restore-if-empty`, most changes of members need no new list.',
+  },
+  'etcd-can-start': {
+    severity: 'warning',
+    scope: 'member',
+    title: 'etcd could start again and serve outdated data',
+    remedy:
+      "Run `touch proxy` in the member's data directory: etcd exits if it finds that file. This clears when the member restarts.",
+  },
+  'data-corrupt': {
+    severity: 'critical',
+    scope: 'cluster',
+    title: "The members' data differs, and writes are rejected",
+    remedy:
+      'Replace the member whose data is wrong, or restore a backup. Then run `etcdctl alarm disarm`.',
+  },
+  'partitions-lost': {
+    severity: 'critical',
+    scope: 'cluster',
+    title: 'Topic partitions have lost data',
+    remedy:
+      'Start any member that is down. Otherwise, find them with `metastore topic describe TOPIC` and run `metastore topic accept-loss TOPIC --partition NUMBER`.',
+  },
+  'partitions-offline': {
+    severity: 'critical',
+    scope: 'cluster',
+    isTransient: true,
+    title: 'Topic partitions are unavailable',
+    remedy: 'Start the members that are down. `metastore topic describe TOPIC` shows the replicas.',
+  },
+  'partitions-under-replicated': {
+    severity: 'warning',
+    scope: 'cluster',
+    isTransient: true,
+    title: 'Topic partitions lack a replica',
+    remedy:
+      'Start the members that are down, or free disk space. `metastore topic describe TOPIC` shows the replicas.',
+  },
+  'partitions-rebuilding': {
+    severity: 'warning',
+    scope: 'cluster',
+    title: 'Damaged topic replicas are being rebuilt',
+    remedy: 'Keep the other replicas running until it finishes, and check the disk.',
+  },
+} as const satisfies Record<string, ProblemKind>

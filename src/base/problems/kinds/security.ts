@@ -1,0 +1,60 @@
+import type { ProblemKind } from './kind.js'
+
+const renew =
+  "Run `metastore cert renew FOLDER` or use your own CA, and copy the new certificates over the member's. No restart is needed."
+const replaceCa =
+  "Add a new CA to every member's and client's trusted CAs, and then issue all certificates from it."
+
+export const securityKinds = {
+  'certificate-expired': {
+    severity: 'critical',
+    scope: 'member',
+    title: 'A certificate has expired, or is about to',
+    remedy: renew,
+  },
+  'certificate-expiring': {
+    severity: 'warning',
+    scope: 'member',
+    title: 'A certificate is due for renewal',
+    remedy: renew,
+  },
+  'ca-expired': {
+    severity: 'critical',
+    scope: 'member',
+    title: 'A CA has expired, or is about to',
+    remedy: replaceCa,
+  },
+  'ca-expiring': {
+    severity: 'warning',
+    scope: 'member',
+    title: 'A CA is due for replacement',
+    remedy: replaceCa,
+  },
+  'certificate-unusable': {
+    severity: 'warning',
+    scope: 'member',
+    title: 'Changed TLS files cannot be loaded',
+    remedy: 'Correct them before the member restarts. Its log names the file and the error.',
+  },
+  'certificate-untrusted': {
+    severity: 'critical',
+    scope: 'member',
+    title: 'A peer certificate is not trusted',
+    remedy:
+      'Add its CA to `--peer-trusted-ca-file` on every member, or install a trusted certificate. Restart no member until then: new peer connections fail, and open ones are kept only while the quorum needs them.',
+  },
+  'client-certificate-expiring': {
+    severity: 'warning',
+    scope: 'member',
+    title: 'A client certificate is due for renewal',
+    remedy:
+      'Run `metastore cert renew` or use your own CA, and reconnect the client with its new certificate.',
+  },
+  'auth-disabled': {
+    severity: 'warning',
+    scope: 'cluster',
+    title: 'Authentication is disabled',
+    remedy:
+      'Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.',
+  },
+} as const satisfies Record<string, ProblemKind>
