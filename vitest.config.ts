@@ -80,6 +80,7 @@ const rare = {
     'test/embed/{any-arguments,embedded-cluster}.slow.test.ts',
     'test/embed/testing/{metastore-cluster,run-server}.slow.test.ts',
     'test/net/http2/slow-clients.slow.test.ts',
+    'test/remedies/*.real.slow.test.ts',
     'test/store/{backup/bolt-file,engine/space-reclaimer}.slow.test.ts',
     'test/topics/controller/absurd-requests.slow.test.ts',
   ],

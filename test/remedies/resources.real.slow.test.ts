@@ -1,0 +1,67 @@
+import { randomBytes } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { smallDisk } from '../cluster/small-disk.js'
+import { runLine } from '../support/run-command.js'
+import { type ServedMember, serveMember } from '../support/served-member.js'
+import { waitFor } from '../support/wait-for.js'
+import { remedyIn } from './printed.js'
+
+const valueBytes = 256 * 1024
+
+async function run({ url }: ServedMember, line: string, typed = '') {
+  const { code, out, err } = await runLine(`${line} --endpoints ${url}`, {}, typed, typed !== '')
+  return { code, printed: out + err }
+}
+
+/** Writes until the member rejects a put, and returns the status that reports `problem`. */
+async function fill(served: ServedMember, problem: string): Promise<string> {
+  const { store } = served.member
+  await store.put({ key: Buffer.from('kept'), value: Buffer.from('safe') })
+  const putMany = async () => {
+    // Random bytes, because LevelDB compresses.
+    for (let at = 0; at < 2000; at++) {
+      await store.put({ key: Buffer.from(`junk/${at}`), value: randomBytes(valueBytes) })
+    }
+  }
+  await expect(putMany()).rejects.toMatchObject({ code: 'no-space' })
+  const status = async () => (await run(served, 'status')).printed
+  await waitFor(problem, async () => (await status()).includes(problem))
+  return status()
+}
+
+async function deleteAndCompact(served: ServedMember, remedy: ReturnType<typeof remedyIn>) {
+  expect(await run(served, 'del junk/ --prefix')).toMatchObject({ code: 0 })
+  expect(await run(served, remedy.command('compact'), 'y\n')).toMatchObject({ code: 0 })
+  await waitFor(
+    'the problem to clear',
+    async () => (await run(served, 'status --check')).code === 0,
+  )
+  expect((await run(served, 'put new 1')).printed).toBe('OK\n')
+  expect((await run(served, 'get kept')).printed).toBe('safe')
+}
+
+test('deleting and compacting ends quota-full', async () => {
+  await using served = await serveMember('--quota-backend-bytes=4000000')
+  const status = await fill(served, 'quota-full')
+  const remedy = remedyIn(status, 'Delete keys and run `metastore compact now`, set `--early')
+  expect((await run(served, remedy.command('top'))).printed).toContain('junk/')
+  await deleteAndCompact(served, remedy)
+})
+
+test('deleting and compacting ends memory-full', async () => {
+  await using served = await serveMember('--memory-limit-bytes=300000000')
+  const status = await fill(served, 'memory-full')
+  const logged = served.lines.map(({ message }) => message).join('\n')
+  expect(remedyIn(logged, 'delete keys and compact').text).toContain('more memory')
+  await deleteAndCompact(
+    served,
+    remedyIn(status, 'Delete keys and run `metastore compact now`, set `--auto'),
+  )
+})
+
+test.each(['level', 'memory'])('deleting and compacting ends disk-full (%s)', async (engine) => {
+  await using disk = await smallDisk(64)
+  await using served = await serveMember('--data-dir', `${disk.path}/data`, `--engine=${engine}`)
+  const status = await fill(served, 'disk-full')
+  await deleteAndCompact(served, remedyIn(status, 'To shrink the data, delete keys'))
+})
