@@ -53,7 +53,7 @@ const snapshot = {
         'Topic records are restored from <file>.records, if it exists.\n\n' +
         'Accepts the server flags for member identity and data location: --name, --data-dir, ' +
         '--wal-dir, --engine, --initial-cluster, --initial-advertise-peer-urls and ' +
-        '--initial-cluster-token.',
+        '--initial-cluster-token, or reads them from --config-file.',
       operands: [['[file]', 'File name or s3://bucket/key, unless --from is given']],
       flags: [
         flag(

@@ -1,10 +1,13 @@
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../environment.js'
+import { withManualRestore } from '../start/errors.js'
 import { defaultRaise } from './restore.js'
 import {
   damagedBaseWarnings,
   newerSnapshotWarnings,
   restoreFromArchive,
 } from './restore-archive.js'
+import { restoreCommand } from './restore-command.js'
 
 const progressIntervalMs = 5000
 
@@ -23,6 +26,10 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
       loggedMs = clock.nowMs()
       logger.info('restore in progress', { step, percent: Math.floor((100 * done) / total) })
     },
+  }).catch((error: unknown) => {
+    if (!(error instanceof MetastoreError) || error.code === 'backup-unreachable') throw error
+    const command = restoreCommand(options.configuration, options.identity?.initialMembers)
+    throw withManualRestore(error, command)
   })
   const { replayed, topics, records, recordsMs } = restored
   const { timeline, revision, timeMs } = replayed

@@ -46,6 +46,8 @@ export interface Configuration extends ListenerConfiguration {
   readonly initialClusterToken: string
   /** Whether the member's identity was configured explicitly, so that a mismatch is worth a warning. */
   readonly identityGiven: boolean
+  /** Absolute path of the configuration file, if it alone says which member this is and where its data is. */
+  readonly identityFile?: string | undefined
   readonly initialElectionTickAdvance: boolean
   /** Name of the member to replace when starting without data. Empty for none. */
   readonly replacedMember: string

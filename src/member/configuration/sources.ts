@@ -1,3 +1,4 @@
+import { isAbsolute, resolve } from 'node:path'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { readConfigFile } from './config-file.js'
 import type { Configuration } from './configuration.js'
@@ -54,10 +55,12 @@ export function readConfiguration(sources: ConfigurationSources): ServerSetup {
   )
   if (allowsOverrides) {
     const merged = new Map([...values, ...variables])
-    return setupOf(
+    const setup = setupOf(
       { values: merged, problems, warnings: [...unknownWarnings(), ...warnings] },
       flags,
     )
+    const isOverridden = identitySettings.some((name) => flags.has(name) || variables.has(name))
+    return isOverridden ? setup : withIdentityFile(setup, configFile.text, values)
   }
   const overridden = [...flags.values(), ...variables.values()]
     .map(({ origin }) => origin)
@@ -67,7 +70,27 @@ export function readConfiguration(sources: ConfigurationSources): ServerSetup {
         `${origin} has no effect: ${configFile.text} overrides all flags and environment variables`,
     )
   const file = configFile.text
-  return setupOf({ values, problems, warnings: [...overridden, ...warnings], file }, new Map())
+  const source = { values, problems, warnings: [...overridden, ...warnings], file }
+  return withIdentityFile(setupOf(source, new Map()), file, values)
+}
+
+/** What `snapshot restore` reads. */
+const identitySettings: readonly SettingName[] = [
+  'name',
+  'data-dir',
+  'wal-dir',
+  'engine',
+  'initial-advertise-peer-urls',
+  'initial-cluster',
+  'initial-cluster-token',
+]
+
+/** The file does not suffice if the members are discovered, or a path depends on the working directory. */
+function withIdentityFile(setup: ServerSetup, file: string, values: GivenValues): ServerSetup {
+  const { configuration } = setup
+  const paths = [values.get('data-dir')?.text ?? '', values.get('wal-dir')?.text ?? '/']
+  if (configuration.discovery !== undefined || !paths.every(isAbsolute)) return setup
+  return { ...setup, configuration: { ...configuration, identityFile: resolve(file) } }
 }
 
 /** The values of the variables or of the configuration file. */

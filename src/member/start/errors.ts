@@ -87,7 +87,12 @@ export function otherClusterError(
 }
 
 export function restoreError(cause: MetastoreError): MetastoreError {
-  const message = `--restore-if-empty: ${cause.message}; to choose what to restore, use metastore snapshot restore --from URL`
+  return new MetastoreError(cause.code, `--restore-if-empty: ${cause.message}`, { cause })
+}
+
+/** Adds the remedy for a backup that is not restored automatically. */
+export function withManualRestore(cause: MetastoreError, command: string): MetastoreError {
+  const message = `${cause.message}; to choose what to restore, stop every member, and run on each the command that it prints. For this one, run: ${command}`
   return new MetastoreError(cause.code, message, { cause })
 }
 

@@ -2,9 +2,10 @@
 
 import { isAt } from '../../archive/format/index.js'
 import { SeedOffer } from '../../wire/index.js'
+import { restoreCommand } from '../backup/restore-command.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import { problemWithEtcdOffers } from '../etcd/etcd-offers.js'
-import { otherClusterError, restoreError, startError } from './errors.js'
+import { otherClusterError, restoreError, startError, withManualRestore } from './errors.js'
 import { type DiskFacts, identityFromFlags, type StartFacts } from './facts.js'
 import {
   type Addressed,
@@ -45,10 +46,10 @@ export function planRestore(facts: StartFacts): StartPlan {
   const voters = votersOf(archive.members)
   const members = membersToRestore(facts, voters)
   const self = findSelf(flags, members)
+  const command = restoreCommand(flags, self && members)
   if (archive.kind !== 'restorable' || self === undefined) {
-    const error = restoreError(
-      'error' in archive ? archive.error : otherClusterError(flags, voters),
-    )
+    const cause = 'error' in archive ? archive.error : otherClusterError(flags, voters)
+    const error = restoreError(withManualRestore(cause, command))
     // A peer may return with its data, or see more of the archive and load it.
     const seesNoMore = (offer: SeedOffer | undefined) =>
       (offer?.appliedIndex ?? 0) <= (ownOffer(facts)?.appliedIndex ?? 0)
@@ -61,7 +62,7 @@ export function planRestore(facts: StartFacts): StartPlan {
   // Only etcd's files have a membership ID. They may be newer than the archive.
   const missing = unlessOffering(facts, others, (offer) => !offer?.membershipId)
   if (missing.length > 0) {
-    const hint = `${startThem}. If they are gone for good, use metastore snapshot restore --from URL`
+    const hint = `${startThem}. If they are gone for good, stop the remaining members, run on each the command that it prints, and start them again. For this one, run: ${command}`
     return awaitAll('loading the backup', missing, hint)
   }
   const identity = {

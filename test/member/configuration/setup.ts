@@ -5,5 +5,7 @@ import { fromFile, type Given, invoke } from './invoke.js'
 export function setup(given: Given): ServerSetup {
   const invocation = invoke(given.file === undefined ? given : { words: fromFile, ...given })
   if (invocation.kind !== 'serve') throw new Error('does not start a server')
-  return { configuration: invocation.configuration, warnings: invocation.warnings }
+  // Tests compare a file with the flags that mean the same.
+  const configuration = { ...invocation.configuration, identityFile: undefined }
+  return { configuration, warnings: invocation.warnings }
 }
