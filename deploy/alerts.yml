@@ -278,7 +278,7 @@ groups:
           problem: ca-expired
         annotations:
           summary: A CA has expired, or is about to{{ range $i, $s := printf "metastore_problem{problem='ca-expired',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Add a new CA to every member's and client's trusted CAs, and then issue all certificates from it.
+          description: In a cluster from `init`, run `metastore cert renew`, which extends the CAs, and copy the `.crt` files to the members and clients. To replace the CAs and keys too, then run `metastore cert rotate start` and follow its steps. With your own CA, add a new one to every member's and client's trusted CAs, and then issue all certificates from it.
       - alert: MetastoreCaExpiring
         expr: max by (job, namespace) (metastore_problem{problem="ca-expiring"} == 1)
         for: 5m
@@ -287,7 +287,7 @@ groups:
           problem: ca-expiring
         annotations:
           summary: A CA is due for replacement{{ range $i, $s := printf "metastore_problem{problem='ca-expiring',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Add a new CA to every member's and client's trusted CAs, and then issue all certificates from it.
+          description: In a cluster from `init`, run `metastore cert renew`, which extends the CAs, and copy the `.crt` files to the members and clients. To replace the CAs and keys too, then run `metastore cert rotate start` and follow its steps. With your own CA, add a new one to every member's and client's trusted CAs, and then issue all certificates from it.
       - alert: MetastoreCertificateUnusable
         expr: max by (job, namespace) (metastore_problem{problem="certificate-unusable"} == 1)
         for: 5m
@@ -314,7 +314,16 @@ groups:
           problem: client-certificate-expiring
         annotations:
           summary: A client certificate is due for renewal{{ range $i, $s := printf "metastore_problem{problem='client-certificate-expiring',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Run `metastore cert renew` or use your own CA, and reconnect the client with its new certificate.
+          description: Run `metastore cert renew` or use your own CA, and reconnect the client with its new certificate. If several clients share the user, renew them all; this can then take an hour to clear.
+      - alert: MetastoreRotationIncomplete
+        expr: max by (job, namespace) (metastore_problem{problem="rotation-incomplete"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: rotation-incomplete
+        annotations:
+          summary: A step of a CA rotation has not reached every member
+          description: Copy the `.crt` and `.key` files of each member's folder to that member, from the directory where `cert rotate` last ran. Do not run the next step before that. Old keys work until every member has the last step's files. If your `admin/` is an older copy, update it instead.
       - alert: MetastoreAuthDisabled
         expr: max by (job, namespace) (metastore_problem{problem="auth-disabled"} == 1)
         for: 5m

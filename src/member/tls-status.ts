@@ -33,7 +33,7 @@ function credentialsOf({ clients, peers }: MemberTls): Credentials[] {
 }
 
 function certificateStatus(loaded: Credentials): CertificateStatus[] {
-  const { shownTo, validity, authorityValidity: ca } = loaded
+  const { shownTo, validity, authorityValidity: ca, cas } = loaded
   if (validity === undefined) return []
   const status = CertificateStatus.create({
     shownTo,
@@ -41,6 +41,7 @@ function certificateStatus(loaded: Credentials): CertificateStatus[] {
     validUntil: seconds(validity.untilMs),
     caValidFrom: ca && seconds(ca.fromMs),
     caValidUntil: ca && seconds(ca.untilMs),
+    cas,
   })
   return [status]
 }

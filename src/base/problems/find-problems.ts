@@ -6,6 +6,7 @@ import { backupProblems } from './backups.js'
 import { certificateProblems } from './certificates.js'
 import { type Problem, problem, toProblem } from './kinds.js'
 import { nameOf, type Observation, type ObservedDetails, sortedByName } from './observation.js'
+import { disagreements } from './rotation.js'
 
 const quotaWarningShare = 0.8
 
@@ -22,6 +23,7 @@ export function findProblems(
     ...quorumProblems(observations),
     ...replicationProblems(observations),
     ...reportedProblems(observations, nowMs),
+    ...disagreements(observations),
     ...backupProblems(observations),
     ...quotaProblems(observations),
     ...(clockSkew ? [clockSkew] : []),

@@ -48,6 +48,16 @@ export interface ObservedCertificate {
   readonly validUntil: number
   readonly caValidFrom?: number | undefined
   readonly caValidUntil?: number | undefined
+  /** Empty before 0.7.0. */
+  readonly cas?: readonly ObservedCa[]
+}
+
+/** A CA that a member trusts. */
+export interface ObservedCa {
+  readonly fingerprint: string
+  readonly name: string
+  /** Whether it issued the member's certificate. */
+  readonly isIssuer: boolean
 }
 
 export function nameOf({ member }: Pick<Observation, 'member'>): string {

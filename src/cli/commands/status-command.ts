@@ -9,6 +9,7 @@ import { drained, formatTable, printLine, printProblem } from '../output/printin
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { withStore } from './client-flags.js'
+import { checkRotation } from './setup/rotation-check.js'
 
 const header = [
   'NAME',
@@ -34,9 +35,12 @@ export async function runStatus(
   command: Subcommand<'status'>,
   process: CommandProcess,
 ): Promise<number> {
-  const status = await withStore(command, process, (rpc, flags) => {
+  const { status, notes } = await withStore(command, process, async (rpc, flags) => {
     const timeoutMs = flags.duration('command-timeout') ?? flags.duration('dial-timeout')
-    return readStatus({ rpc, clock: systemClock }, { timeoutMs })
+    const read = await readStatus({ rpc, clock: systemClock }, { timeoutMs })
+    const rotation = await checkRotation(flags.get('cacert'), rpc, read, timeoutMs)
+    const findings = [...(read.findings ?? []), ...rotation.problems]
+    return { status: { ...read, findings }, notes: rotation.notes }
   })
   const { json, check = false } = command.flags
   const problems = problemLines(status)
@@ -51,6 +55,7 @@ export async function runStatus(
     for (const line of [...problems, ...certificateNotes(status), ...historyNotes(status)])
       printProblem(process.stderr, line)
   }
+  for (const line of notes) printProblem(process.stderr, line)
   await drained(process.stdout)
   return status.healthy && !(check && problems.length > 0) ? 0 : 1
 }

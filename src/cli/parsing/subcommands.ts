@@ -128,8 +128,9 @@ const status = {
   name: 'status',
   summary: 'Show the status of every member, and any problems',
   details:
-    'Exits with code 1 if a member is unreachable or has no leader, if members disagree on the ' +
-    'leader, or if an alarm is active.',
+    'Exits with code 1 if the cluster is unhealthy: a member is unreachable, has no leader or may ' +
+    'not vote yet, members disagree on the leader, an alarm is active, or the cluster started ' +
+    'empty although its backup has data. With --check, any problem causes exit code 1.',
   flags: [
     flag('--check', 'Also show versions and certificates, and exit with code 1 on any problem'),
     flag('--json', 'Print the status as JSON'),

@@ -3,6 +3,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
+import type { ObservedCa } from '../../base/problems/observation.js'
 import { subjectText } from './certificate-fields.js'
 import { isTrusted } from './lost-trust.js'
 import {
@@ -12,6 +13,7 @@ import {
   TooManyRevocationsError,
 } from './revocation-list.js'
 import { trusting } from './trust.js'
+import { describeCas } from './trusted-cas.js'
 import { parsable, type Validity, validitiesOf } from './validity.js'
 
 /** A file and the setting that specifies it, such as `--cert-file`. */
@@ -51,6 +53,7 @@ export interface LoadedCredentials {
   readonly validity: Validity | undefined
   /** Of the first to expire among the CAs that connections depend on, if any is known. */
   readonly authorityValidity: Validity | undefined
+  readonly cas: readonly ObservedCa[]
   /** Whether the CAs and CRL accept the local certificates, or did until a reload. */
   readonly ownTrust: 'trusted' | 'lost' | 'never'
   /** Whether the files have changed since, and cannot be loaded. */
@@ -134,6 +137,7 @@ export class Credentials {
       clientContext,
       revokedSerialNumbers,
       ownTrust: trustsOwn ? 'trusted' : distrust,
+      cas: describeCas(chains, trusted),
       ...validitiesOf(chains, trusted),
     }
   }

@@ -191,7 +191,7 @@ export class TlsServer {
       Date.parse(certificate.validTo) < Date.now() &&
       isTrusted(chainOf(certificate), this.#loaded)
     ) {
-      this.#monitor.report(certificate, true)
+      this.#monitor.report(certificate, 'rejected')
     }
     if (code !== undefined) {
       const reason = `the client's certificate ${certificateProblem(code)}`

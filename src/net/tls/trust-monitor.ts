@@ -18,7 +18,7 @@ export interface TrustMonitorOptions {
   readonly warnings: Pick<RateLimitedLogger, 'warn'>
   /** No connection is closed while this returns true. */
   readonly keepsUntrusted?: (() => boolean) | undefined
-  /** Receives the certificate of each new connection, and those of open ones every minute. */
+  /** Receives the certificate of each connection that opens or closes, and those of open ones every minute. */
   readonly onCertificate?: ((certificate: ClientCertificate) => void) | undefined
 }
 
@@ -55,18 +55,19 @@ export class TrustMonitor {
     holder.sockets.add(socket)
     socket.once('close', () => {
       holder.sockets.delete(socket)
+      this.report(certificate, 'closed')
       if (holder.sockets.size === 0) this.#holders.delete(key)
       if (this.#holders.size === 0) this.#timer?.cancel()
     })
-    this.report(certificate, false)
+    this.report(certificate, 'connected')
   }
 
-  report(certificate: X509Certificate, isRejected: boolean): void {
+  report(certificate: X509Certificate, event: ClientCertificate['event']): void {
     this.#options.onCertificate?.({
       name: commonNameOf(certificate) ?? subjectText(certificate),
       fromMs: Date.parse(certificate.validFrom),
       untilMs: Date.parse(certificate.validTo),
-      isRejected,
+      event,
     })
   }
 
@@ -80,7 +81,7 @@ export class TrustMonitor {
       if (nowMs >= this.#settledAtMs) this.#closeUntrusted(loaded)
       if (nowMs < this.#reportAtMs) return
       this.#reportAtMs = nowMs + reportIntervalMs
-      for (const { certificate } of this.#holders.values()) this.report(certificate, false)
+      for (const { certificate } of this.#holders.values()) this.report(certificate, 'open')
     })
   }
 

@@ -667,6 +667,7 @@ export interface CertificateStatus {
   validFrom?: number | undefined
   caValidFrom?: number | undefined
   caValidUntil?: number | undefined
+  cas: readonly CaStatus[]
 }
 
 export const CertificateStatus: MessageCodec<CertificateStatus> = {
@@ -677,6 +678,7 @@ export const CertificateStatus: MessageCodec<CertificateStatus> = {
     validFrom: init.validFrom,
     caValidFrom: init.caValidFrom,
     caValidUntil: init.caValidUntil,
+    cas: init.cas ?? [],
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -694,6 +696,7 @@ function readCertificateStatus(reader: Reader): CertificateStatus {
   let validFrom: number | undefined
   let caValidFrom: number | undefined
   let caValidUntil: number | undefined
+  const cas: CaStatus[] = []
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -712,6 +715,12 @@ function readCertificateStatus(reader: Reader): CertificateStatus {
       case 40:
         caValidUntil = reader.int64()
         break
+      case 50: {
+        const outer = reader.enter()
+        cas.push(readCaStatus(reader))
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -722,15 +731,77 @@ function readCertificateStatus(reader: Reader): CertificateStatus {
     validFrom,
     caValidFrom,
     caValidUntil,
+    cas,
   }
 }
 
 function writeCertificateStatus(message: CertificateStatus, writer: Writer): void {
+  for (let index = message.cas.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeCaStatus(message.cas[index] as CaStatus, writer)
+    writer.message(50, mark)
+  }
   if (message.caValidUntil !== undefined) writer.int64(40, message.caValidUntil)
   if (message.caValidFrom !== undefined) writer.int64(32, message.caValidFrom)
   if (message.validFrom !== undefined) writer.int64(24, message.validFrom)
   if (message.validUntil !== 0) writer.int64(16, message.validUntil)
   if (message.shownTo !== '') writer.string(10, message.shownTo)
+}
+
+export interface CaStatus {
+  fingerprint: string
+  name: string
+  isIssuer: boolean
+}
+
+export const CaStatus: MessageCodec<CaStatus> = {
+  name: 'metastore.v1.CaStatus',
+  create: (init = {}) => ({
+    fingerprint: init.fingerprint ?? '',
+    name: init.name ?? '',
+    isIssuer: init.isIssuer ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeCaStatus(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readCaStatus(new Reader(bytes)),
+  read: readCaStatus,
+  write: writeCaStatus,
+}
+
+function readCaStatus(reader: Reader): CaStatus {
+  let fingerprint = ''
+  let name = ''
+  let isIssuer = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        fingerprint = reader.string()
+        break
+      case 18:
+        name = reader.string()
+        break
+      case 24:
+        isIssuer = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    fingerprint,
+    name,
+    isIssuer,
+  }
+}
+
+function writeCaStatus(message: CaStatus, writer: Writer): void {
+  if (message.isIssuer) writer.bool(24, message.isIssuer)
+  if (message.name !== '') writer.string(18, message.name)
+  if (message.fingerprint !== '') writer.string(10, message.fingerprint)
 }
 
 export type GetRaftStatusRequest = Record<string, never>

@@ -73,18 +73,61 @@ test('a revoked certificate is untrusted although its CA remains', () => {
   expect(isTrusted([certificate], { context: { ca: ourCa }, revokedSerialNumbers })).toBe(false)
 })
 
-test('up to 20 expiring clients are reported until they renew or leave', () => {
-  const day = 86_400_000
+const day = 86_400_000
+
+test('up to 20 expiring certificates are reported for an hour', () => {
   const clients = new ExpiringClients()
-  const see = (name: string, from: number, until: number, isRejected = false) => {
-    clients.record({ name, fromMs: from * day, untilMs: until * day, isRejected }, 0)
+  const see = (name: string, from: number, until: number, event = 'connected') => {
+    clients.record({ name, fromMs: from * day, untilMs: until * day, event: event as never }, 0)
     return clients.problems(0).map(({ detail }) => detail)
   }
-  expect(see('shop', -364, 1)).toEqual([expect.stringContaining('"shop" expires in')])
-  expect(see('shop', 0, 365)).toEqual([])
   expect(see('daily', -2, -1)).toEqual([])
-  expect(see('daily', -2, -1, true)).toEqual(['the certificate of client "daily" has expired'])
+  expect(see('daily', -2, -1, 'rejected')).toEqual([
+    'the certificate of client "daily" has expired',
+  ])
+  expect(see('shop', -364, 1)[1]).toContain('"shop" expires in')
   for (let n = 0; n < 30; n++) see(`client-${n}`, -364, 1)
   expect(clients.problems(0)).toHaveLength(20)
   expect(clients.problems(day)).toEqual([])
+})
+
+test.each([
+  ['an ordinary renewal', 0, 'old connected, old closed, new connected'],
+  ['a rolling renewal', 0, 'old connected, new connected, old open, old closed'],
+  ['a renewal after a rejection', 0, 'old rejected, new connected'],
+  ['a replica that stays connected', 1, 'old connected, new connected, old open, new open'],
+  ['one of two that stays', 1, 'old connected, old connected, new connected, old closed'],
+  ['a replica that became due while connected', 1, 'old open, new connected'],
+  [
+    'a replica that reconnects',
+    1,
+    'old open, new connected, old closed, old connected, old closed, new connected',
+  ],
+  ['a replica that is locked out', 1, 'old rejected, new connected, old rejected, new connected'],
+  ['a job beside a renewed service', 1, 'new connected, old connected, old closed, new open'],
+  ["another user's renewal", 1, 'old connected, old closed, other connected'],
+])('after %s, %i certificates are reported', (_, count, events) => {
+  const certificates = {
+    old: { name: 'shop', fromMs: -364 * day, untilMs: day },
+    new: { name: 'shop', fromMs: 0, untilMs: 365 * day },
+    other: { name: 'other', fromMs: 0, untilMs: 365 * day },
+  }
+  const clients = new ExpiringClients()
+  for (const [which, event] of events.split(', ').map((each) => each.split(' ')))
+    clients.record({ ...certificates[which], event }, 0)
+  expect(clients.problems(0)).toHaveLength(count)
+})
+
+test('a connection is reported when it opens, while it lasts and when it closes', async () => {
+  const [clock, events] = [new FakeClock(), []]
+  const socket = Object.assign(new PassThrough(), {
+    getPeerX509Certificate: () => new X509Certificate(own.cert),
+  })
+  const credentials = { current: {} as never }
+  const onCertificate = ({ event }) => events.push(event)
+  const monitor = new TrustMonitor({ credentials, warnings: silentLogger, onCertificate }, clock)
+  monitor.add(socket as unknown as TLSSocket, credentials.current)
+  await clock.advance(2000)
+  socket.emit('close')
+  expect(events).toEqual(['connected', 'open', 'closed'])
 })

@@ -3,7 +3,7 @@ import type { ProblemKind } from './kind.js'
 const renew =
   "Run `metastore cert renew FOLDER` or use your own CA, and copy the new certificates over the member's. No restart is needed."
 const replaceCa =
-  "Add a new CA to every member's and client's trusted CAs, and then issue all certificates from it."
+  "In a cluster from `init`, run `metastore cert renew`, which extends the CAs, and copy the `.crt` files to the members and clients. To replace the CAs and keys too, then run `metastore cert rotate start` and follow its steps. With your own CA, add a new one to every member's and client's trusted CAs, and then issue all certificates from it."
 
 export const securityKinds = {
   'certificate-expired': {
@@ -48,7 +48,14 @@ export const securityKinds = {
     scope: 'member',
     title: 'A client certificate is due for renewal',
     remedy:
-      'Run `metastore cert renew` or use your own CA, and reconnect the client with its new certificate.',
+      'Run `metastore cert renew` or use your own CA, and reconnect the client with its new certificate. If several clients share the user, renew them all; this can then take an hour to clear.',
+  },
+  'rotation-incomplete': {
+    severity: 'warning',
+    scope: 'cluster',
+    title: 'A step of a CA rotation has not reached every member',
+    remedy:
+      "Copy the `.crt` and `.key` files of each member's folder to that member, from the directory where `cert rotate` last ran. Do not run the next step before that. Old keys work until every member has the last step's files. If your `admin/` is an older copy, update it instead.",
   },
   'auth-disabled': {
     severity: 'warning',

@@ -13,7 +13,7 @@ import type { Identity } from '../../../net/tls/certificates.js'
 import { adminFolder, type ClusterPlan, parseMember, parseSans } from './cluster-plan.js'
 import { type Cluster, endpointsLine, envScript, type Folder } from './folder-contents.js'
 
-const planFile = 'cluster.json'
+export const planFile = 'cluster.json'
 const planVersion = currentFormat('clusterPlan')
 export const maxFileBytes = 1024 * 1024
 

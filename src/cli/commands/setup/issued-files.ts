@@ -5,8 +5,9 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { readTextFile } from '../../../base/disk/text-file.js'
 import { messageOf } from '../../../base/errors/errors.js'
+import { commonNameOf } from '../../../net/tls/certificate-fields.js'
 import { maxFileBytes } from './admin-folder.js'
-import { adminFolder, parseSans } from './cluster-plan.js'
+import { adminFolder, type ClusterPlan, parseSans } from './cluster-plan.js'
 
 export const caNames = ['ca', 'peer-ca'] as const
 export type CaName = (typeof caNames)[number]
@@ -66,6 +67,12 @@ export function findIssuedFiles(
     caFiles.push(...candidates.filter(({ path }) => existsSync(path)))
   }
   return { leaves, caFiles, warnings }
+}
+
+/** A CA file can list others' CAs too. The cluster's own come first, or have its token. */
+export function ownCas(admin: string, ca: CaName, { token }: ClusterPlan): X509Certificate[] {
+  const listed = readCertificates(join(admin, `${ca}.crt`))
+  return listed.filter((each, index) => index === 0 || commonNameOf(each)?.includes(token))
 }
 
 export function visibleEntries(directory: string): string[] {

@@ -27,6 +27,7 @@ import {
   hostsOf,
   type IssuedFiles,
   type LeafFile,
+  ownCas,
   readCertificates,
 } from './issued-files.js'
 import { rebuildAdminFolder } from './lost-admin.js'
@@ -133,12 +134,6 @@ async function openRotation(
   }
   const next = readAdminFile(directory, nextCasFile, parseNextCas)
   return { ...files, admin, plan, next, validity, warn }
-}
-
-/** A CA file can list others' CAs too. The cluster's own come first, or have its token. */
-function ownCas(admin: string, ca: CaName, { token }: ClusterPlan): X509Certificate[] {
-  const listed = readCertificates(join(admin, `${ca}.crt`))
-  return listed.filter((each, index) => index === 0 || commonNameOf(each)?.includes(token))
 }
 
 function parseNextCas(text: string): NextCas {
