@@ -1,5 +1,5 @@
 import type { ConnectionOptions } from 'node:tls'
-import type { AuditLog, MemberActivities, MemberStatuses } from '../api/grpc/index.js'
+import type { AuditLog, MemberActivities, MemberStatuses, WaitingState } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { Catalogue, Compress, MergeTuning } from '../archive/format/index.js'
 import type { openTarget, Target } from '../archive/target/index.js'
@@ -13,6 +13,7 @@ import type { NodeStorage } from '../consensus/driver/index.js'
 import type { DescribeLimits, PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
 import type { NameResolver } from '../net/dns/index.js'
 import type { CallStarter } from '../net/rpc/host.js'
+import type { ListenerSource } from '../net/rpc/listeners.js'
 import type { TlsServerOptions } from '../net/tls/index.js'
 import type { ReplaceableEngine } from '../store/engine/index.js'
 import type { ReplicatedStore } from '../store/index.js'
@@ -172,6 +173,11 @@ export interface MemberNetwork {
   ): Promise<PeerCluster>
   /** @throws MetastoreError `address-unusable` */
   listenForClients(options: ClientListenerOptions): Promise<ClientListener>
+  /**
+   * Serves probes and status before the member has a store. Unset in a simulation.
+   * @throws MetastoreError `address-unusable`
+   */
+  readonly listenWhileWaiting?: (options: WaitingListenerOptions) => Promise<WaitingListener>
 }
 
 export type MemberResolver = Pick<NameResolver, 'addressesOf' | 'servicesOf' | 'close'>
@@ -203,7 +209,21 @@ export interface PeerConnections
   listen(url: Pick<HostUrl, 'host' | 'port' | 'isSecure'> | SocketUrl): Promise<number>
 }
 
+export interface WaitingListenerOptions extends Omit<ListenerOptions, 'work'> {
+  readonly state: () => WaitingState
+  readonly audit: AuditLog | undefined
+}
+
+export interface WaitingListener extends ListenerSource {
+  /** Passes the requests that it holds to `successor`, and closes each connection after its last one. */
+  retire(successor: CallStarter): void
+  /** Drops all connections, and closes the ports that it still has. Idempotent. */
+  destroy(): Promise<void>
+}
+
 export interface ClientListenerOptions extends ListenerOptions {
+  /** Holds the ports, if the member has had to wait. */
+  readonly predecessor?: WaitingListener | undefined
   readonly store: ReplicatedStore
   readonly topics: Topics
   readonly statuses: MemberStatuses & MemberActivities

@@ -110,6 +110,7 @@ async function listen(data: OpenedData, backups: Backups | undefined): Promise<L
     topics,
     statuses,
     audit: data.audit,
+    predecessor: data.waitingListener,
     tls: tls.clients,
     work,
     logger,

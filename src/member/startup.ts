@@ -6,7 +6,7 @@ import type { MemberConfiguration } from './configuration/index.js'
 import type { DataDirectory } from './data-directory/data-directory.js'
 import type { Markers } from './data-directory/markers.js'
 import type { MemberIdentity } from './data-directory/member-identity.js'
-import type { MemberEnvironment, MemberTls } from './environment.js'
+import type { MemberEnvironment, MemberTls, WaitingListener } from './environment.js'
 import type { Start } from './start/start-plan.js'
 
 /** What all steps of one attempt to start a member share. */
@@ -35,6 +35,8 @@ export interface IdentifiedStartup extends ConnectedStartup {
   /** Undefined if rows are kept only in memory. */
   readonly directory: DataDirectory | undefined
   readonly work: WorkCounts
+  /** Undefined unless the start took long. */
+  readonly waitingListener?: WaitingListener | undefined
 }
 
 type Cleanup = () => Promise<void> | void

@@ -8,7 +8,7 @@ import { adminRoutes, type MemberStatuses } from './services/admin.js'
 import { authRoutes } from './services/auth.js'
 import { clusterRoutes } from './services/cluster.js'
 import { activityRoute, type MemberActivities } from './services/cluster-activity.js'
-import { healthRoutes } from './services/health.js'
+import { healthRoutes, isServing } from './services/health.js'
 import { historyRoutes } from './services/history.js'
 import { keysRoutes } from './services/keys.js'
 import { kvRoutes } from './services/kv.js'
@@ -36,6 +36,7 @@ export {
   type Versions,
 } from './services/maintenance.js'
 export { loadTracing } from './tracing.js'
+export { type WaitingState, waitingRoutes } from './waiting-services.js'
 
 export interface MemberServicesOptions extends MemberInterceptorsOptions, RequestLimitOptions {
   readonly versions: Versions
@@ -67,7 +68,7 @@ function memberRoutes(options: MemberServicesOptions): Route[] {
     ...clusterRoutes(store),
     ...lockRoutes(store),
     ...authRoutes(store),
-    ...healthRoutes(store, clock),
+    ...healthRoutes(() => isServing(store), clock),
     ...adminRoutes(options),
     ...(statuses === undefined ? [] : [activityRoute(store, clock, statuses)]),
     ...(topics === undefined ? [] : topicsRoutes(topics)),

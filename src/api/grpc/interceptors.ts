@@ -7,7 +7,7 @@ import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Store } from '../../store/store.js'
 import { KvService } from '../../wire/generated/services.js'
 import type { RangeRequest } from '../../wire/index.js'
-import { methodRows } from '../../wire/methods.js'
+import { type MethodRow, methodRows } from '../../wire/methods.js'
 import { identity, methodPermissions } from './permissions.js'
 
 export interface MemberInterceptorsOptions {
@@ -44,14 +44,19 @@ export function dataRequirement(store: Store): Interceptor {
         if (gate.isOpen) return
         // A rejection is counted and audited under this caller.
         context.caller = anonymous
-        const isRetried = row?.effect === 'read' || context.metadata('hasleader') === 'true'
+        const mayRetry = isRetried(row, context)
         // etcd's Go client resends even a write after a learner's rejection.
-        if (!isRetried && isEtcdMethod(path)) requireNonLearner(store)
-        const canMove = isRetried && context.peer !== inProcessPeer
+        if (!mayRetry && isEtcdMethod(path)) requireNonLearner(store)
+        const canMove = mayRetry && context.peer !== inProcessPeer
         return canMove ? gate.requireOpen() : gate.untilOpen(context.signal)
       },
     }
   }
+}
+
+/** Whether the client sends the request again after `no leader`. */
+export function isRetried(row: MethodRow | undefined, context: CallContext): boolean {
+  return row?.effect === 'read' || context.metadata('hasleader') === 'true'
 }
 
 /**
@@ -78,12 +83,12 @@ function requireNonLearner(store: Store): void {
 }
 
 /** Whether the method belongs to an etcd service. Learner and leader checks apply only to those. */
-function isEtcdMethod(path: string): boolean {
+export function isEtcdMethod(path: string): boolean {
   return !/^\/(?:metastore\.v1|grpc\.reflection)\./.test(path)
 }
 
 /** Whether there is no leader, so that writes and linearizable reads fail. */
-export function lacksLeader(raft: ReturnType<Store['getRaftStatus']>): boolean {
+export function lacksLeader(raft: { readonly leaderId: bigint }): boolean {
   return raft.leaderId === 0n
 }
 

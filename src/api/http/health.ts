@@ -7,6 +7,19 @@ import { alarmNames, lacksLeader } from '../grpc/index.js'
 import type { Responder } from './exchange.js'
 import type { WorkCounts } from './work-counts.js'
 
+/** The part of a store that is checked. */
+export interface HealthSource {
+  readonly gate: { readonly isOpen: boolean }
+  readonly health: {
+    read(): Promise<unknown>
+    write(): Promise<unknown>
+    isJoining(): boolean
+  }
+  storageStatus(): Pick<ReturnType<Store['storageStatus']>, 'alarms'>
+  getRaftStatus(): Pick<ReturnType<Store['getRaftStatus']>, 'leaderId' | 'state'>
+  range(...request: Parameters<Store['range']>): unknown
+}
+
 /** Rejects with the reason if the check fails. */
 type Check = () => Promise<void>
 
@@ -29,7 +42,7 @@ function runCheck(name: string, check: Check): Promise<CheckResult> {
 
 /** Health endpoints for load balancers and supervisors. */
 export class HealthEndpoints {
-  readonly #store: Store
+  readonly #store: HealthSource
   readonly #work: WorkCounts
   readonly #checks: Readonly<Record<'livez' | 'readyz', ReadonlyMap<string, Check>>>
   /** Checks that etcd lacks. `partitions` runs only by name: draining a member would not help. */
@@ -40,7 +53,7 @@ export class HealthEndpoints {
   /** The probe write in flight, shared by concurrent health checks. */
   #probe: Promise<unknown> | undefined
 
-  constructor(store: Store, work: WorkCounts) {
+  constructor(store: HealthSource, work: WorkCounts) {
     this.#store = store
     this.#work = work
     this.#checks = {
@@ -52,6 +65,19 @@ export class HealthEndpoints {
         ['non_learner', async () => this.#requireVoter()],
       ]),
     }
+  }
+
+  /** Returns false if the path is unknown. */
+  async serve(responder: Responder): Promise<boolean> {
+    const [path = '', search] = responder.target.split('?', 2)
+    const query = new URLSearchParams(search)
+    if (path === '/health') {
+      if (responder.requireGet()) await this.health(responder, query)
+      return true
+    }
+    const [, page, check] = /^\/(livez|readyz)(?:\/(\w+))?$/.exec(path) ?? []
+    if (page !== 'livez' && page !== 'readyz') return false
+    return !responder.requireGet() || this.checks(responder, page, check, query)
   }
 
   /** Serves `/health`, etcd's combined member and cluster health check. */

@@ -1,5 +1,5 @@
 export type { SiteMember, SiteSettings } from './site.js'
-export { siteMember, siteServices } from './site-member.js'
+export { siteMember, siteServices, waitingSiteMember } from './site-member.js'
 export type { StatusSources } from './status-endpoints.js'
 export { WebServer } from './web-server.js'
 export { WorkCounts } from './work-counts.js'

@@ -3,6 +3,7 @@ import type { AuditLog } from '../grpc/index.js'
 import { type Fields, Responder } from './exchange.js'
 import type { SiteMember } from './site.js'
 import type { StatusSources } from './status-endpoints.js'
+import type { WorkCounts } from './work-counts.js'
 
 /** The endpoints are loaded by the first request for one. */
 export function siteMember(sources: StatusSources, audit: AuditLog | undefined): SiteMember {
@@ -12,9 +13,22 @@ export function siteMember(sources: StatusSources, audit: AuditLog | undefined):
   })
   return {
     serveStatus: async (responder) => (await loadEndpoints()).serve(responder),
-    onForbidden: (address) =>
-      audit?.record({ action: 'HTTP.Request', origin: { address }, error: 'permission-denied' }),
+    onForbidden: forbiddenRecorder(audit),
   }
+}
+
+/** For a member that has no store yet. */
+export function waitingSiteMember(work: WorkCounts, audit: AuditLog | undefined): SiteMember {
+  const loadPages = lazy(async () => (await import('./waiting-site.js')).waitingStatusPages(work))
+  return {
+    serveStatus: async (responder) => (await loadPages())(responder),
+    onForbidden: forbiddenRecorder(audit),
+  }
+}
+
+function forbiddenRecorder(audit: AuditLog | undefined): SiteMember['onForbidden'] {
+  return (address) =>
+    audit?.record({ action: 'HTTP.Request', origin: { address }, error: 'permission-denied' })
 }
 
 type Response = Parameters<Responder['respond']>

@@ -34,15 +34,10 @@ export class StatusEndpoints {
 
   /** Returns false if the path is unknown. */
   async serve(responder: Responder): Promise<boolean> {
-    const [path = '', search] = responder.target.split('?', 2)
-    const query = new URLSearchParams(search)
+    const [path = ''] = responder.target.split('?', 1)
     const json = this.#sources.pages === 'all' ? this.#jsonAt(path) : undefined
     if (json !== undefined) {
       if (responder.requireGet()) responder.respondJson(200, json)
-      return true
-    }
-    if (path === '/health') {
-      if (responder.requireGet()) await this.#health.health(responder, query)
       return true
     }
     if (path === '/metrics') {
@@ -50,9 +45,7 @@ export class StatusEndpoints {
       await metrics.serve(responder)
       return true
     }
-    const [, page, check] = /^\/(livez|readyz)(?:\/(\w+))?$/.exec(path) ?? []
-    if (page !== 'livez' && page !== 'readyz') return false
-    return !responder.requireGet() || this.#health.checks(responder, page, check, query)
+    return this.#health.serve(responder)
   }
 
   #jsonAt(path: string): unknown {

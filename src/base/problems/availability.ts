@@ -30,6 +30,9 @@ export function availabilityProblems(observations: readonly Observation[]): Prob
   const problems = observations.flatMap((each) => {
     const { status, error = 'no response' } = each
     if (status === undefined) {
+      // A member that is deciding how to start has no Raft status, but needs no starting.
+      const waits = each.details?.status === undefined ? waitsOf(each.details) : []
+      if (waits.length > 0) return waits
       return problem('member-unreachable', `member ${nameOf(each)} is unreachable: ${error}`)
     }
     if (status.leader === 0n) return problem('no-leader', `member ${nameOf(each)} has no leader`)

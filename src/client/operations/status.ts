@@ -93,7 +93,10 @@ class Survey {
     const found = await Promise.all(
       members.map((member) => this.#find(member, clusterId, candidatesOf(member))),
     )
-    const reports = found.map((each) => ({ ...each, details: detailsOf(each, found) }))
+    const reports = found.map((each) => ({
+      ...each,
+      details: each.details ?? detailsOf(each, found),
+    }))
     const clockSkew = found
       .flatMap(({ view }) => view?.problems?.findings ?? [])
       .find(({ id }) => id === 'clock-skew')
@@ -121,7 +124,7 @@ class Survey {
     const { members = [] } = (await this.#viewAt(endpoint)).view ?? {}
     const [wait] = members.length === 1 ? waitsOf(members[0]) : []
     if (wait === undefined) return undefined
-    const message = `${wait.detail} (${wait.id}). ${wait.remedy} To see the cluster, add another member's endpoint.`
+    const message = `${wait.detail} (${wait.id}). ${wait.remedy.replace(/\.$/, '')} (to see the cluster, add another member's endpoint)`
     return new MetastoreError('no-leader', message)
   }
 
@@ -132,6 +135,12 @@ class Survey {
       const { header } = status
       if (header?.memberId === member.id && header.clusterId === clusterId)
         return { member, status, ...(await this.#viewAt(endpoint)) }
+      // A member that is deciding how to start has no ID yet, so only its address identifies it.
+      if (header?.memberId === 0n && member.clientUrls.includes(endpoint)) {
+        const [details] = (await this.#viewAt(endpoint)).view?.members ?? []
+        const [wait] = waitsOf(details)
+        if (wait !== undefined) return { member, details, error: wait.detail }
+      }
       throw new MetastoreError('unreachable', `another server responds at ${endpoint}`)
     }
     try {

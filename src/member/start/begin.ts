@@ -22,17 +22,38 @@ import { logStart } from './log-start.js'
 import { mayRestore, ownOffer } from './plan-seeding.js'
 import { prepareDirectory } from './prepare.js'
 import { type FoundDisk, readDisk, readDiskState } from './read-disk.js'
+import { Waiting } from './waiting.js'
 
 /** Keeps the others from loading too, if they see more of the archive meanwhile. */
 const loadingOffer = SeedOffer.create({ appliedIndex: Number.MAX_SAFE_INTEGER })
+
+interface Beginning extends Startup {
+  readonly openTls: () => Promise<MemberTls>
+  readonly waiting: Waiting
+}
 
 /** Decides how the member starts, and prepares its data directory. */
 export async function begin(
   given: Startup,
   failure: Error | undefined,
 ): Promise<IdentifiedStartup> {
-  const { clock, logger, network, signal } = given.environment
-  await network.checkAddresses(given.configuration)
+  await given.environment.network.checkAddresses(given.configuration)
+  const tls = lazy(() => openTls(given))
+  const waiting = new Waiting(given, tls)
+  try {
+    const identified = await untilPrepared({ ...given, openTls: tls, waiting }, failure)
+    return { ...identified, waitingListener: await waiting.settle() }
+  } finally {
+    // Deferred after the directory, whose next owner must find the ports free.
+    given.cleanup.defer(async () => (await waiting.settle())?.destroy())
+  }
+}
+
+async function untilPrepared(
+  given: Beginning,
+  failure: Error | undefined,
+): Promise<IdentifiedStartup> {
+  const { clock, logger, signal } = given.environment
   for (; ; await pause(clock, archiveIntervalMs, signal)) {
     signal?.throwIfAborted()
     const attempt = new CleanupStack()
@@ -49,7 +70,7 @@ export async function begin(
 }
 
 async function decideAndPrepare(
-  given: Startup,
+  { openTls, waiting, ...given }: Beginning,
   failure: Error | undefined,
   attempt: CleanupStack,
 ): Promise<IdentifiedStartup> {
@@ -57,7 +78,7 @@ async function decideAndPrepare(
   const state = await readDiskState(given)
   const { configuration, disk, etcd } = await readDiskAndFlags(given, state, failure)
   attempt.defer(() => etcd?.close())
-  const startup: ConnectedStartup = { ...given, configuration, tls: await openTls(given) }
+  const startup: ConnectedStartup = { ...given, configuration, tls: await openTls() }
   const lostIds = await markers.list('data-lost')
   const inquiry = new Inquiry(startup, disk, lostIds, pollIntervalMs)
   attempt.defer(inquiry.close)
@@ -70,10 +91,12 @@ async function decideAndPrepare(
     const listener = await serveOffer(startup, identity, () => offer())
     attempt.defer(() => listener.close())
   })
-  const start = await decide(startup, inquiry, async () => {
+  const start = await decide(startup, inquiry, async (wait) => {
     const { facts } = inquiry
+    waiting.report(wait, facts)
     if ((etcd || mayRestore(facts)) && peersToAsk(facts).length > 0) await listen()
   })
+  waiting.decided(start, inquiry.facts)
   const sources = { etcd, archive: inquiry.archive, setsAside: state.kind === 'data' }
   const lastOffer = start.kind === 'restore' ? loadingOffer : offer()
   offer = () => lastOffer

@@ -9,7 +9,7 @@ import { requestReplacement } from './ask-peers.js'
 import type { Inquiry } from './inquiry.js'
 import { findLostIds, planStart } from './plan-start.js'
 import { directoryOf } from './read-disk.js'
-import { awaitResponses, type Start, type StartPlan } from './start-plan.js'
+import { awaitResponses, type Start, type StartPlan, type Wait } from './start-plan.js'
 
 export const pollIntervalMs = 100
 /** Members rarely start at the same instant. */
@@ -25,7 +25,7 @@ const lingerMs = 10 * pollIntervalMs
 export async function decide(
   startup: ConnectedStartup,
   inquiry: Inquiry,
-  onWait: () => Promise<unknown>,
+  onWait: (wait: Wait) => Promise<unknown>,
 ): Promise<Start> {
   const { clock, logger, signal } = startup.environment
   const { requestTimeoutMs } = peerTimeouts(startup.configuration.electionTimeoutMs)
@@ -44,7 +44,7 @@ export async function decide(
       throw plan.error
     }
     if (plan.kind !== 'wait') return plan
-    await onWait()
+    await onWait(plan)
     const { reason, missing, hint, expires } = plan
     const nowMs = clock.nowMs()
     if (!expires && plan !== awaitResponses) joiningSinceMs = nowMs

@@ -48,7 +48,7 @@ export async function listenForClients(
   options: ClientListenerOptions,
   openTracing = loadTracing,
 ): Promise<ClientListener & Pick<Host, 'accept'>> {
-  const { configuration, store, work, statuses, audit } = options
+  const { configuration, store, work, statuses, audit, predecessor } = options
   const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = configuration
   if (configuration.reusesPorts && !canReusePorts()) {
@@ -60,18 +60,29 @@ export async function listenForClients(
   const site = siteSettings(configuration)
   const reporting = errorReporting(logger)
   const threads = await createThreads(configuration)
+  const wideWindowBytes = store.budget.requests.capacity / Math.max(configuration.ioThreads ?? 0, 1)
   const hosts: Host[] = []
   const addHost = async (served: Served) => {
-    const host = await makeHost(options, reporting, served)
+    const host = await makeHost(configuration, {
+      ...served,
+      ...reporting,
+      wideWindowBytes,
+      predecessor,
+    })
     hosts.push(host)
     return host
   }
   const close = async (graceMs: number) => {
-    await Promise.all(hosts.map((host) => host.close({ graceMs })))
+    // A listening socket is not closed until the connections that the predecessor accepted are.
+    await Promise.all([predecessor?.destroy(), ...hosts.map((host) => host.close({ graceMs }))])
     await threads?.close()
   }
   const destroy = async () => {
-    await Promise.all([threads?.close(), ...hosts.map((host) => host.destroy())])
+    await Promise.all([
+      predecessor?.destroy(),
+      threads?.close(),
+      ...hosts.map((host) => host.destroy()),
+    ])
   }
   const memberOf = (pages: Pages, calls: CallStarter) =>
     siteMember({ store, work, statuses, versions, pages, calls }, audit)
@@ -93,7 +104,7 @@ export async function listenForClients(
       ...reporting,
       script: packagePath('dist', 'io-thread.js'),
       calls: callStarter,
-      http2: http2Settings(options),
+      http2: { ...http2Settings(configuration), wideWindowBytes },
       webSettings: site,
       webFunctions: siteServices(memberOf('all', callStarter)),
       logger,
@@ -118,6 +129,7 @@ export async function listenForClients(
           })
     const { advertiseClientUrls } = configuration
     const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
+    predecessor?.retire(callStarter)
     const accept = host.accept.bind(host)
     return { urls, advertisedUrls, metricsUrls, callStarter, accept, close, destroy }
   } catch (error) {
@@ -159,7 +171,7 @@ function servicesOf(options: ClientListenerOptions, logger: Logger, tracing: Tra
   }
 }
 
-function siteSettings(configuration: MemberConfiguration): SiteSettings {
+export function siteSettings(configuration: MemberConfiguration): SiteSettings {
   const { corsOrigins, allowedHosts, hasGateway, hasWebUi } = configuration
   return {
     access: {
@@ -174,7 +186,7 @@ function siteSettings(configuration: MemberConfiguration): SiteSettings {
 }
 
 /** As in etcd, --host-whitelist does not restrict the metrics listeners. */
-function monitoringSettings(site: SiteSettings): SiteSettings {
+export function monitoringSettings(site: SiteSettings): SiteSettings {
   const access = { ...site.access, hosts: new Set(['*', ...site.access.hosts]) }
   return { ...site, access, hasGateway: false }
 }
@@ -192,19 +204,18 @@ function ownNames(configuration: MemberConfiguration): Set<string> {
   return new Set(webUrls.map((url) => new URL(url).hostname))
 }
 
-function http2Settings({ configuration, store }: ClientListenerOptions): Http2Settings {
+function http2Settings(configuration: MemberConfiguration): Http2Settings {
   return {
     maxReceiveBytes: maxMessageBytes(configuration),
     maxConcurrentStreams: configuration.maxConcurrentStreams,
     keepaliveIntervalMs: configuration.keepaliveIntervalMs,
     keepaliveTimeoutMs: configuration.keepaliveTimeoutMs,
     minPingIntervalMs: configuration.minPingIntervalMs,
-    wideWindowBytes: store.budget.requests.capacity / Math.max(configuration.ioThreads ?? 0, 1),
     hasMemoryBudget: true,
   }
 }
 
-function errorReporting(logger: Logger): ErrorReporting {
+export function errorReporting(logger: Logger): ErrorReporting {
   const warnings = new RateLimitedLogger(logger, systemClock)
   return {
     errorToStatus: errorMapping(logger),
@@ -224,16 +235,17 @@ async function createThreads({
 }
 
 /** grpc-js is imported lazily because loading it takes about 60 ms of CPU time. */
-async function makeHost(
-  listener: ClientListenerOptions,
-  reporting: ErrorReporting,
-  served: Served,
+export async function makeHost(
+  configuration: MemberConfiguration,
+  served: Served &
+    ErrorReporting &
+    Pick<HostOptions, 'predecessor' | 'handsOverPorts'> &
+    Pick<Http2Settings, 'wideWindowBytes'>,
 ): Promise<Host> {
-  const { grpcServer, timesCalls, reusesPorts } = listener.configuration
+  const { grpcServer, timesCalls, reusesPorts } = configuration
   const options = {
     ...served,
-    ...reporting,
-    ...http2Settings(listener),
+    ...http2Settings(configuration),
     timesCalls,
     reusesPorts,
   }

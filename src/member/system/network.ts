@@ -14,6 +14,7 @@ import { listenForClients } from './client-host.js'
 import { limitConnections } from './connection-limits.js'
 import { lookUp } from './look-up.js'
 import { openTls } from './tls.js'
+import { listenWhileWaiting } from './waiting-host.js'
 
 export const systemNetwork: MemberNetwork = {
   checkAddresses,
@@ -24,6 +25,7 @@ export const systemNetwork: MemberNetwork = {
   describeCluster: (url, request, tls, limits) =>
     describeCluster(url, request, { clock: systemClock, tls, ...limits }),
   listenForClients,
+  listenWhileWaiting,
 }
 
 function openPeers(options: PeerNetworkOptions, listener: ListenerOptions): PeerConnections {

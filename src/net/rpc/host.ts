@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import type { ResponseMemory } from '../../base/budgets/response-memory.js'
 import { LinkedSet } from '../../base/collections.js'
 import { MetastoreError } from '../../base/errors/errors.js'
@@ -8,7 +8,7 @@ import { CallCounts } from './call-counts.js'
 import type { CallSink, CallTransport } from './call-transport.js'
 import { Connections, type ListenerTls, type WebHandler } from './connections.js'
 import type { InterceptedRoute, Interceptor } from './interceptor.js'
-import { Listeners } from './listeners.js'
+import { type ListenerSource, Listeners } from './listeners.js'
 import type { MethodDescriptor, Route } from './method.js'
 import { RouteTable } from './route-table.js'
 import type { CallRegistry, ServerCall } from './server-call.js'
@@ -40,6 +40,10 @@ export interface HostOptions {
    */
   readonly web?: ((calls: CallStarter) => WebHandler) | undefined
   readonly offload?: ConnectionOffload | undefined
+  /** Its listening sockets are used instead of new ones at the same addresses. */
+  readonly predecessor?: ListenerSource | undefined
+  /** Whether this host may become another's {@link predecessor}. Default: false. */
+  readonly handsOverPorts?: boolean
   /** Decides whether to serve or close a new connection. By default, all are served. */
   readonly admit?: ((socket: Socket) => boolean) | undefined
   /** Receives unexpected errors that closed a connection. Must not throw. */
@@ -78,7 +82,7 @@ export interface CloseOptions {
 /**
  * A gRPC server that dispatches calls to route handlers. Its sockets do not keep the process alive.
  */
-export interface Host {
+export interface Host extends ListenerSource {
   /** Runs this host's handlers for requests that arrive elsewhere. */
   readonly callStarter: CallStarter
   /**
@@ -129,7 +133,9 @@ export abstract class BaseHost implements Host {
       accept: (socket) => this.accept(socket),
       admit: options.admit,
       reusesPorts: options.reusesPorts,
-      pausesSockets: options.offload !== undefined,
+      predecessor: options.predecessor,
+      // A listening socket keeps this setting, and a successor may offload.
+      pausesSockets: options.offload !== undefined || options.handsOverPorts === true,
       onError: this.onInternalError,
     })
     this.routes = new RouteTable(interceptedRoutes(options))
@@ -167,6 +173,10 @@ export abstract class BaseHost implements Host {
 
   accept(socket: Socket): void {
     this.#connections.accept(socket)
+  }
+
+  takeListener(address: string): Server | undefined {
+    return this.#listeners.takeListener(address)
   }
 
   close(options: CloseOptions): Promise<void> {

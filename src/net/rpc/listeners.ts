@@ -45,7 +45,15 @@ const noIpv6Codes = [
  */
 const backlog = 65_535
 
+/** Gives up listening sockets without closing them, so that no connection is refused meanwhile. */
+export interface ListenerSource {
+  /** `address` is the one that was asked for, so it may have port 0. */
+  takeListener(address: string): Server | undefined
+}
+
 export interface ListenerOptions {
+  /** Its listening sockets are used instead of new ones at the same addresses. */
+  readonly predecessor?: ListenerSource | undefined
   /** Whether to set SO_REUSEPORT, if {@link canReusePorts}. Default: false. */
   readonly reusesPorts?: boolean | undefined
   /** Whether nothing is read from a new connection until it is resumed. Default: false. */
@@ -59,9 +67,10 @@ export interface ListenerOptions {
 }
 
 /** A host's listening sockets. */
-export class Listeners {
+export class Listeners implements ListenerSource {
   readonly #options: ListenerOptions
-  readonly #servers = new Set<Server>()
+  /** Each with the address that was asked for. */
+  readonly #servers = new Map<Server, string>()
 
   constructor(options: ListenerOptions) {
     this.#options = options
@@ -75,8 +84,10 @@ export class Listeners {
    */
   async listen(host: string, port: number, accept = this.#options.accept): Promise<number> {
     const reusePort = this.#options.reusesPorts === true && canReusePorts()
-    const listenOn = (host: string) =>
-      this.#listen({ host, port, ...(reusePort && { reusePort }) }, accept)
+    const asked = endpointOf({ host, port })
+    const listenOn = async (host: string) =>
+      this.#inherit(asked, accept) ??
+      this.#listen(asked, { host, port, ...(reusePort && { reusePort }) }, accept)
     const first = host === allAddresses ? '::' : host
     const server = await listenOn(first)
       .catch((error: NodeJS.ErrnoException) => {
@@ -97,19 +108,26 @@ export class Listeners {
    * @throws MetastoreError `address-unusable`
    */
   async listenOnSocket(path: string, accept = this.#options.accept): Promise<void> {
+    if (this.#inherit(path, accept) !== undefined) return
     try {
       const problem = socketPathProblem(path, process.platform)
       if (problem !== undefined) throw new Error(problem)
       if (await isAbandonedSocket(path)) await unlink(path)
-      await this.#listen({ path }, accept)
+      await this.#listen(path, { path }, accept)
     } catch (error) {
       throw unusable(path, error as NodeJS.ErrnoException)
     }
   }
 
+  takeListener(address: string): Server | undefined {
+    const [server] = [...this.#servers].find(([, asked]) => asked === address) ?? []
+    if (server !== undefined) this.#servers.delete(server)
+    return server?.removeAllListeners('connection').removeAllListeners('error')
+  }
+
   /** Stops listening. Resolves when the last accepted connection has closed. */
   async close(): Promise<void> {
-    const closed = [...this.#servers].map((server) => {
+    const closed = [...this.#servers.keys()].map((server) => {
       return new Promise<void>((resolve) => {
         server.close(() => resolve())
       })
@@ -117,10 +135,23 @@ export class Listeners {
     await Promise.all(closed)
   }
 
-  #listen(address: ListenOptions, accept: (socket: Socket) => void): Promise<Server> {
+  #inherit(asked: string, accept: (socket: Socket) => void): Server | undefined {
+    const server = this.#options.predecessor?.takeListener(asked)
+    if (server === undefined) return undefined
+    this.#servers.set(server, asked)
+    return server
+      .on('connection', (socket) => this.#onConnection(socket, accept))
+      .on('error', this.#options.onError)
+  }
+
+  #listen(
+    asked: string,
+    address: ListenOptions,
+    accept: (socket: Socket) => void,
+  ): Promise<Server> {
     const options = { noDelay: true, pauseOnConnect: this.#options.pausesSockets }
     const server = createServer(options, (socket) => this.#onConnection(socket, accept))
-    this.#servers.add(server)
+    this.#servers.set(server, asked)
     server.unref()
     return new Promise((resolve, reject) => {
       server.on('error', (error) => {

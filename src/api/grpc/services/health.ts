@@ -11,30 +11,31 @@ import { lacksLeader } from '../interceptors.js'
 const pollIntervalMs = 1000
 
 /** grpc.health.v1.Health. Only the empty service name, meaning the whole member, is supported. */
-export function healthRoutes(store: Store, clock: Clock): Route[] {
+export function healthRoutes(serves: () => boolean, clock: Clock): Route[] {
+  const health = () => (serves() ? ServingStatus.SERVING : ServingStatus.NOT_SERVING)
   return [
-    unary(HealthService.check, (request) => check(store, request)),
+    unary(HealthService.check, (request) => check(health, request)),
     stream(HealthService.watch, (requests, sink, context) =>
-      watch(store, clock, requests, sink, context),
+      watch(health, clock, requests, sink, context),
     ),
   ]
 }
 
-function check(store: Store, request: HealthCheckRequest): HealthCheckResponse {
+function check(health: () => number, request: HealthCheckRequest): HealthCheckResponse {
   if (request.service !== '') throw new MetastoreError('unknown-service')
-  return { status: healthOf(store) }
+  return { status: health() }
 }
 
 /** Streams the current status and every change until the client cancels. */
 async function watch(
-  store: Store,
+  health: () => number,
   clock: Clock,
   requests: AsyncIterable<HealthCheckRequest>,
   sink: ResponseSink<HealthCheckResponse>,
   context: CallContext,
 ): Promise<void> {
   for await (const request of requests) {
-    const look = () => (request.service === '' ? healthOf(store) : ServingStatus.SERVICE_UNKNOWN)
+    const look = () => (request.service === '' ? health() : ServingStatus.SERVICE_UNKNOWN)
     let told: number | undefined
     while (!context.signal.aborted) {
       const status = look()
@@ -46,8 +47,7 @@ async function watch(
   }
 }
 
-function healthOf(store: Store): number {
+export function isServing(store: Store): boolean {
   const raft = store.getRaftStatus()
-  const serves = store.gate.isOpen && raft.state !== 'unknown' && !lacksLeader(raft)
-  return serves ? ServingStatus.SERVING : ServingStatus.NOT_SERVING
+  return store.gate.isOpen && raft.state !== 'unknown' && !lacksLeader(raft)
 }

@@ -1,0 +1,78 @@
+// The services of a member that has no store yet, because it is still deciding how to start.
+
+import { errorCatalogue } from '../../base/errors/error-catalogue.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Problem } from '../../base/problems/kinds.js'
+import type { Clock } from '../../base/time/clock.js'
+import { metastoreVersion } from '../../base/version.js'
+import type { CallContext } from '../../net/rpc/call-context.js'
+import type { HeldCalls } from '../../net/rpc/held-calls.js'
+import { type MethodDescriptor, type Route, stream, unary } from '../../net/rpc/method.js'
+import * as services from '../../wire/generated/services.js'
+import {
+  GetClusterStatusResponse,
+  MemberStatus,
+  ResponseHeader,
+  StatusResponse,
+} from '../../wire/index.js'
+import { methodRows } from '../../wire/methods.js'
+import { isEtcdMethod, isRetried } from './interceptors.js'
+import { healthRoutes } from './services/health.js'
+import type { Versions } from './services/maintenance.js'
+
+export interface WaitingState {
+  /** Why the member waits. Anyone may read it. */
+  readonly problem: Problem
+  /** Whether a peer has data, and so may serve the clients that this member turns away. */
+  readonly hasServingPeer: boolean
+}
+
+export interface WaitingServicesOptions {
+  readonly state: () => WaitingState
+  readonly held: HeldCalls
+  readonly versions: Versions
+  readonly clock: Clock
+}
+
+type Method = MethodDescriptor<unknown, unknown>
+
+/** Serves probes and status, and treats other requests as `dataRequirement` does. */
+export function waitingRoutes(options: WaitingServicesOptions): Route[] {
+  const { state, versions, clock } = options
+  const served = [
+    ...healthRoutes(() => false, clock),
+    // The IDs in the header are 0, because the member has none yet.
+    unary(services.MaintenanceService.status, () =>
+      StatusResponse.create({
+        header: ResponseHeader.create(),
+        version: versions.api,
+        storageVersion: versions.storage,
+        errors: [errorCatalogue['no-leader'].message],
+      }),
+    ),
+    unary(services.AdminService.getClusterStatus, () => {
+      const problems = { descriptions: [], findings: [state().problem] }
+      const own = MemberStatus.create({ problems, version: metastoreVersion })
+      return GetClusterStatusResponse.create({ members: [own], problems })
+    }),
+  ]
+  return Object.values(services)
+    .flatMap((service): Method[] => Object.values(service))
+    .map(
+      (method) =>
+        served.find((route) => route.method.path === method.path) ?? unserved(method, options),
+    )
+}
+
+function unserved(method: Method, { state, held }: WaitingServicesOptions): Route {
+  if (method.kind !== 'unary') {
+    return stream(method, () => Promise.reject(new MetastoreError('no-leader')))
+  }
+  const row = methodRows.get(method.path)
+  return held.route(method, (context: CallContext) => {
+    if (isRetried(row, context)) throw new MetastoreError('no-leader')
+    if (isEtcdMethod(method.path) && state().hasServingPeer) {
+      throw new MetastoreError('learner-refuses')
+    }
+  })
+}

@@ -1,0 +1,90 @@
+import type { WaitingState } from '../../api/grpc/index.js'
+import { type Problem, problem } from '../../base/problems/kinds.js'
+import type { Timer } from '../../base/time/clock.js'
+import type { MemberTls, WaitingListener } from '../environment.js'
+import type { Startup } from '../startup.js'
+import type { StartFacts } from './facts.js'
+import { peersWithData } from './find-members.js'
+import { awaitResponses, hasOnlyCopy, type Start, type Wait } from './start-plan.js'
+
+/** Most starts are decided sooner, and so open their ports only when they can serve. */
+const listenAfterMs = 5000
+
+/** Answers probes and `status` once a member has taken long to decide how to start. */
+export class Waiting {
+  readonly #timer: Timer | undefined
+  #listening: Promise<WaitingListener | undefined> | undefined
+  #state: () => WaitingState
+
+  constructor(startup: Startup, openTls: () => Promise<MemberTls>) {
+    const { configuration, audit } = startup
+    const { clock, logger, network } = startup.environment
+    const { listenWhileWaiting } = network
+    this.#state = () => ({
+      problem: waitProblem(awaitResponses, { flags: configuration }),
+      hasServingPeer: false,
+    })
+    if (listenWhileWaiting === undefined) return
+    const listen = async () => {
+      const { clients: tls } = await openTls()
+      const state = () => this.#state()
+      const listener = await listenWhileWaiting({ configuration, tls, logger, audit, state })
+      logger.info('still starting; serving only probes and status')
+      return listener
+    }
+    this.#timer = clock.schedule(listenAfterMs, () => {
+      // The start fails with the same error later, if the cause persists.
+      this.#listening = listen().catch((error: unknown) => {
+        logger.warn('cannot serve probes and status while starting', { error })
+        return undefined
+      })
+    })
+  }
+
+  report(wait: Wait, facts: StartFacts): void {
+    this.#state = () => ({
+      problem: waitProblem(wait, facts),
+      hasServingPeer: peersWithData(facts).length > 0,
+    })
+  }
+
+  /** Loading a backup or etcd's data still counts as waiting, because it can take long. */
+  decided(start: Start, { flags }: StartFacts): void {
+    const isLoading = hasOnlyCopy(start)
+    const reason = isLoading ? "loading the cluster's data" : 'opening its data directory'
+    const problem = waitProblem({ kind: 'wait', reason, missing: [] }, { flags })
+    this.#state = () => ({ problem, hasServingPeer: false })
+    if (!isLoading) this.#timer?.cancel()
+  }
+
+  /** Returns the listener, if there is one. None is opened afterwards. */
+  async settle(): Promise<WaitingListener | undefined> {
+    this.#timer?.cancel()
+    return this.#listening
+  }
+}
+
+/** Anyone may read the result, so it has neither paths nor the backup's errors. */
+export function waitProblem(
+  { reason, missing, hint }: Wait,
+  { flags, archive }: Pick<StartFacts, 'flags'> & Partial<Pick<StartFacts, 'archive'>>,
+): Problem {
+  const backupError = archive && 'error' in archive ? archive.error.message : undefined
+  const hidden = [
+    [backupError, "the backup has an error, which is in the member's log"],
+    [flags.backups?.directory, 'BACKUP_DIRECTORY'],
+    [flags.walDirectory, 'WAL_DIR'],
+    [flags.dataDirectory, 'DATA_DIR'],
+  ] as const
+  const redact = (text: string) =>
+    hidden.reduce((rest, [secret, shown]) => (secret ? rest.replaceAll(secret, shown) : rest), text)
+  const obstacles = missing.length > 0 ? ` (${redact(missing.join('; '))})` : ''
+  return {
+    ...problem('member-waiting', `member ${flags.name} is starting: ${reason}${obstacles}`),
+    // No full stop is added, because a hint may end with a command.
+    remedy:
+      hint === undefined
+        ? "It continues automatically. If it does not, check the member's log."
+        : redact(hint).replace(/^./, (first) => first.toUpperCase()),
+  }
+}

@@ -1,0 +1,87 @@
+import { waitingRoutes } from '../../api/grpc/index.js'
+import {
+  type SiteSettings,
+  WebServer,
+  WorkCounts,
+  waitingSiteMember,
+} from '../../api/http/index.js'
+import { systemClock } from '../../base/time/clock.js'
+import { HeldCalls } from '../../net/rpc/held-calls.js'
+import type { Host, HostOptions } from '../../net/rpc/host.js'
+import type { ListenUrl } from '../configuration/index.js'
+import type { WaitingListener, WaitingListenerOptions } from '../environment.js'
+import { versions } from '../process-statuses.js'
+import { bindClientUrls } from './addresses.js'
+import { errorReporting, makeHost, monitoringSettings, siteSettings } from './client-host.js'
+import { limitConnections } from './connection-limits.js'
+
+/** How long the writes that were held may take once the member has a store. */
+const handoverGraceMs = 60_000
+/** Stands in for the store's request budget. */
+const wideWindowBytes = 16 * 2 ** 20
+
+/**
+ * Listens on the client and metrics URLs for a member that has no store yet.
+ * @throws MetastoreError `address-unusable`
+ */
+export async function listenWhileWaiting(given: WaitingListenerOptions): Promise<WaitingListener> {
+  const logger = given.logger.with({ caller: 'member/system/waiting-host.ts' })
+  const options = { ...given, work: new WorkCounts() }
+  const { configuration, state, work, audit } = options
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = configuration
+  const held = new HeldCalls()
+  const routes = waitingRoutes({ state, held, versions, clock: systemClock })
+  const reporting = errorReporting(logger)
+  const errorToStatus = HeldCalls.errorMapping(reporting.errorToStatus)
+  const member = waitingSiteMember(work, audit)
+  const hosts: Host[] = []
+  const open = async (
+    urls: readonly ListenUrl[],
+    site: SiteSettings | undefined,
+    served: Pick<HostOptions, 'routes' | 'admit'>,
+  ) => {
+    const host = await makeHost(configuration, {
+      ...served,
+      ...reporting,
+      errorToStatus,
+      wideWindowBytes,
+      handsOverPorts: true,
+      web:
+        site &&
+        ((calls) => new WebServer({ ...site, member, logger }, hosts[0]?.callStarter ?? calls)),
+    })
+    hosts.push(host)
+    await bindClientUrls(host, urls, options)
+  }
+  const destroy = async () => {
+    await Promise.all(hosts.map((host) => host.destroy()))
+  }
+  try {
+    const site = siteSettings(configuration)
+    const { admit } = limitConnections('client', options)
+    const isSplit = listenClientHttpUrls.length > 0
+    await open(listenClientUrls, isSplit ? undefined : site, { routes, admit })
+    if (isSplit) await open(listenClientHttpUrls, site, { routes: [], admit })
+    if (listenMetricsUrls.length > 0) {
+      const { admit } = limitConnections('metrics', options)
+      await open(listenMetricsUrls, monitoringSettings(site), { routes: [], admit })
+    }
+  } catch (error) {
+    await destroy()
+    throw error
+  }
+  return {
+    takeListener(address) {
+      for (const host of hosts) {
+        const server = host.takeListener(address)
+        if (server !== undefined) return server
+      }
+      return undefined
+    },
+    retire(successor) {
+      held.release(successor)
+      for (const host of hosts) void host.close({ graceMs: handoverGraceMs })
+    },
+    destroy,
+  }
+}
