@@ -38,7 +38,9 @@ export {
 export { loadTracing } from './tracing.js'
 export { type WaitingState, waitingRoutes } from './waiting-services.js'
 
-export interface MemberServicesOptions extends MemberInterceptorsOptions, RequestLimitOptions {
+export interface MemberServicesOptions
+  extends MemberInterceptorsOptions,
+    Omit<RequestLimitOptions, 'store'> {
   readonly versions: Versions
   /** Required for Admin.GetClusterStatus and GetClientActivity. */
   readonly statuses?: (MemberStatuses & MemberActivities) | undefined

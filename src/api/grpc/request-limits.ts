@@ -23,7 +23,8 @@ import { BoundedReader, type MessageCodec, type ReadBounds } from '../../wire/in
 import { credentialsOf } from './permissions.js'
 
 export interface RequestLimitOptions {
-  readonly store: Store
+  /** Undefined while the member has none, and so knows no users. */
+  readonly store: Store | undefined
   /** `--max-txn-ops`. Default: 128. */
   readonly maxTxnOps?: number | undefined
   readonly clock: Clock
@@ -56,7 +57,7 @@ export function withRequestLimits(routes: readonly Route[], options: RequestLimi
         }),
       watchUploads: ({ peer }) => budget.watchUploads(peer),
       ...elementLimits(method, options),
-      ...senderLimits(method, options.store),
+      ...(options.store ? senderLimits(method, options.store) : unidentifiedSenders),
     }
     return { ...route, method: { ...method, limits, request: boundedCodec(method, limits) } }
   })
@@ -78,10 +79,19 @@ function elementLimits(
   }
 }
 
-function senderLimits(
-  { path, kind }: Method,
-  store: Store,
-): Pick<RequestLimits, 'anonymousBytes' | 'rejection' | 'finalRejection' | 'clientOf'> {
+type SenderLimits = Pick<
+  RequestLimits,
+  'anonymousBytes' | 'rejection' | 'finalRejection' | 'clientOf'
+>
+
+const unidentifiedSenders: SenderLimits = {
+  anonymousBytes: smallRequestBytes,
+  clientOf: ({ peer }) => clientOf(peer, undefined),
+  rejection: () => undefined,
+  finalRejection: async () => undefined,
+}
+
+function senderLimits({ path, kind }: Method, store: Store): SenderLimits {
   const { auth } = store
   const isLogin = path === AuthService.authenticate.path
   const currentRejection = (sender: Sender) => {
@@ -133,7 +143,8 @@ function boundedCodec({ path, request }: Method, limits: RequestLimits): Codec<u
     maxValues: (isTxn ? 5 : 1) * maxElements + maxSingularValues,
     exceeded: tooManyElements,
   }
-  // The requests of all services are generated messages.
+  // Requests are generated messages, unless they are passed on unparsed.
+  if (!('read' in request)) return request
   const { decode, read } = request as MessageCodec<unknown>
   return {
     ...request,

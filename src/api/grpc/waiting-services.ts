@@ -17,6 +17,7 @@ import {
 } from '../../wire/index.js'
 import { methodRows } from '../../wire/methods.js'
 import { isEtcdMethod, isRetried } from './interceptors.js'
+import { withRequestLimits } from './request-limits.js'
 import { healthRoutes } from './services/health.js'
 import type { Versions } from './services/maintenance.js'
 
@@ -32,6 +33,7 @@ export interface WaitingServicesOptions {
   readonly held: HeldCalls
   readonly versions: Versions
   readonly clock: Clock
+  readonly maxTxnOps: number | undefined
 }
 
 type Method = MethodDescriptor<unknown, unknown>
@@ -56,12 +58,13 @@ export function waitingRoutes(options: WaitingServicesOptions): Route[] {
       return GetClusterStatusResponse.create({ members: [own], problems })
     }),
   ]
-  return Object.values(services)
+  const routes = Object.values(services)
     .flatMap((service): Method[] => Object.values(service))
     .map(
       (method) =>
         served.find((route) => route.method.path === method.path) ?? unserved(method, options),
     )
+  return withRequestLimits(routes, { store: undefined, clock, maxTxnOps: options.maxTxnOps })
 }
 
 function unserved(method: Method, { state, held }: WaitingServicesOptions): Route {

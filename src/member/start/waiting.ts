@@ -9,6 +9,8 @@ import { awaitResponses, hasOnlyCopy, type Start, type Wait } from './start-plan
 
 /** Most starts are decided sooner, and so open their ports only when they can serve. */
 const listenAfterMs = 5000
+/** It would not work without its paths. */
+const restoreCommand = /run: metastore .*--from .*/
 
 /** Answers probes and `status` once a member has taken long to decide how to start. */
 export class Waiting {
@@ -77,7 +79,10 @@ export function waitProblem(
     [flags.dataDirectory, 'DATA_DIR'],
   ] as const
   const redact = (text: string) =>
-    hidden.reduce((rest, [secret, shown]) => (secret ? rest.replaceAll(secret, shown) : rest), text)
+    hidden.reduce(
+      (rest, [secret, shown]) => (secret ? rest.replaceAll(secret, shown) : rest),
+      text.replace(restoreCommand, "run the one in the member's log"),
+    )
   const obstacles = missing.length > 0 ? ` (${redact(missing.join('; '))})` : ''
   return {
     ...problem('member-waiting', `member ${flags.name} is starting: ${reason}${obstacles}`),

@@ -28,9 +28,9 @@ export async function listenWhileWaiting(given: WaitingListenerOptions): Promise
   const logger = given.logger.with({ caller: 'member/system/waiting-host.ts' })
   const options = { ...given, work: new WorkCounts() }
   const { configuration, state, work, audit } = options
-  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = configuration
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, maxTxnOps } = configuration
   const held = new HeldCalls()
-  const routes = waitingRoutes({ state, held, versions, clock: systemClock })
+  const routes = waitingRoutes({ state, held, versions, clock: systemClock, maxTxnOps })
   const reporting = errorReporting(logger)
   const errorToStatus = HeldCalls.errorMapping(reporting.errorToStatus)
   const member = waitingSiteMember(work, audit)
