@@ -81,7 +81,7 @@ export function waitProblem(
   const redact = (text: string) =>
     hidden.reduce(
       (rest, [secret, shown]) => (secret ? rest.replaceAll(secret, shown) : rest),
-      text.replace(restoreCommand, "run the one in the member's log"),
+      text.replace(restoreCommand, "run the command in the member's log"),
     )
   const obstacles = missing.length > 0 ? ` (${redact(missing.join('; '))})` : ''
   return {
