@@ -158,7 +158,7 @@ function planOf(choice: Choice, { timelines }: Catalogue, requested: Point): Pla
     if (timeline === undefined || count === 0 || last.index < through.index) continue
     return { timeline, point, bases: bases.slice(0, count).reverse(), through }
   }
-  const message = `the point that member ${chosenBy} chose is no longer in the archive; restore every member with a new --initial-cluster-token`
+  const message = `the point that member ${chosenBy} chose is no longer in the archive; move any restored data away, and restore every member with a new --initial-cluster-token`
   throw new MetastoreError('backup-not-found', message)
 }
 

@@ -76,7 +76,8 @@ export async function requestReplacement(
   const hasQuorum = problems.some((problem) => problem.endsWith('be replaced'))
   const hint = hasQuorum
     ? 'the cluster has a quorum; stop the old member if it is running, and wait'
-    : 'if most members have lost their data, start a survivor once with --force-new-cluster, or restore a backup'
+    : 'start the members that are down. If most have lost their data, stop all members, ' +
+      'start the survivor with the highest revision once with --force-new-cluster, and add the others as new members; writes that it lacks are lost'
   return cannotJoin(problems, hint)
 }
 

@@ -1,6 +1,7 @@
 // Why a member does not start, or stops, and what the operator can do.
 
-import { excerpt } from '../../base/encoding/quoting.js'
+import { sep } from 'node:path'
+import { excerpt, shellWord } from '../../base/encoding/quoting.js'
 import { type ErrorCode, errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { configurationError, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -8,17 +9,39 @@ import type { MemberConfiguration } from '../configuration/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import type { DataExtent } from '../identity/identity-gate.js'
 
-type Flags = Pick<MemberConfiguration, 'dataDirectory'>
+type Flags = Pick<
+  MemberConfiguration,
+  'name' | 'dataDirectory' | 'walDirectory' | 'initialAdvertisePeerUrls'
+>
 
-export function startError(flags: Flags, code: ErrorCode, problem: string): MetastoreError {
+const replaceFlag = ({ name }: Pick<Flags, 'name'>) => `--replace ${shellWord(name)}`
+
+function addCommand({ name, initialAdvertisePeerUrls: urls }: Flags): string {
+  return `metastore member add ${shellWord(name)} --peer-urls=${shellWord(urls.join())}`
+}
+
+/** A member does not start with only one of its two directories. */
+function startEmpty({ dataDirectory, walDirectory }: Flags): string {
+  if (dataDirectory === undefined) return 'start it'
+  const isInside =
+    walDirectory === undefined || (walDirectory + sep).startsWith(dataDirectory + sep)
+  const paths = isInside ? [dataDirectory] : [dataDirectory, walDirectory]
+  return `move ${paths.map(shellWord).join(' and ')} away, and start it`
+}
+
+export function startError(
+  flags: Pick<Flags, 'dataDirectory'>,
+  code: ErrorCode,
+  problem: string,
+): MetastoreError {
   const place = flags.dataDirectory === undefined ? '' : `data directory ${flags.dataDirectory}: `
   return new MetastoreError(code, `${place}${problem}`)
 }
 
 /** An empty member has found its cluster's data under another identity, and must start again. */
 export class OutdatedStart extends MetastoreError {
-  constructor(place: string) {
-    const message = `this member is empty, and its cluster's data is in ${place}; move its data directory away, and start it again`
+  constructor(flags: Flags, place: string) {
+    const message = `this member is empty, and its cluster's data is in ${place}; ${startEmpty(flags)} with ${replaceFlag(flags)}`
     super('data-lost', message)
   }
 }
@@ -29,15 +52,15 @@ export function replacedError(flags: Flags, id: bigint, peerId?: bigint): Metast
   const problem =
     `member ${toHexId(id)} has already been bootstrapped, according to ${peer}; ` +
     'restarting it without its data could lose committed writes; ' +
-    'start it with --replace and its name to rejoin as a new member'
+    `start it with ${replaceFlag(flags)} to rejoin as a new member`
   return startError(flags, 'data-lost', problem)
 }
 
 export function recordedLossError(flags: Flags, id: bigint, marker: string): MetastoreError {
   const problem =
     `member ${toHexId(id)} has already been bootstrapped and has lost its data, as a peer reported earlier; ` +
-    'start it with --replace and its name to rejoin as a new member, or restore a backup; ' +
-    `to create a new, empty cluster instead, delete ${marker}`
+    `start it with ${replaceFlag(flags)} to rejoin as a new member. If no member has its data, restore a backup on all of them; ` +
+    `to create a new, empty cluster instead, delete ${shellWord(marker)}`
   return startError(flags, 'data-lost', problem)
 }
 
@@ -49,17 +72,16 @@ export function unlistedError(flags: Flags, problem: string, hint: string): Meta
 
 /** Without data, a removal is reported as data loss. */
 export function removedError(
-  { dataDirectory }: Flags,
+  flags: Flags,
   { memberId }: MemberIdentity,
   code: 'member-removed' | 'data-lost' = 'member-removed',
 ): MetastoreError {
-  const data = dataDirectory === undefined ? 'start it' : `move ${dataDirectory} away, and start it`
-  const message = `${errorCatalogue['member-removed'].message}: member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin, add a new member, ${data} with --initial-cluster-state existing`
+  const message = `${errorCatalogue['member-removed'].message}: member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin, run \`${addCommand(flags)}\`, ${startEmpty(flags)} with --initial-cluster-state=existing`
   return new MetastoreError(code, message)
 }
 
-export function entriesLostError({ memberId }: MemberIdentity): MetastoreError {
-  const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; move its data directory away, and start it with --replace and its name`
+export function entriesLostError({ memberId, name }: MemberIdentity): MetastoreError {
+  const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; move its data directory and any --wal-dir away, and start it with ${replaceFlag({ name })}`
   return new MetastoreError('data-lost', message)
 }
 
@@ -68,21 +90,18 @@ export function noPeersError(): MetastoreError {
   return new MetastoreError('data-directory-unusable', message)
 }
 
-export function noEtcdDataError({ dataDirectory }: Flags): MetastoreError {
+export function noEtcdDataError(flags: Flags): MetastoreError {
   const message =
-    `--migrate-from-etcd: data directory ${dataDirectory} contains no etcd data; ` +
-    'correct --data-dir, use --replace if this member has lost its data, or omit the flag to create an empty cluster'
+    `--migrate-from-etcd: data directory ${flags.dataDirectory} contains no etcd data; ` +
+    `correct --data-dir, use ${replaceFlag(flags)} if this member has lost its data since the migration, or omit --migrate-from-etcd to create an empty cluster`
   return new MetastoreError('data-lost', message)
 }
 
-export function otherClusterError(
-  { name, initialAdvertisePeerUrls }: MemberConfiguration,
-  voters: readonly ClusterMember[],
-): MetastoreError {
+export function otherClusterError(flags: Flags, voters: readonly ClusterMember[]): MetastoreError {
   const members = voters.map((each) => excerpt(`${each.name}=${each.peerUrls[0] ?? ''}`))
   return configurationError(
     `the backup is of a cluster that may still be running, and this member is not among its voters (${members.join(', ')}); ` +
-      `give a new cluster its own --backup-directory, or run: metastore member add ${name} --peer-urls=${initialAdvertisePeerUrls.join()}`,
+      `give a new cluster its own --backup-directory, or run: ${addCommand(flags)}`,
   )
 }
 
@@ -96,9 +115,12 @@ export function withManualRestore(cause: MetastoreError, command: string): Metas
   return new MetastoreError(cause.code, message, { cause })
 }
 
-const chooseData =
-  "To keep this member's data, stop the others, move their data directories away, start this member once with --force-new-cluster, and add them as new members. " +
-  "To keep theirs, move this member's data directory away, and start it with --replace, its name and an --initial-cluster that lists them"
+function chooseData(flags: Flags): string {
+  return (
+    "To keep this member's data and lose theirs, stop the others, move their data and WAL directories away, start this member once with --force-new-cluster, and add them as new members. " +
+    `To keep theirs and lose this member's, ${startEmpty(flags)} with ${replaceFlag(flags)} and an --initial-cluster that lists them`
+  )
+}
 
 /** For a member whose data does not belong with that of the peers. */
 export function mismatchError(
@@ -110,14 +132,14 @@ export function mismatchError(
   const problem =
     `its data and that of member ${[...peers.keys()].map(toHexId).join(' and ')} come from different bootstraps of the cluster: ` +
     'some members started on empty directories or from different backups. No data was changed. ' +
-    `This member ${describeExtent(own)}; ${theirs.join('; ')}. ${chooseData}`
+    `This member ${describeExtent(own)}; ${theirs.join('; ')}. ${chooseData(flags)}`
   return startError(flags, 'bootstrap-mismatch', problem)
 }
 
 export function recordedMismatchError(flags: Flags, marker: string): MetastoreError {
   const problem =
     "its data and its peers' come from different bootstraps of the cluster, as an earlier start found. " +
-    `${chooseData}. If the others ran on the wrong volumes and have their own again, delete ${marker}`
+    `${chooseData(flags)}. If the others ran on the wrong volumes and have their own again, delete ${shellWord(marker)}`
   return startError(flags, 'bootstrap-mismatch', problem)
 }
 

@@ -52,11 +52,11 @@ async function review(
       const found = peersWithData(facts).filter((peer) => selfAt(facts, peer) !== undefined)
       hasMetCluster ||= found.length > 0
       if (plan !== awaitResponses) peers.mayCreate = plan.kind === 'create' && !hasMetCluster
-      if (plan.kind === 'restore') throw new OutdatedStart('the backup')
+      if (plan.kind === 'restore') throw new OutdatedStart(configuration, 'the backup')
       if (hasMetCluster) await markers.write('joining', identity.memberId)
       // Within one cluster, the identity gate decides.
       if (isOpen() && found[0] && !found.some((peer) => isSameCluster(peer, identity))) {
-        throw new OutdatedStart(`the member at ${found[0].url}`)
+        throw new OutdatedStart(configuration, `the member at ${found[0].url}`)
       }
     }
     inquiry.close()

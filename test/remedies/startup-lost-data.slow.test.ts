@@ -1,0 +1,247 @@
+import { describe, expect, test } from 'vitest'
+import { runRestore } from '../sim/archive/restore-command.js'
+import { put } from '../sim/scenarios/requests.js'
+import { dataDirectory, peerUrlOf, SimulatedCluster } from '../sim/simulated-cluster.js'
+import { bucketUrl } from '../sim/world/bucket.js'
+import { clusterFlags } from '../sim/world/machine.js'
+import { place } from '../sim/world/stopped-etcd.js'
+import { remedyIn } from './printed.js'
+import {
+  addAsNew,
+  erase,
+  errorOf,
+  expectOneCluster,
+  moveAway,
+  replaceFlag,
+} from './startup-steps.js'
+
+const names = ['a', 'b', 'c']
+const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const ownWal = '--wal-dir=/wal'
+
+async function withKey(flags: string[] = [], members = names) {
+  const cluster = await SimulatedCluster.start({
+    names: members,
+    flags: ['--wait-cluster-ready-timeout=500ms', ...flags],
+  })
+  await put(cluster, 'a', 'key', 'kept')
+  await cluster.advance(flags === backup ? 8000 : 1000)
+  return cluster
+}
+
+test('a member that its peers knew with data rejoins', async () => {
+  const cluster = await withKey()
+  cluster.wipeDisk('c')
+  const remedy = remedyIn(await errorOf(cluster, 'c'), 'restarting it without its data')
+  await cluster.start('c', replaceFlag(remedy))
+  await expectOneCluster(cluster, 'kept')
+})
+
+describe('a member that has recorded its loss', () => {
+  async function recorded(flags: string[] = []) {
+    const cluster = await withKey(flags)
+    cluster.wipeDisk('c')
+    await errorOf(cluster, 'c')
+    return { cluster, remedy: remedyIn(await errorOf(cluster, 'c'), 'as a peer reported earlier') }
+  }
+
+  test('rejoins', async () => {
+    const { cluster, remedy } = await recorded()
+    await cluster.start('c', replaceFlag(remedy))
+    await expectOneCluster(cluster, 'kept')
+  })
+
+  test('is restored with the others', async () => {
+    const { cluster, remedy } = await recorded(backup)
+    expect(remedy.text).toContain('If no member has its data, restore a backup on all of them')
+    for (const name of ['a', 'b']) cluster.wipeDisk(name)
+    for (const name of names) {
+      await cluster.complete(runRestore(cluster.machine(name), clusterFlags(name, names)))
+    }
+    for (const name of names) cluster.launch(name)
+    await expectOneCluster(cluster, 'kept')
+  })
+
+  test('creates an empty cluster with the others', async () => {
+    const { cluster, remedy } = await recorded()
+    for (const name of ['a', 'b']) cluster.wipeDisk(name)
+    erase(cluster, 'c', remedy.part(/empty cluster instead, delete (\S+)/))
+    for (const name of names) cluster.launch(name)
+    await expectOneCluster(cluster, undefined)
+  })
+})
+
+test.each([[[]], [[ownWal]], [[`--wal-dir=${dataDirectory}/wal`]]])(
+  'a removed member rejoins, with %j',
+  async (flags) => {
+    const cluster = await withKey(flags)
+    await cluster.complete(cluster.store('a').cluster.removeMember({ id: cluster.idOf('c') }))
+    const { message } = await cluster.exited('c')
+    const remedy = remedyIn(message, 'its ID cannot be reused; to rejoin')
+    const [, peerUrl] = /^member add c --peer-urls=(\S+)$/.exec(remedy.command('member add'))
+    await cluster.advance(6000)
+    await cluster.complete(cluster.store('a').cluster.addMember({ peerUrls: [peerUrl] }))
+    moveAway(cluster, 'c', remedy)
+    const start = remedyIn(message, ' away, and start it')
+    await cluster.start('c', start.flag('--initial-cluster-state'))
+    await expectOneCluster(cluster, 'kept')
+  },
+)
+
+test('a member that started empty under another identity rejoins', async () => {
+  const cluster = await withKey([ownWal])
+  const otherIds = ['--initial-cluster-token=other']
+  cluster.wipeDisk('c')
+  cluster.partition('c')
+  await cluster.start('c', otherIds)
+  cluster.heal()
+  const remedy = remedyIn((await cluster.exited('c')).message, "its cluster's data is in")
+  moveAway(cluster, 'c', remedy)
+  await cluster.start('c', [...otherIds, ...replaceFlag(remedy)])
+  await expectOneCluster(cluster, 'kept')
+})
+
+test('a member that has lost acknowledged entries rejoins', async () => {
+  const cluster = await withKey([ownWal])
+  await cluster.stop('c')
+  const { disk } = cluster.machine('c')
+  const older = disk.copy('/wal')
+  await cluster.start('c')
+  await put(cluster, 'c', 'key', 'newer')
+  cluster.kill('c')
+  disk.restore('/wal', older)
+  const remedy = remedyIn(await errorOf(cluster, 'c'), 'has lost log entries that it had')
+  expect(remedy.text).toContain('move its data directory and any --wal-dir away')
+  for (const path of [dataDirectory, '/wal']) erase(cluster, 'c', path)
+  await cluster.start('c', replaceFlag(remedy))
+  await expectOneCluster(cluster, 'newer')
+})
+
+test('a member whose data differs rejoins', async () => {
+  const cluster = await withKey()
+  await cluster.stop('c')
+  const { rows } = cluster.machine('c').disk.engine
+  const [key, value] = [...rows].find(([, each]) => each.includes('kept'))
+  rows.set(key, Buffer.from(value.toString('latin1').replace('kept', 'lost'), 'latin1'))
+  const remedy = remedyIn(await errorOf(cluster, 'c'), 'differs from that of the other members')
+  erase(cluster, 'c', dataDirectory)
+  await cluster.start('c', [...remedy.flag('--replace'), 'c'])
+  await expectOneCluster(cluster, 'kept')
+  expect((await cluster.complete(cluster.store('a').alarm({}))).alarms).toEqual([])
+})
+
+describe('a member with a corrupt identities file', () => {
+  async function corrupt(members: string[], flags: string[] = []) {
+    const cluster = await withKey(flags, members)
+    await cluster.stop('a')
+    const { disk } = cluster.machine('a')
+    place(disk, `${dataDirectory}/identities.json`, Buffer.from('{}'))
+    return { cluster, disk }
+  }
+
+  test('is replaced', async () => {
+    const { cluster } = await corrupt(names)
+    remedyIn(await errorOf(cluster, 'a'), 'is corrupt; replace this member')
+    erase(cluster, 'a', dataDirectory)
+    await cluster.start('a', ['--replace', 'a'])
+    await expectOneCluster(cluster, 'kept')
+  })
+
+  test('continues alone without it', async () => {
+    const { cluster } = await corrupt(['a'])
+    const message = await errorOf(cluster, 'a')
+    remedyIn(message, 'delete the file if there is no other member')
+    erase(cluster, 'a', /(\S+) is corrupt/.exec(message)[1])
+    await cluster.start('a')
+    await expectOneCluster(cluster, 'kept', ['a'])
+  })
+
+  test.each(['free', 'move'])('and no space for a copy rejoins (%s)', async (choice) => {
+    const { cluster, disk } = await corrupt(names, ['--auto-replace'])
+    const { capacityBytes } = disk
+    disk.capacityBytes = disk.usedBytes + 100
+    const remedy = remedyIn(await errorOf(cluster, 'a'), 'free some space, or move the data')
+    if (choice === 'move') erase(cluster, 'a', dataDirectory)
+    disk.capacityBytes = capacityBytes
+    await cluster.start('a', choice === 'move' ? [...remedy.flag('--replace'), 'a'] : [])
+    await expectOneCluster(cluster, 'kept')
+  })
+})
+
+describe('a member that cannot be replaced without a quorum', () => {
+  async function waiting() {
+    const cluster = await withKey()
+    cluster.kill('b')
+    cluster.wipeDisk('c')
+    const message = await errorOf(cluster, 'c', ['--replace', 'c'])
+    return { cluster, remedy: remedyIn(message, 'start the members that are down. If most have') }
+  }
+
+  test('rejoins once the others are started', async () => {
+    const { cluster } = await waiting()
+    cluster.launch('b')
+    cluster.launch('c', ['--replace', 'c'])
+    await expectOneCluster(cluster, 'kept')
+  })
+
+  test('is added to the forced survivor', async () => {
+    const { cluster, remedy } = await waiting()
+    cluster.wipeDisk('b')
+    for (const name of names) await cluster.stop(name)
+    await cluster.start('a', remedy.flag('--force-new-cluster'))
+    await addAsNew(cluster, 'a', 'b', 'c')
+    await expectOneCluster(cluster, 'kept')
+  })
+})
+
+describe.each([1, 2])('a member from another bootstrap, at start %d', (starts) => {
+  /** a and b have formed a second cluster on new disks, while c was down. */
+  async function split() {
+    const cluster = await withKey([ownWal])
+    for (const name of names) await cluster.stop(name)
+    const disks = ['a', 'b'].map((name) => cluster.machine(name).disk)
+    for (const name of ['a', 'b']) cluster.wipeDisk(name)
+    for (const name of ['a', 'b']) cluster.launch(name)
+    await cluster.converged()
+    // A member that is not behind records no mismatch.
+    for (const value of ['new', 'theirs']) await put(cluster, 'a', 'key', value)
+    let message = await errorOf(cluster, 'c')
+    if (starts === 2) message = await errorOf(cluster, 'c')
+    return { cluster, message, disks }
+  }
+
+  test('keeps its data', async () => {
+    const { cluster, message } = await split()
+    const remedy = remedyIn(message, "To keep this member's data and lose theirs")
+    for (const name of ['a', 'b']) {
+      await cluster.stop(name)
+      for (const path of [dataDirectory, '/wal']) erase(cluster, name, path)
+    }
+    await cluster.start('c', remedy.flag('--force-new-cluster'))
+    await addAsNew(cluster, 'c', 'a', 'b')
+    await expectOneCluster(cluster, 'kept')
+  })
+
+  test('takes theirs', async () => {
+    const { cluster, message } = await split()
+    const remedy = remedyIn(message, "To keep theirs and lose this member's")
+    moveAway(cluster, 'c', remedy)
+    const list = names.map((name) => `${name}=${peerUrlOf(name)}`).join()
+    await cluster.start('c', [...replaceFlag(remedy), ...remedy.flag('--initial-cluster'), list])
+    await expectOneCluster(cluster, 'theirs')
+  })
+
+  if (starts === 2) {
+    test('continues when the others have their volumes back', async () => {
+      const { cluster, message, disks } = await split()
+      const remedy = remedyIn(message, 'If the others ran on the wrong volumes')
+      for (const [at, name] of ['a', 'b'].entries()) {
+        await cluster.stop(name)
+        cluster.machine(name).disk = disks[at]
+      }
+      erase(cluster, 'c', remedy.part(/delete (\S+)/))
+      for (const name of names) cluster.launch(name)
+      await expectOneCluster(cluster, 'kept')
+    })
+  }
+})

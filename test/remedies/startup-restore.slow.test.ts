@@ -1,0 +1,150 @@
+import { describe, expect, test } from 'vitest'
+import { runRestore } from '../sim/archive/restore-command.js'
+import { put } from '../sim/scenarios/requests.js'
+import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
+import { bucketUrl } from '../sim/world/bucket.js'
+import { clusterFlags } from '../sim/world/machine.js'
+import { remedyIn } from './printed.js'
+import { addAsNew, errorOf, expectOneCluster, hintOf, restoreAsPrinted } from './startup-steps.js'
+
+const names = ['a', 'b', 'c']
+const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const automatic = [...backup, '--restore-if-empty']
+
+/** Three members whose key is archived. Those that are not `initial` were added later. */
+async function archived(flags: string[], initial = names) {
+  const cluster = await SimulatedCluster.start({ names: initial, flags })
+  await addAsNew(cluster, 'a', ...names.filter((name) => !initial.includes(name)))
+  await put(cluster, 'a', 'key', 'kept')
+  await cluster.advance(8000)
+  return cluster
+}
+
+async function emptied(flags: string[], initial = names) {
+  const cluster = await archived(flags, initial)
+  for (const name of names) cluster.wipeDisk(name)
+  return cluster
+}
+
+test.each([
+  { initial: names, remaining: ['a', 'b'] },
+  // The list of a has only itself.
+  { initial: ['a'], remaining: ['a', 'b'] },
+  { initial: ['a'], remaining: ['b', 'c'] },
+])('$remaining restore one cluster that began as $initial', async ({ initial, remaining }) => {
+  const cluster = await emptied(automatic, initial)
+  for (const name of remaining) cluster.launch(name)
+  const commands = []
+  for (const name of remaining) {
+    const remedy = remedyIn(await hintOf(cluster, name), 'If they are gone for good')
+    commands.push(remedyIn(remedy.text, 'metastore snapshot restore ').command('snapshot restore'))
+  }
+  for (const name of remaining) await cluster.stop(name)
+  for (const [at, name] of remaining.entries()) await restoreAsPrinted(cluster, name, commands[at])
+  for (const name of remaining) cluster.launch(name)
+  await expectOneCluster(cluster, 'kept')
+})
+
+test('members at new addresses restore one cluster', async () => {
+  const lost = await emptied(automatic)
+  const moved = ['x', 'y', 'z']
+  const cluster = new SimulatedCluster({ names: moved, flags: automatic })
+  for (const [name, contents] of lost.bucket.objects) cluster.bucket.objects.set(name, contents)
+  await cluster.advance(lost.clock.nowMs() + 1000)
+  for (const name of moved) cluster.launch(name)
+  for (const name of moved) await cluster.exited(name)
+  for (const name of moved) {
+    const remedy = remedyIn(cluster.machine(name).failure.message, 'to choose what to restore')
+    await restoreAsPrinted(cluster, name, remedy.command('snapshot restore'))
+  }
+  for (const name of moved) cluster.launch(name)
+  await expectOneCluster(cluster, 'kept', moved)
+})
+
+test('a member that fails to load the backup prints the command that finishes the job', async () => {
+  const cluster = await emptied(automatic)
+  cluster.bucket.readError = (name) => (name.endsWith('.db') ? 'backup-denied' : undefined)
+  for (const name of names) cluster.launch(name)
+  await cluster.until(() => cluster.running.length < names.length)
+  const [failed] = names.filter((name) => !cluster.running.includes(name))
+  const others = names.filter((name) => name !== failed)
+  const printed = [cluster.machine(failed).failure.message]
+  for (const name of others) printed.push(await hintOf(cluster, name))
+  cluster.bucket.readError = () => undefined
+  for (const name of others) await cluster.stop(name)
+  for (const [at, name] of [failed, ...others].entries()) {
+    const command = remedyIn(printed[at], 'For this one, run').command('snapshot restore')
+    await restoreAsPrinted(cluster, name, command)
+  }
+  for (const name of names) cluster.launch(name)
+  await expectOneCluster(cluster, 'kept')
+})
+
+async function restoreAll(cluster: SimulatedCluster) {
+  for (const name of names) {
+    await cluster.complete(runRestore(cluster.machine(name), clusterFlags(name, names)))
+  }
+  for (const name of names) cluster.launch(name)
+}
+
+test('an unfinished restore is run again', async () => {
+  const cluster = await emptied(backup)
+  const machine = cluster.machine('a')
+  void runRestore(machine, clusterFlags('a', names))
+  await cluster.until(() => machine.disk.filesUnder(`${dataDirectory}/restoring`).length > 0)
+  machine.kill()
+  remedyIn(await errorOf(cluster, 'a'), 'run the same snapshot restore command again')
+  await restoreAll(cluster)
+  await expectOneCluster(cluster, 'kept')
+})
+
+describe('a member that finds no peer with data', () => {
+  async function waiting() {
+    const cluster = await archived(backup)
+    for (const name of names) await cluster.stop(name)
+    cluster.wipeDisk('c')
+    const message = await errorOf(cluster, 'c', ['--replace', 'c'])
+    remedyIn(message, 'start a member that has data, or restore a backup')
+    return cluster
+  }
+
+  test('rejoins once the others are started', async () => {
+    const cluster = await waiting()
+    for (const name of names) cluster.launch(name, ['--replace', 'c'])
+    await expectOneCluster(cluster, 'kept')
+  })
+
+  test('is restored with the others', async () => {
+    const cluster = await waiting()
+    for (const name of ['a', 'b']) cluster.wipeDisk(name)
+    await restoreAll(cluster)
+    await expectOneCluster(cluster, 'kept')
+  })
+})
+
+describe('an empty first member of a grown cluster', () => {
+  async function waiting() {
+    const cluster = await archived(backup, ['a'])
+    for (const name of names) await cluster.stop(name)
+    cluster.wipeDisk('a')
+    const message = await errorOf(cluster, 'a')
+    return { cluster, remedy: remedyIn(message, 'start them, set --restore-if-empty') }
+  }
+
+  test('rejoins once the others are started', async () => {
+    const { cluster } = await waiting()
+    for (const name of ['b', 'c']) cluster.launch(name)
+    await cluster.converged()
+    const next = remedyIn(await errorOf(cluster, 'a'), 'restarting it without its data')
+    await cluster.start('a', next.part(/(--replace \w+)/).split(' '))
+    await expectOneCluster(cluster, 'kept')
+  })
+
+  test('restores the backup if the others are empty too', async () => {
+    const { cluster, remedy } = await waiting()
+    for (const name of names) cluster.wipeDisk(name)
+    for (const name of names) cluster.launch(name, remedy.flag('--restore-if-empty'))
+    await expectOneCluster(cluster, 'kept')
+    expect(cluster.running).toEqual(names)
+  })
+})
