@@ -1,0 +1,144 @@
+import { copyFile, rename, rm } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { readCatalogue } from '../../src/archive/format/index.js'
+import { openTarget } from '../../src/archive/target/index.js'
+import { readInvocation } from '../../src/cli/parsing/command-line.js'
+import { readConfigText } from '../../src/member/configuration/index.js'
+import { Member } from '../../src/member/member.js'
+import { system } from '../../src/member/system/index.js'
+import { createCluster } from '../support/init-cluster.js'
+import { type Line, recordingLogger } from '../support/recording-logger.js'
+import { runLine } from '../support/run-command.js'
+import { waitFor } from '../support/wait-for.js'
+import { remedyIn } from './printed.js'
+
+const names = ['a', 'b', 'c']
+const key = Buffer.from('key')
+
+type Cluster = Awaited<ReturnType<typeof createCluster>>
+
+const fileOf = (cluster: Cluster, name: string) => cluster.path(`${name}/metastore.yaml`)
+
+/** A cluster from `init` that has lost all volumes. Its key is in a snapshot of its archive. */
+async function lostCluster() {
+  const cluster = await createCluster(names, true)
+  const archive = cluster.path('backups')
+  const [{ store }] = await Promise.all(
+    names.map((name) => cluster.start(name, '--backup-every=1s')),
+  )
+  const { header } = await store.put({ key, value: Buffer.from('kept') })
+  const target = await openTarget(archive)
+  const bases = async () => (await readCatalogue(target)).timelines[0]?.periods[0]?.bases ?? []
+  const full = async () =>
+    (await bases()).filter(({ position }) => position.revision >= header.revision)
+  await waitFor('a snapshot', async () => (await full()).length > 0)
+  await store.put({ key: Buffer.from('other'), value: key })
+  await waitFor('a second snapshot', async () => (await full()).length > 1)
+  await cluster.stop(...names)
+  for (const name of names) cluster.wipe(name)
+  return { cluster, archive, snapshot: target.locate((await full()).at(-1).snapshot) }
+}
+
+async function run(line: string) {
+  const { code, out, err } = await runLine(line, {})
+  expect(code, err).toBe(0)
+  return out + err
+}
+
+/** Returns the revision at which the members have started. */
+async function expectOneCluster(cluster: Cluster, started = names, flags: string[] = []) {
+  const members = await Promise.all(started.map((name) => cluster.start(name, ...flags)))
+  const { header, kvs } = await members[0].store.range({ key })
+  expect(String(kvs[0]?.value)).toBe('kept')
+  await members[0].store.put({ key: Buffer.from('later'), value: key })
+  for (const { store } of members) {
+    expect((await store.range({ key: Buffer.from('later') })).kvs).toHaveLength(1)
+  }
+  return header.revision
+}
+
+/** Returns what the last command has printed. */
+async function restoreAll(cluster: Cluster, words: string): Promise<string> {
+  let printed = ''
+  for (const name of names) {
+    printed = await run(`snapshot restore ${words} --config-file ${fileOf(cluster, name)}`)
+  }
+  return printed
+}
+
+async function moveRestoredAway(cluster: Cluster, moved = names) {
+  for (const name of moved) await rename(cluster.path(`${name}/data`), cluster.path(`${name}/old`))
+}
+
+/** Starts a member, and stops it once it has said what it waits for. */
+async function hintOf(cluster: Cluster, name: string): Promise<string> {
+  const words = ['--config-file', fileOf(cluster, name)]
+  const { configuration } = readInvocation({ words, environment: {}, readFile: readConfigText })
+  const lines: Line[] = []
+  const stopping = new AbortController()
+  const environment = { logger: recordingLogger(lines), signal: stopping.signal, onFatal() {} }
+  const stopped = Member.start(configuration, { ...system, ...environment }).catch(() => {})
+  const hint = () => lines.find(({ fields }) => fields.decision === 'wait')?.fields.hint
+  await waitFor('a hint', () => hint() !== undefined).finally(() => stopping.abort())
+  await stopped
+  return String(hint())
+}
+
+test('two members restore one cluster with their configuration files', async () => {
+  const { cluster, archive } = await lostCluster()
+  const remaining = ['a', 'b']
+  const hints = await Promise.all(remaining.map((name) => hintOf(cluster, name)))
+  for (const [at, name] of remaining.entries()) {
+    const command = remedyIn(hints[at], 'If they are gone for good').command('snapshot restore')
+    expect(command).toBe(
+      `snapshot restore --from ${archive} --config-file ${fileOf(cluster, name)}`,
+    )
+    await run(command)
+  }
+  await expectOneCluster(cluster, remaining)
+})
+
+test.each(['the archive', 'a copy'])(
+  'a second restore of a snapshot in %s reuses no revision',
+  async (place) => {
+    const { cluster, snapshot } = await lostCluster()
+    const file = place === 'a copy' ? cluster.path('copy.db') : snapshot
+    if (file !== snapshot) await copyFile(snapshot, file)
+    await restoreAll(cluster, file)
+    const first = await expectOneCluster(cluster)
+    await cluster.stop(...names)
+    for (const name of names) cluster.wipe(name)
+
+    const again = `${file} --initial-cluster-token again`
+    const printed = await restoreAll(cluster, again)
+    const remedy =
+      file === snapshot
+        ? remedyIn(printed, 'the backups beside this snapshot already reach')
+        : remedyIn(printed, 'if the cluster has already been restored since')
+    await moveRestoredAway(cluster)
+    await restoreAll(cluster, `${again} ${remedy.part(/away, .* (--bump-revision \d+)/)}`)
+    expect(await expectOneCluster(cluster)).toBeGreaterThan(first + 1)
+  },
+)
+
+test('the members are restored again if the point that one has chosen is gone', async () => {
+  const { cluster, archive, snapshot } = await lostCluster()
+  const restoreOf = (name: string) =>
+    `snapshot restore --from ${archive} --config-file ${fileOf(cluster, name)}`
+  await run(restoreOf('a'))
+  await rm(snapshot)
+  const { err } = await runLine(restoreOf('b'), {})
+  const remedy = remedyIn(err, 'is no longer in the archive; move any restored data away')
+  await moveRestoredAway(cluster, ['a'])
+  await restoreAll(cluster, `--from ${archive} ${remedy.flag('--initial-cluster-token')} again`)
+  await expectOneCluster(cluster)
+})
+
+test('the newest snapshot is restored if there is no continuous backup', async () => {
+  const { cluster, archive } = await lostCluster()
+  await rm(`${archive}/continuous`, { recursive: true })
+  const line = `snapshot restore --from ${archive} --config-file ${fileOf(cluster, 'a')}`
+  const remedy = remedyIn((await runLine(line, {})).err, 'to restore its newest snapshot, give')
+  await restoreAll(cluster, remedy.part(/give (\S+) instead of --from/))
+  await expectOneCluster(cluster)
+})
