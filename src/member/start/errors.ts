@@ -14,8 +14,6 @@ type Flags = Pick<
   'name' | 'dataDirectory' | 'walDirectory' | 'initialAdvertisePeerUrls'
 >
 
-const replaceFlag = ({ name }: Pick<Flags, 'name'>) => `--replace ${shellWord(name)}`
-
 function addCommand({ name, initialAdvertisePeerUrls: urls }: Flags): string {
   return `metastore member add ${shellWord(name)} --peer-urls=${shellWord(urls.join())}`
 }
@@ -41,7 +39,7 @@ export function startError(
 /** An empty member has found its cluster's data under another identity, and must start again. */
 export class OutdatedStart extends MetastoreError {
   constructor(flags: Flags, place: string) {
-    const message = `this member is empty, and its cluster's data is in ${place}; ${startEmpty(flags)} with ${replaceFlag(flags)}`
+    const message = `this member is empty, and its cluster's data is in ${place}; ${startEmpty(flags)} with --replace ${shellWord(flags.name)}`
     super('data-lost', message)
   }
 }
@@ -52,14 +50,14 @@ export function replacedError(flags: Flags, id: bigint, peerId?: bigint): Metast
   const problem =
     `member ${toHexId(id)} has already been bootstrapped, according to ${peer}; ` +
     'restarting it without its data could lose committed writes; ' +
-    `start it with ${replaceFlag(flags)} to rejoin as a new member`
+    `start it with --replace ${shellWord(flags.name)} to rejoin as a new member`
   return startError(flags, 'data-lost', problem)
 }
 
 export function recordedLossError(flags: Flags, id: bigint, marker: string): MetastoreError {
   const problem =
     `member ${toHexId(id)} has already been bootstrapped and has lost its data, as a peer reported earlier; ` +
-    `start it with ${replaceFlag(flags)} to rejoin as a new member. If no member has its data, restore a backup on all of them; ` +
+    `start it with --replace ${shellWord(flags.name)} to rejoin as a new member. If no member has its data, restore a backup on all of them; ` +
     `to create a new, empty cluster instead, delete ${shellWord(marker)}`
   return startError(flags, 'data-lost', problem)
 }
@@ -81,7 +79,7 @@ export function removedError(
 }
 
 export function entriesLostError({ memberId, name }: MemberIdentity): MetastoreError {
-  const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; move its data directory and any --wal-dir away, and start it with ${replaceFlag({ name })}`
+  const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; move its data directory and any --wal-dir away, and start it with --replace ${shellWord(name)}`
   return new MetastoreError('data-lost', message)
 }
 
@@ -93,7 +91,7 @@ export function noPeersError(): MetastoreError {
 export function noEtcdDataError(flags: Flags): MetastoreError {
   const message =
     `--migrate-from-etcd: data directory ${flags.dataDirectory} contains no etcd data; ` +
-    `correct --data-dir, use ${replaceFlag(flags)} if this member has lost its data since the migration, or omit --migrate-from-etcd to create an empty cluster`
+    `correct --data-dir, use --replace ${shellWord(flags.name)} if this member has lost its data since the migration, or omit --migrate-from-etcd to create an empty cluster`
   return new MetastoreError('data-lost', message)
 }
 
@@ -118,7 +116,7 @@ export function withManualRestore(cause: MetastoreError, command: string): Metas
 function chooseData(flags: Flags): string {
   return (
     "To keep this member's data and lose theirs, stop the others, move their data and WAL directories away, start this member once with --force-new-cluster, and add them as new members. " +
-    `To keep theirs and lose this member's, ${startEmpty(flags)} with ${replaceFlag(flags)} and an --initial-cluster that lists them`
+    `To keep theirs and lose this member's, ${startEmpty(flags)} with --replace ${shellWord(flags.name)} and an --initial-cluster that lists them`
   )
 }
 
