@@ -1,0 +1,88 @@
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { createCluster } from '../support/init-cluster.js'
+import { runLine } from '../support/run-command.js'
+import { connectTls } from '../support/tls-client.js'
+import { remedyIn } from './printed.js'
+
+async function setUp(...names: string[]) {
+  const cluster = await createCluster(names)
+  const stderrOf = async (line: string) =>
+    (await runLine(`${line} --dir ${cluster.path('.')}`, {})).err
+  const moveAway = (name: string) => renameSync(cluster.path(name), cluster.path(`.${name}`))
+  return { cluster, stderrOf, moveAway }
+}
+
+test('a rotation goes ahead once a removed member is deleted from the plan', async () => {
+  const { cluster, stderrOf, moveAway } = await setUp('a', 'b')
+  moveAway('b')
+  const remedy = remedyIn(
+    await stderrOf('cert rotate start'),
+    'If you have removed the member, delete it from admin/cluster.json',
+  )
+  const path = cluster.path(remedy.part(/from (\S+)/))
+  const plan = JSON.parse(readFileSync(path, 'utf8'))
+  writeFileSync(path, JSON.stringify({ ...plan, members: plan.members.slice(0, 1) }))
+  expect(await cluster.setUp('cert rotate start')).toContain('Step 1 of 3')
+})
+
+test('admin is rebuilt once a second copy of a member is moved away', async () => {
+  const { cluster, stderrOf, moveAway } = await setUp('a')
+  cpSync(cluster.path('a'), cluster.path('copy'), { recursive: true })
+  rmSync(cluster.path('admin'), { recursive: true })
+  remedyIn(await stderrOf('cert rotate start'), 'move one of them away')
+  moveAway('copy')
+  await cluster.setUp('cert rotate start')
+  expect(existsSync(cluster.path('admin/root.crt'))).toBe(true)
+})
+
+test('a browser certificate is replaced after a rotation, and in place of a renewal', async () => {
+  const { cluster, stderrOf, moveAway } = await setUp('a')
+  await cluster.start('a')
+  const expectServed = async (line: string) => {
+    const { path, password } = JSON.parse(await cluster.setUp(`${line} --json`))
+    const tls = {
+      ca: readFileSync(cluster.path('a/ca.crt')),
+      pfx: readFileSync(path),
+      passphrase: password,
+    }
+    expect(await connectTls(cluster.port, { host: cluster.host('a'), ...tls })).toBe('served')
+  }
+  await expectServed('cert browser root')
+  const replacement = remedyIn(
+    await stderrOf('cert rotate start'),
+    'replace it afterwards with',
+  ).command('cert browser', { USER: 'root' })
+  for (const step of ['keys', 'finish']) await cluster.setUp(`cert rotate ${step}`)
+  remedyIn(await stderrOf(replacement), 'nothing was written. Move it away first')
+  moveAway('root.p12')
+  await expectServed(replacement)
+
+  const renewal = remedyIn(
+    await stderrOf(`cert renew ${cluster.path('root.p12')}`),
+    'move it away and run',
+  )
+  moveAway('root.p12')
+  await expectServed(renewal.command('cert browser', { USER: 'root' }))
+}, 60_000)
+
+test('a member is replaced from its new folder', async () => {
+  const { cluster, moveAway } = await setUp('a', 'b', 'c')
+  await Promise.all(['a', 'b', 'c'].map((name) => cluster.start(name)))
+  expect(await cluster.as('admin', 'put k 1')).toBe('OK\n')
+  await cluster.stop('c')
+  moveAway('c')
+  const printed = await cluster.setUp(`cert member c=${cluster.host('c')}:${cluster.port}`)
+  await cluster.start(
+    'c',
+    ...remedyIn(printed, ' --replace ')
+      .part(/(--replace \S+)/)
+      .split(' '),
+  )
+  await expect
+    .poll(() => cluster.as('admin', 'status --check'), { timeout: 60_000 })
+    .toContain('no problems')
+  expect(
+    await cluster.as('admin', `get k --endpoints https://${cluster.host('c')}:${cluster.port}`),
+  ).toBe('1')
+}, 120_000)
