@@ -1,9 +1,11 @@
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { segmentKey } from '../../src/archive/format/names.js'
 import { DirectoryTarget } from '../../src/archive/target/directory-target.js'
+import { openTarget } from '../../src/archive/target/index.js'
 import { backupFiles } from '../../src/archive/writer/backup-files.js'
 import { LogReader } from '../../src/archive/writer/log-reader.js'
 import { readWholeFile, replaceFile } from '../../src/base/disk/file-system.js'
+import { readArchive } from '../../src/member/start/read-archive.js'
 import type { AppliedLog } from '../../src/store/index.js'
 import { AuthUserAddRequest, Command } from '../../src/wire/index.js'
 import { MemoryFiles } from '../consensus/driver/memory-files.js'
@@ -42,6 +44,16 @@ test('a hung backup directory takes only two threads', async () => {
   await calls[0]
   await new Promise(setImmediate)
   expect(hung).toHaveLength(3)
+})
+
+test('the check for an unmounted backup directory counts towards those threads', async () => {
+  const hang = vi.fn(() => new Promise<never>(() => {}))
+  const fileSystem = Object.assign(new MemoryFiles(), { exists: hang })
+  const target = await openTarget('/backups', { files: backupFiles(fileSystem, []) })
+  const startup = { environment: { disk: { fileSystem, checkWritable: hang } } }
+  for (let read = 0; read < 4; read++) void readArchive(startup, target)
+  await new Promise(setImmediate)
+  expect(hang).toHaveBeenCalledTimes(2)
 })
 
 test("backups leave room on the member's own disk, but may fill another", async () => {

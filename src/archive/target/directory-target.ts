@@ -15,13 +15,18 @@ import {
 
 const chunkBytes = 1024 * 1024
 
+export interface TargetFiles extends FileSystem {
+  /** Runs any other call within the limit on concurrent calls, if there is one. */
+  inTurn?<T>(call: () => Promise<T>): Promise<T>
+}
+
 /** Stores each object as a file. */
 export class DirectoryTarget implements Target {
   readonly #directory: string
-  readonly #files: FileSystem
+  readonly #files: TargetFiles
   readonly #random: Random
 
-  constructor(directory: string, files: FileSystem, random: Random) {
+  constructor(directory: string, files: TargetFiles, random: Random) {
     this.#directory = directory
     this.#files = files
     this.#random = random
@@ -110,6 +115,11 @@ export class DirectoryTarget implements Target {
     if (!(await this.#files.exists(path).catch(fail))) return
     await this.#files.remove(path).catch(fail)
     await this.#files.syncDirectory(dirname(path)).catch(fail)
+  }
+
+  inspect<T>(access: (directory: string) => Promise<T>): Promise<T> {
+    const call = () => access(this.#directory)
+    return this.#files.inTurn?.(call) ?? call()
   }
 
   close(): void {}

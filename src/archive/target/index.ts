@@ -1,3 +1,4 @@
+export type { TargetFiles } from './directory-target.js'
 export { ObjectFile, openObject } from './object-file.js'
 export {
   isUnsupportedUrl,

@@ -1,15 +1,14 @@
 import { basename, dirname } from 'node:path'
-import type { FileSystem } from '../../base/disk/file-system.js'
 import { memberFileSystem } from '../../base/disk/inherit-owner.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { type Random, systemRandom } from '../../base/random.js'
-import { DirectoryTarget } from './directory-target.js'
+import { DirectoryTarget, type TargetFiles } from './directory-target.js'
 import { isS3Url, parseS3Url } from './s3-url.js'
 import type { Target } from './target.js'
 
 /** What a directory target uses. Defaults to the real system. */
 export interface TargetEnvironment {
-  readonly files?: FileSystem
+  readonly files?: TargetFiles
   readonly random?: Random
 }
 

@@ -58,6 +58,11 @@ export interface Target {
   list(folder: string, options?: TargetOptions): Promise<string[]>
   /** Deletes an object or an empty folder, if it exists. Leaves any other folder alone. */
   delete(name: string, options?: TargetOptions): Promise<void>
+  /**
+   * Runs `access`, which makes one call at a time on the target's directory, within the limit on calls
+   * that may hang. Absent unless the target is a directory.
+   */
+  inspect?<T>(access: (directory: string) => Promise<T>): Promise<T>
   /** Releases connections. Idempotent. */
   close(): void
 }

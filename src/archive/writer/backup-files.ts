@@ -8,6 +8,7 @@ import {
 } from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { replacesSegments } from '../format/index.js'
+import type { TargetFiles } from '../target/index.js'
 
 /**
  * A call to a hung file system cannot be canceled, and keeps one of libuv's four threads, which the
@@ -34,7 +35,7 @@ function reserveTaken(disk: DiskSpace, space: DiskSpace, bytes: number): string 
  * Returns the file system for a member's backup directory, which can neither take all of its threads
  * nor fill the disks of `ownDirectories`.
  */
-export function backupFiles(files: FileSystem, ownDirectories: readonly string[]): FileSystem {
+export function backupFiles(files: FileSystem, ownDirectories: readonly string[]): TargetFiles {
   const calls = new FairBudget(maxCalls)
   const inTurn = <T>(call: () => Promise<T>) => calls.run(1, {}, call)
 
@@ -82,6 +83,7 @@ export function backupFiles(files: FileSystem, ownDirectories: readonly string[]
   }
 
   return {
+    inTurn,
     list: (directory) => inTurn(() => files.list(directory)),
     exists: (path) => inTurn(() => files.exists(path)),
     async makeDirectory(directory) {

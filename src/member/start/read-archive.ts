@@ -14,7 +14,7 @@ import {
   type Timeline,
   unforkedId,
 } from '../../archive/format/index.js'
-import { isS3Url, type Target } from '../../archive/target/index.js'
+import type { Target } from '../../archive/target/index.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { MemberDisk } from '../environment.js'
@@ -37,7 +37,7 @@ export async function readArchive(
   try {
     const location = target.locate()
     // Checked first, in case it is mounted during the listing.
-    const unmounted = isS3Url(location) ? undefined : await mountProblem(disk, location)
+    const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
     const catalogue = await readCatalogue(target, signal)
     const used = catalogue.timelines.filter((each) => hasWrites(each) || each.periods.length > 0)
     if (used.length + catalogue.problems.length + catalogue.snapshots.length === 0) {
