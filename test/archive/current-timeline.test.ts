@@ -8,10 +8,13 @@ import {
   readCurrent,
   readLineage,
   timelineLineageKey,
+  writeCurrent,
   writeLineage,
 } from '../../src/archive/format/index.js'
 import { CurrentKeeper } from '../../src/archive/writer/index.js'
 import { recordLineage } from '../../src/archive/writer/record-lineage.js'
+import { toHexId } from '../../src/base/ids.js'
+import { identityFromFlags } from '../../src/member/start/facts.js'
 import { readArchive } from '../../src/member/start/read-archive.js'
 import { configurationOf } from '../sim/world/machine.js'
 import { hourMs, id, SampleArchive } from './format/sample-archive.js'
@@ -54,9 +57,9 @@ class Archive extends SampleArchive {
   }
 
   /** A new process. Its check returns the timeline that is in its way. */
-  writer(timeline: string) {
-    const keeper = new CurrentKeeper(this, { nowMs: () => this.nowMs })
-    return async () => (await keeper.check(id(timeline)))?.id[0]
+  writer(timeline: string, clusterId?: string) {
+    const keeper = new CurrentKeeper(this, { nowMs: () => this.nowMs }, clusterId)
+    return async () => (await keeper.check(id(timeline))).at(-1)?.id[0]
   }
 
   /** What `--restore-if-empty` finds on a host. */
@@ -219,6 +222,37 @@ test('an ambiguous archive without a record waits for the operator', async () =>
   expect([await second(), await second(), await archive.found()]).toEqual(['1', '1', 'unusable'])
   await archive.delete(currentKey)
   expect([await second(), await archive.found()]).toEqual([undefined, '2'])
+})
+
+/** Timeline 2 has the cluster ID that the flags of host a give, and runs from hour 10 to 12. */
+async function withOwnId(otherHour: number, how = 'empty') {
+  const flags = configurationOf(['--name=a', `--initial-advertise-peer-urls=${urlOf('a')}`])
+  const clusterId = toHexId(identityFromFlags(flags).clusterId)
+  const archive = new Archive()
+  await archive.begin('2', 10)
+  archive.base('a', 10, { timeline: '2', clusterId })
+  await archive.begin('1', otherHour, how)
+  return { archive, check: archive.writer('2', clusterId) }
+}
+
+test('until a record names a timeline, the cluster ID chooses, as in 0.5.0', async () => {
+  const { archive, check } = await withOwnId(1)
+  expect([await archive.found(), await check(), await archive.found()]).toEqual([
+    '2',
+    undefined,
+    '2',
+  ])
+  expect((await readCurrent(archive)).timeline).toBeUndefined()
+  await writeCurrent(archive, { timeline: id('1'), passedOver: [id('2')] })
+  expect([await check(), await archive.found()]).toEqual(['1', '1'])
+})
+
+test.each([
+  ['began later', 20, 'empty'],
+  ['was restored from it', 11, 'restored'],
+])('the cluster ID does not rule out a timeline that %s', async (_, hour, how) => {
+  const { archive, check } = await withOwnId(hour, how)
+  expect([await check(), await archive.found()]).toEqual(['1', 'unusable'])
 })
 
 test('without a record, an empty start hides nothing', async () => {

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { snapshotName } from '../../src/archive/format/index.js'
+import { readCatalogue, snapshotName, writeCurrent } from '../../src/archive/format/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { runCommand } from '../../src/cli/command.js'
 import { Command, CompactionRequest, PutRequest } from '../../src/wire/index.js'
@@ -98,6 +98,21 @@ test('lists periods and gaps, with points that can be read as printed', async ()
       problems: [expect.stringContaining('gap between revision 3')],
     },
   ])
+})
+
+test('marks the current timeline, and verifies that a restore can choose it', async () => {
+  const { run, url } = await start()
+  const target = await openTarget(url)
+  const [{ id }] = (await readCatalogue(target)).timelines
+  const { out } = await run('snapshot list URL')
+  await writeCurrent(target, { timeline: id, passedOver: [] })
+  expect((await run('snapshot list URL')).out).toBe(`${out}\ncurrent timeline: ${id}\n`)
+  expect(await run('snapshot list URL --verify')).toMatchObject({ code: 0 })
+  await writeCurrent(target, { timeline: 'gone', passedOver: [id] })
+  expect(await run('snapshot list URL --verify')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('the current timeline gone cannot be restored automatically'),
+  })
 })
 
 test('a dry run of a restore records no point for the other members', async () => {

@@ -112,6 +112,14 @@ describe.each(['json', 'console'] as const)('untrusted text in the %s format', (
     expect(line).toContain('logging.slow.test.ts')
   })
 
+  test('does not include our own sentences', async () => {
+    const text = 'Start the other members. '.repeat(80)
+    const error = new MetastoreError('data-lost', text)
+    const fields = { hint: text, missing: [text], warning: text, error }
+    const [line = ''] = await linesOf({ format }, (logger) => logger.warn('waiting', fields))
+    expect(line.split(text)).toHaveLength(5)
+  })
+
   test('cannot control a terminal or forge a line', async () => {
     const [line = ''] = await linesOf({ format }, logEverywhere('\x1b[2J\x9b\x7f\r\nforged'))
     expect(line).not.toMatch(/(?!\n)\p{Cc}/u)

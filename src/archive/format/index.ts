@@ -60,10 +60,12 @@ export {
   type Segment,
   segmentTargetBytes,
 } from './segment.js'
+export { findSharedRevision, type RevisionAt } from './shared-revision.js'
 export {
   contests,
   hasWrites,
   latestTimelines,
+  latestTimelinesOf,
   lineageFrom,
   mayReplace,
   pendingSuccessor,

@@ -19,6 +19,26 @@ export function latestTimelines({ timelines, current }: Timelines): readonly Tim
   return withoutReplaced(timelines.filter((each) => line.has(unforkedId(each))))
 }
 
+/**
+ * Like {@link latestTimelines}, for members whose flags give them `clusterId`. While no record names a
+ * timeline, the rule of 0.5.0 applies: another cluster counts only if it may have been restored from theirs.
+ */
+export function latestTimelinesOf(catalogue: Timelines, clusterId: string): readonly Timeline[] {
+  const latest = latestTimelines(catalogue)
+  if ((catalogue.current?.timeline ?? catalogue.current?.damage) !== undefined) return latest
+  const own = latest.filter((each) => each.clusterId === clusterId && hasWrites(each))
+  // Only later releases record a start. 0.5.0 did not always record a parent.
+  const mayFollow = (each: Timeline, earlier: Timeline) =>
+    startMsOf(each) >= earlier.end.timeMs ||
+    (each.lineage?.startMs !== undefined && succeeds(each, unforkedId(earlier)))
+  return latest.filter(
+    (each) =>
+      each.clusterId === clusterId ||
+      each.unreadable !== undefined ||
+      own.every((earlier) => mayFollow(each, earlier)),
+  )
+}
+
 /** Returns the timelines that may have been current at a time, even if retention has removed it. */
 export function timelinesAt(
   { timelines, current }: Timelines,

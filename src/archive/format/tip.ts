@@ -15,6 +15,8 @@ export interface Tip {
   readonly entry: ArchivedEntry | undefined
   /** Whether a base and the segments after it lead to the tip. If not, take a base. */
   readonly hasBase: boolean
+  /** Whether other writers have archived another history in this timeline. */
+  readonly isForked: boolean
   /** Reliable only in a young timeline, because older runs are not read. */
   readonly lastGap: Gap | undefined
 }
@@ -28,12 +30,13 @@ export async function findTip(
   const reader = new ArchiveReader(target, signal)
   const listing = await reader.list()
   const survey = await reader.survey(listing, timeline, recentRuns)
-  const [history] = await findHistories(reader, survey)
+  const [history, ...forks] = await findHistories(reader, survey)
   if (history === undefined) return undefined
   const contents = contentsOf(survey, history)
   const { periods, gaps } = describeTimeline(timeline, survey, contents, listing)
   const period = periods.at(-1)
   const lastGap = gaps.at(-1)
+  const isForked = forks.length > 0
   const base = period?.bases.at(-1)
   const stretch = contents.stretches.toSorted((a, b) => a.last.index - b.last.index).at(-1)
   const archived = stretch?.last.index ?? -1
@@ -50,6 +53,7 @@ export async function findTip(
       position: base.position,
       entry: undefined,
       hasBase: true,
+      isForked,
       lastGap,
     }
   }
@@ -57,7 +61,7 @@ export async function findTip(
   const segment = await reader.segmentAt(stretch.run, archived)
   const entry = segment?.entries[archived - segment.after.index - 1]
   const hasBase = entry !== undefined && period !== undefined && period.last.index >= archived
-  return { writer: stretch.run.writer, position: stretch.last, entry, hasBase, lastGap }
+  return { writer: stretch.run.writer, position: stretch.last, entry, hasBase, isForked, lastGap }
 }
 
 /** Leaves out runs that end well before the newest base. `runs` is sorted by writer and index. */

@@ -5,6 +5,7 @@ import {
   type Catalogue,
   describePosition,
   findDamagedSegments,
+  latestTimelines,
   type Period,
   planPeriod,
   readCatalogue,
@@ -67,6 +68,15 @@ class Verifier {
         report(`gap between ${describePosition(after)} and ${describePosition(before)}`)
       }
       for (const period of timeline.periods) await this.#verifyRetained(timeline, period, report)
+    }
+    const current = catalogue.current?.timeline
+    const latest = latestTimelines(catalogue).map(({ id }) => id)
+    if (current !== undefined && latest.length !== 1) {
+      const cause =
+        latest.length === 0
+          ? 'its files are gone'
+          : `the latest state may be in ${latest.join(' or ')}`
+      onProblem(`the current timeline ${current} cannot be restored automatically: ${cause}`)
     }
     for (const { name } of catalogue.snapshots) {
       await this.#attempt(this.#verifySnapshot(name), (problem) => onProblem(`${name}: ${problem}`))

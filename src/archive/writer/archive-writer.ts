@@ -31,6 +31,8 @@ import {
   type Bootstrap,
   chooseStartingPoint,
   findOwnTimelines,
+  hasSameHistory,
+  isContinuedByOther,
   type StartingPoint,
 } from './starting-point.js'
 import { TargetCalls } from './target-calls.js'
@@ -88,6 +90,8 @@ const maxRetryMs = 5000
 const maxBaseRetryMs = 60_000
 const runCheckMs = 5000
 const baseCheckMs = 60_000
+/** A copy of a data directory can continue the timeline only if it starts before the next segment. */
+const minCopyStartMs = 1000
 const failureLogMs = 60_000
 
 /** Copies applied entries to the archive, in the role that it is given. */
@@ -316,7 +320,9 @@ export class ArchiveWriter {
       return
     }
     await abortable(log.membershipKnown, this.#closing)
+    const afterIndex = tenure.run.position.index
     await tenure.run.append(read)
+    if (startMs >= this.#nextSegmentMs + minCopyStartMs) tenure.pausedIndex ??= afterIndex
     this.#urgentIndex = Math.max(this.#urgentIndex, rest)
     this.#nextSegmentMs = startMs + intervalMs
     this.#advance(tenure)
@@ -336,6 +342,7 @@ export class ArchiveWriter {
     const start = await this.#findStart(isWriter)
     const tip = start.kind === 'continue' ? start.tip : undefined
     if (tip?.hasBase) this.#archived = tip.position
+    if (isWriter && start.kind === 'new') this.#archived = { index: 0, revision: 0 }
     if (!isWriter && !(tip?.hasBase && this.isBehind)) {
       this.#rescuedIndex = lastChangeIndex
       return
@@ -392,7 +399,7 @@ export class ArchiveWriter {
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
     const bootstrap = { clusterId, directories: await directories() }
     const timelines = await this.#call(2 * timeoutMs, (signal) =>
-      findOwnTimelines(target, bootstrap, signal),
+      findOwnTimelines(target, bootstrap, this.#id, signal),
     )
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
     if (this.#mustFork) this.#forkedTimeline ??= timelines.next
@@ -439,10 +446,11 @@ export class ArchiveWriter {
     }
   }
 
-  /** Uploads succeed even after the archive was deleted or unmounted, so they prove nothing. */
+  /** Uploads succeed even after the archive was deleted, unmounted or forked, so they prove nothing. */
   async #isIntact(tenure: Tenure): Promise<boolean> {
     const { target, clock, logger } = this.#options
     const { manifestKey, manifest } = tenure.run
+    await this.#lookForOtherWriters(tenure)
     const nowMs = clock.nowMs()
     if (nowMs < tenure.runCheckAtMs) return true
     let size = await this.#call(timeoutMs, (signal) => target.size(manifestKey, { signal }))
@@ -452,6 +460,7 @@ export class ArchiveWriter {
       )
       // The listing grows with the segments since the base, and holds up the next one.
       tenure.baseCheckAtMs = nowMs + Math.max(baseCheckMs, 100 * (clock.nowMs() - nowMs))
+      if (tip !== undefined && (await this.#hasDiverged(tip, manifest.timeline))) return false
       if (tip?.hasBase !== true) size = undefined
       else if (tenure.isNew) this.#reportEarlierStart(tenure, tip)
     }
@@ -463,6 +472,33 @@ export class ArchiveWriter {
       location: target.locate(),
     })
     return false
+  }
+
+  /** Brings the next check of the timeline's end forward if a copy may have forked it. */
+  async #lookForOtherWriters(tenure: Tenure): Promise<void> {
+    const { pausedIndex, run } = tenure
+    if (pausedIndex === undefined || this.#role !== 'writer' || this.#isDraining) return
+    // A target that rejects listings must still get segments.
+    tenure.pausedIndex = undefined
+    const isContinued = await this.#call(timeoutMs, (signal) =>
+      isContinuedByOther(this.#options.target, run.manifest, pausedIndex, signal),
+    )
+    if (!isContinued) return
+    tenure.runCheckAtMs = 0
+    tenure.baseCheckAtMs = 0
+  }
+
+  /** A member that merely lags finds that out when it attaches again, and then continues. */
+  async #hasDiverged(tip: Tip, timeline: string): Promise<boolean> {
+    const { log, logger, target } = this.#options
+    if (!tip.isForked) {
+      return tip.writer !== this.#id && (await hasSameHistory(tip, log, this.#reader)) === false
+    }
+    logger.warn('a copy of this cluster has written to the same timeline; starting a new one', {
+      location: target.locate(),
+      timeline,
+    })
+    return true
   }
 
   /** Another writer may have begun the same timeline, with uploads that arrived too late to be seen. */

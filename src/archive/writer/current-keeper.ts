@@ -3,6 +3,7 @@ import {
   type CurrentRecord,
   hasWrites,
   latestTimelines,
+  latestTimelinesOf,
   mayReplace,
   readCatalogue,
   readCurrent,
@@ -21,7 +22,8 @@ const verdictMs = 10 * 60_000
 interface Verdict {
   readonly timeline: string
   readonly record: CurrentRecord
-  readonly rival: Timeline | undefined
+  readonly hasParent: boolean
+  readonly rivals: readonly Timeline[]
   readonly atMs: number
 }
 
@@ -29,25 +31,34 @@ interface Verdict {
 export class CurrentKeeper {
   readonly #target: Target
   readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #clusterId: string
   #last: Verdict | undefined
 
-  constructor(target: Target, clock: Pick<Clock, 'nowMs'>) {
+  /** `clusterId` is the one by which the caller would choose a timeline that no record names. */
+  constructor(target: Target, clock: Pick<Clock, 'nowMs'>, clusterId = '') {
+    this.#clusterId = clusterId
     this.#target = target
     this.#clock = clock
   }
 
-  /** Makes the caller's timeline current if it may. Otherwise, returns the one that is in its way. */
-  async check(timeline: string, signal?: AbortSignal): Promise<Timeline | undefined> {
+  /** Whether the timeline of the last check began with the data of another. */
+  get hasParent(): boolean {
+    return this.#last?.hasParent === true
+  }
+
+  /** Makes the caller's timeline current if it may. Otherwise, returns those that are in its way. */
+  async check(timeline: string, signal?: AbortSignal): Promise<readonly Timeline[]> {
     const record = await readCurrent(this.#target, signal)
     const atMs = this.#clock.nowMs()
     const last = this.#last?.timeline === timeline ? this.#last : undefined
     const isUnchanged = record !== undefined && record.timeline === last?.record.timeline
     const isHeld = record?.timeline === timeline
-    if (isHeld && !record.isContested) this.#last = { timeline, record, rival: undefined, atMs }
+    if (isHeld && !record.isContested)
+      this.#last = { timeline, record, hasParent: this.hasParent, rivals: [], atMs }
     else if (isHeld || !last || !isUnchanged || atMs - last.atMs >= verdictMs) {
       this.#last = (await this.#judge(timeline, last, atMs, signal)) ?? last
     }
-    return this.#last?.rival
+    return this.#last?.rivals ?? []
   }
 
   /** Returns undefined while the timeline has nothing to restore. */
@@ -62,9 +73,8 @@ export class CurrentKeeper {
     const own = timelines.find((each) => unforkedId(each) === timeline && each.periods.length > 0)
     if (own === undefined) return undefined
     const isNew = !current?.passedOver.includes(timeline)
-    const rival = latestTimelines(catalogue).findLast(
-      (each) => hasWrites(each) && unforkedId(each) !== timeline && !mayReplace(own, each, current),
-    )
+    const isRival = (each: Timeline) =>
+      hasWrites(each) && unforkedId(each) !== timeline && !mayReplace(own, each, current)
     const wasDeleted = last !== undefined && current === undefined
     // A copy on another machine can have the same name and address, such as the default ones.
     const neverStopped =
@@ -72,7 +82,7 @@ export class CurrentKeeper {
       atMs - last.atMs < maxAbsenceMs &&
       !last.record.passedOver.includes(current?.timeline ?? '')
     const holds = current?.timeline === timeline || neverStopped
-    const takesOver = rival === undefined || wasDeleted || holds
+    const takesOver = !latestTimelines(catalogue).some(isRival) || wasDeleted || holds
     const passedOver = timelines.map(unforkedId).filter((id) => id !== timeline)
     // A record without a timeline changes no restore, but gives the operator a file to delete.
     let record: CurrentRecord = current ?? { passedOver: [] }
@@ -80,6 +90,8 @@ export class CurrentKeeper {
     else if (isNew && succeeds(own, record.timeline ?? ''))
       record = { ...record, isContested: true }
     if (record !== current) await writeCurrent(this.#target, record, signal)
-    return { timeline, record, rival: takesOver ? undefined : rival, atMs }
+    // A choice by cluster ID is not recorded, because it would also bind the other clusters.
+    const rivals = takesOver ? [] : latestTimelinesOf(catalogue, this.#clusterId).filter(isRival)
+    return { timeline, record, hasParent: own.lineage !== undefined, rivals, atMs }
   }
 }

@@ -1,5 +1,5 @@
 import type { AppliedLog } from '../../store/index.js'
-import { findTip, type Tip, timelineOf } from '../format/index.js'
+import { findTip, type Origin, type Tip, timelineOf } from '../format/index.js'
 import { archiveFolder, parseBaseName, parseRunName } from '../format/names.js'
 import type { Target } from '../target/index.js'
 import type { LogReader } from './log-reader.js'
@@ -28,7 +28,7 @@ export interface OwnTimelines {
 /**
  * - `continue`: this member's log has the archive's last entry.
  * - `gap`: the log has moved on since.
- * - `new`: the archive has nothing of this member's history.
+ * - `new`: the archive has nothing of this member's history, except in a timeline that has forked.
  */
 export type StartingPoint =
   | ({ readonly kind: 'continue' | 'gap' } & TimelineTip)
@@ -44,6 +44,7 @@ const generationsAhead = 16
 export async function findOwnTimelines(
   target: Target,
   { clusterId, directories }: Bootstrap,
+  writer: string,
   signal: AbortSignal,
 ): Promise<OwnTimelines> {
   const files = await target.list(archiveFolder, { signal })
@@ -62,6 +63,9 @@ export async function findOwnTimelines(
       next = generation + 1
     }
   }
+  // Both sides of a fork may leave it at once, and would fork the next generation too.
+  const randomDigit = Number.parseInt(writer.charAt((next + 1) % writer.length), 16)
+  if (existing[0]?.tip.isForked) next += randomDigit % 4
   return { existing, listed, next: timelineOf(clusterId, `${names[0]}:${next}`) }
 }
 
@@ -72,7 +76,7 @@ export async function chooseStartingPoint(
   reader: LogReader,
 ): Promise<StartingPoint> {
   let interrupted: TimelineTip | undefined
-  for (const each of existing) {
+  for (const each of existing.filter(({ tip }) => !tip.isForked)) {
     const isSame = await hasSameHistory(each.tip, log, reader)
     if (isSame === true) return { kind: 'continue', ...each }
     if (isSame === undefined) interrupted ??= each
@@ -80,8 +84,20 @@ export async function chooseStartingPoint(
   return interrupted ? { kind: 'gap', ...interrupted } : { kind: 'new', timeline: next }
 }
 
+/** Whether another writer has continued the timeline at the entry `index`, or later. */
+export async function isContinuedByOther(
+  target: Target,
+  { timeline, writer }: Origin,
+  index: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  return (await target.list(archiveFolder, { signal }))
+    .flatMap((name) => parseRunName(name) ?? [])
+    .some((run) => run.timeline === timeline && run.writer !== writer && run.afterIndex >= index)
+}
+
 /** Returns undefined if the log no longer reaches back to the tip. */
-async function hasSameHistory(
+export async function hasSameHistory(
   { position, entry }: Tip,
   log: AppliedLog,
   reader: LogReader,

@@ -8,6 +8,8 @@ export interface Tenure {
   hasBase: boolean
   /** Whether this writer began the timeline, and has not listed it since. */
   isNew: boolean
+  /** Where the archive ended during a pause in writes, until it has been checked for other writers. */
+  pausedIndex?: number | undefined
   runCheckAtMs: number
   baseCheckAtMs: number
 }

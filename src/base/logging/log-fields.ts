@@ -1,4 +1,4 @@
-import { abridge, maxMessageBytes, maxQuotedBytes } from '../encoding/quoting.js'
+import { abridge, maxQuotedBytes } from '../encoding/quoting.js'
 import { MetastoreError } from '../errors/errors.js'
 import { isError } from '../realm.js'
 import type { LogFields } from './logger.js'
@@ -7,17 +7,26 @@ import type { LogFields } from './logger.js'
 export type TextFilter = (text: string) => string
 
 /** Fields that hold server-generated messages. Any other string may be client input. */
-const sentenceFields: ReadonlySet<string> = new Set(['error', 'reason', 'problem', 'because'])
+const sentenceFields: ReadonlySet<string> = new Set([
+  'error',
+  'reason',
+  'problem',
+  'because',
+  'hint',
+  'missing',
+  'warning',
+])
 const maxItems = 32
 const maxDepth = 3
-const maxStackBytes = 4096
+/** Far more than any of our own sentences, whose remedies must arrive whole. Also limits a stack. */
+const maxSentenceBytes = 4096
 
 const unchanged: TextFilter = (text) => text
 
 /** Converts errors to text and limits string length, array length and nesting depth. */
 export function boundFields(fields: LogFields, filter = unchanged, depth = 0): LogFields {
   const entries = Object.entries(fields).map(([name, value]) => {
-    const maxBytes = sentenceFields.has(name) ? maxMessageBytes : maxQuotedBytes
+    const maxBytes = sentenceFields.has(name) ? maxSentenceBytes : maxQuotedBytes
     return [name, boundValue(value, maxBytes, filter, depth)]
   })
   return Object.fromEntries(entries)
@@ -37,9 +46,9 @@ function boundValue(value: unknown, maxBytes: number, filter: TextFilter, depth:
 
 /** Returns the message of an expected error and the stack of any other. */
 function describeError(error: Error, filter: TextFilter): string {
-  const message = filter(abridge(String(error.message)))
   const isExpected = error instanceof MetastoreError && error.code !== 'invariant-violated'
+  const message = filter(abridge(String(error.message), isExpected ? maxSentenceBytes : undefined))
   if (isExpected || typeof error.stack !== 'string') return message
   const stack = error.stack.replace(error.message, () => message)
-  return abridge(stack, maxStackBytes).split('\n').map(filter).join('\n')
+  return abridge(stack, maxSentenceBytes).split('\n').map(filter).join('\n')
 }

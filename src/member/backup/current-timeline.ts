@@ -1,14 +1,26 @@
-import type { Timeline } from '../../archive/format/index.js'
+import { findSharedRevision, type RevisionAt, type Timeline } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { type ContinuousBackup, CurrentKeeper } from '../../archive/writer/index.js'
+import { program } from '../../base/caller.js'
+import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
 import { pause } from '../../base/time/clock.js'
 import type { OpenedData } from '../open-data.js'
+import { identityFromFlags } from '../start/facts.js'
 import { startsEmpty } from '../start/start-plan.js'
 
 const standbyPollMs = 500
 const checkMs = 5000
+
+/** A timeline that a restore may choose instead of this cluster's. */
+interface Rival {
+  readonly timeline: Timeline
+  /** Both have the history up to this revision, and possibly more. */
+  readonly sharedRevision: number
+  /** Whether it is an earlier life of this cluster, which then started empty. */
+  readonly isUnused: boolean
+}
 
 /** While this member writes the archive, makes its timeline the current one or reports that it is not. Never rejects. */
 export async function keepTimelineCurrent(
@@ -18,20 +30,26 @@ export async function keepTimelineCurrent(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, logger } = data.environment
-  const keeper = new CurrentKeeper(target, clock)
+  const location = target.locate()
   const wasEmpty = startsEmpty(data.start.kind) || data.store.recorded.revision <= 1
-  let rival: Timeline | undefined
-  let problems: Problem[] = []
-  data.problems.register(() => problems)
+  const isNew = () => wasEmpty && !data.peers.directory.isRestored
+  // A new cluster must not hide an earlier one's data merely by having another ID.
+  const clusterId = isNew() ? undefined : toHexId(identityFromFlags(data.configuration).clusterId)
+  const keeper = new CurrentKeeper(target, clock, clusterId)
+  let judged: readonly Timeline[] = []
+  let rival: Rival | undefined
+  data.problems.register(() => (rival ? [describe(data, location, rival)] : []))
   let isFailing = false
   while (!signal.aborted) {
     const origin = backup.status().archivedIndex > 0 ? backup.origin() : undefined
     try {
-      const found = origin && (await keeper.check(origin.timeline, signal))
-      if (found?.id !== rival?.id) {
-        problems = found ? [report(data, target.locate(), found, wasEmpty)] : []
+      const found = origin ? await keeper.check(origin.timeline, signal) : []
+      if (found !== judged) {
+        const reported = rival?.timeline.id
+        rival = await chooseRival(data, target, found, isNew() && !keeper.hasParent, signal)
+        if (rival && rival.timeline.id !== reported) log(data, location, rival)
       }
-      rival = found
+      judged = found
       isFailing = false
     } catch (error) {
       if (!isFailing && !signal.aborted) logger.warn('cannot check the current timeline', { error })
@@ -41,24 +59,68 @@ export async function keepTimelineCurrent(
   }
 }
 
-/** Logs the problem, and returns it. */
-function report(
-  { identity, peers, environment: { logger } }: OpenedData,
-  location: string,
-  { id: timeline, clusterId, end: { revision } }: Timeline,
-  wasEmpty: boolean,
-): Problem {
-  const isUnused =
-    wasEmpty && !peers.directory.isRestored && clusterId === toHexId(identity.clusterId)
-  const kind = isUnused ? 'backup-unused' : 'backup-not-current'
-  const fields = { location, timeline, revision, hint: hintFor(kind) }
-  if (isUnused)
-    logger.error('this cluster started empty, but its backup holds earlier data', fields)
-  else logger.error("this cluster's timeline is not the backup's current one", fields)
-  return problem(
-    kind,
-    isUnused
-      ? `this cluster started empty, but its backup at ${location} holds earlier data up to revision ${revision}`
-      : `this cluster's timeline is not the current one in ${location}, which also holds timeline ${timeline} up to revision ${revision}`,
-  )
+/** Chooses the timeline with the most revisions that this cluster lacks. One fork may be its own past. */
+async function chooseRival(
+  { store, identity }: OpenedData,
+  target: Target,
+  timelines: readonly Timeline[],
+  isNew: boolean,
+  signal: AbortSignal,
+): Promise<Rival | undefined> {
+  const revisionAt: RevisionAt = (timeMs) =>
+    store.history.resolve({ timeMs }, { signal, caller: program }).then(
+      ({ revision }) => revision,
+      (error: unknown) => {
+        if (hasCode(error, 'compacted', 'time-not-recorded')) return 0
+        throw error
+      },
+    )
+  const rivals: Rival[] = []
+  for (const timeline of timelines) {
+    // The problem matters more than its figures, which are upper bounds.
+    const sharedRevision = await findSharedRevision(target, timeline, revisionAt, signal).catch(
+      () => 1,
+    )
+    const isUnused = isNew && timeline.clusterId === toHexId(identity.clusterId)
+    rivals.push({ timeline, sharedRevision, isUnused })
+  }
+  return rivals.sort((a, b) => lackedRevisions(a) - lackedRevisions(b)).at(-1)
+}
+
+function lackedRevisions({ timeline, sharedRevision }: Rival): number {
+  return Math.max(0, timeline.end.revision - sharedRevision)
+}
+
+function describe(data: OpenedData, location: string, rival: Rival): Problem {
+  const { id, end } = rival.timeline
+  const own = (data.store.appliedLog?.last.revision ?? 0) - rival.sharedRevision
+  const atMost = (count: number) =>
+    count > 0 ? `at most ${count} ${count === 1 ? 'revision' : 'revisions'}` : 'no revisions'
+  const costs = `a restore gives up ${atMost(own)} of this cluster, and keeping this cluster gives up ${atMost(lackedRevisions(rival))} of the backup`
+  return rival.isUnused
+    ? problem(
+        'backup-unused',
+        `this cluster started empty, but its backup at ${location} holds earlier data up to revision ${end.revision}; ${costs}`,
+      )
+    : problem(
+        'backup-not-current',
+        `this cluster's timeline is not the current one in ${location}, which also holds timeline ${id} up to revision ${end.revision}; ${costs}`,
+      )
+}
+
+function log(data: OpenedData, location: string, rival: Rival): void {
+  const { logger } = data.environment
+  const { id: timeline, end } = rival.timeline
+  const { detail } = describe(data, location, rival)
+  const fields = { location, timeline, revision: end.revision, problem: detail }
+  if (rival.isUnused) {
+    const hint = hintFor('backup-unused')
+    logger.error('this cluster started empty, but its backup holds earlier data', {
+      ...fields,
+      hint,
+    })
+  } else {
+    const hint = hintFor('backup-not-current')
+    logger.error("this cluster's timeline is not the backup's current one", { ...fields, hint })
+  }
 }

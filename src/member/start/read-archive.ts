@@ -6,6 +6,7 @@ import {
   inParallel,
   isAt,
   latestTimelines,
+  latestTimelinesOf,
   pendingSuccessor,
   planRestore,
   readCatalogue,
@@ -16,10 +17,11 @@ import {
 } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { MemberDisk } from '../environment.js'
 import type { Startup } from '../startup.js'
-import type { ArchiveFacts } from './facts.js'
+import { type ArchiveFacts, identityFromFlags } from './facts.js'
 import { findSelf } from './find-members.js'
 
 export interface FoundArchive {
@@ -86,7 +88,8 @@ async function findCandidates(
     })
   const mayBeOwn = ({ members }: { members: readonly ArchivedMember[] }) =>
     members.length === 0 || findSelf(flags, members) !== undefined
-  const latest = await withMembers(latestTimelines(catalogue))
+  const clusterId = toHexId(identityFromFlags(flags).clusterId)
+  const latest = await withMembers(latestTimelinesOf(catalogue, clusterId))
   if (latest.every(mayBeOwn)) return latest
   // A cluster that shares the archive, but no member, with the others still gets its own data.
   const all = await withMembers(latestTimelines({ timelines: catalogue.timelines }))

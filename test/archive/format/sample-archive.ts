@@ -24,7 +24,7 @@ export const position = (index: number) => ({
   timeMs: index * hourMs,
 })
 
-type BaseOptions = { timeline?: string; hour?: number; database?: Buffer }
+type BaseOptions = { timeline?: string; hour?: number; database?: Buffer; clusterId?: string }
 
 /** An archive in memory. Writers and timelines are named by one hexadecimal digit. */
 export class SampleArchive implements Target {
@@ -68,7 +68,7 @@ export class SampleArchive implements Target {
   base(
     writer: string,
     index: number,
-    { timeline = '1', hour = index, database }: BaseOptions = {},
+    { timeline = '1', hour = index, database, clusterId = 'c' }: BaseOptions = {},
   ) {
     const snapshot = snapshotName(hour * hourMs)
     const contents = database ?? Buffer.from(`${timeline} ${writer} ${index}`)
@@ -77,7 +77,7 @@ export class SampleArchive implements Target {
     const manifest = {
       timeline: id(timeline),
       writer: id(writer),
-      clusterId: 'c',
+      clusterId,
       snapshot,
       position: this.position(index),
       sizeBytes: contents.length + 32,

@@ -89,7 +89,7 @@ function jsonOf({ timelines, current, snapshots }: Catalogue) {
   }
 }
 
-function linesOf({ timelines, snapshots }: Catalogue): string[] {
+function linesOf({ timelines, current, snapshots }: Catalogue): string[] {
   const sections = timelines.map(timelineLines)
   if (snapshots.length > 0) {
     const rows = snapshots.map(({ name, dateMs }) => [name, formatLocalTime(dateMs)])
@@ -97,6 +97,9 @@ function linesOf({ timelines, snapshots }: Catalogue): string[] {
       'snapshots without continuous backup',
       ...formatTable([['FILE', 'TIME'], ...rows]),
     ])
+  }
+  if (current?.timeline !== undefined) {
+    sections.push([escapeControls(`current timeline: ${current.timeline}`)])
   }
   return sections.flatMap((lines) => ['', ...lines]).slice(1)
 }
