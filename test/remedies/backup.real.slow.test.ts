@@ -1,8 +1,9 @@
-import { readFileSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { createCluster } from '../support/init-cluster.js'
 import { runLine } from '../support/run-command.js'
 import { waitFor } from '../support/wait-for.js'
+import { remedyIn } from './printed.js'
 
 test("the manual's commands restore a snapshot file as one cluster", async () => {
   const names = ['a', 'b', 'c']
@@ -24,3 +25,38 @@ test("the manual's commands restore a snapshot file as one cluster", async () =>
   await waitFor('the key', async () => (await cluster.as('admin', 'get key')).includes('saved'))
   expect(JSON.parse(await cluster.as('admin', 'member list --json'))).toHaveLength(3)
 }, 120_000)
+
+test('a member from init that is back on an old disk restores the newer backup', async () => {
+  const cluster = await createCluster(['a'], true)
+  const [data, old] = [cluster.path('a/data'), cluster.path('old')]
+  const shows = (line: string, text: string) =>
+    waitFor(text, async () => (await cluster.as('admin', line)).includes(text), 60_000)
+  async function save(value: string) {
+    await cluster.start('a')
+    await shows(`put key ${value}`, 'OK')
+    await shows(`export key --from ${cluster.path('backups')}`, value)
+    await cluster.stop('a')
+  }
+  await save('older')
+  cpSync(data, old, { recursive: true })
+  await save('newer')
+  cluster.wipe('a')
+  renameSync(old, data)
+  await cluster.start('a')
+  await shows('status', 'at most 1 revision of the backup')
+  const printed = (await cluster.as('admin', 'status')).replace(/\s+/g, ' ')
+  const command = remedyIn(printed, "To restore the backup's revisions").command(
+    'snapshot restore',
+    {
+      BACKUP_URL: /current one in (\S+),/.exec(printed)[1],
+      TIMELINE: /holds timeline (\S+)/.exec(printed)[1],
+      CONFIG_FILE: cluster.path('a/metastore.yaml'),
+    },
+  )
+  await cluster.stop('a')
+  renameSync(data, old)
+  expect(await runLine(command, {})).toMatchObject({ code: 0 })
+  await cluster.start('a')
+  await shows('get key', 'newer')
+  await shows('status', 'no problems')
+}, 240_000)

@@ -34,7 +34,10 @@ export async function keepTimelineCurrent(
   const wasEmpty = startsEmpty(data.start.kind) || data.store.recorded.revision <= 1
   const isNew = () => wasEmpty && !data.peers.directory.isRestored
   // A new cluster must not hide an earlier one's data merely by having another ID.
-  const clusterId = isNew() ? undefined : toHexId(identityFromFlags(data.configuration).clusterId)
+  const clusterId =
+    data.start.kind === 'create'
+      ? undefined
+      : toHexId(identityFromFlags(data.configuration).clusterId)
   const keeper = new CurrentKeeper(target, clock, clusterId)
   let judged: readonly Timeline[] = []
   let rival: Rival | undefined
