@@ -1,5 +1,5 @@
 import { cpSync, readFileSync, renameSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { createCluster } from '../support/init-cluster.js'
 import { runLine } from '../support/run-command.js'
 import { waitFor } from '../support/wait-for.js'
@@ -15,10 +15,13 @@ test("the manual's commands restore a snapshot file as one cluster", async () =>
   await cluster.stop(...names)
   const page = readFileSync(new URL('../../docs/operations/backup.md', import.meta.url), 'utf8')
   const [, restore] = /metastore (snapshot restore .*--config-file .*) &&/.exec(page)
-  const [, startFlags] = /metastore --config-file \$name\/metastore.yaml (.*) &/.exec(page)
+  const [, startFlags] = /metastore --config-file "\$name\/metastore.yaml" (.*) &/.exec(page)
   for (const name of names) {
     cluster.wipe(name)
-    const line = restore.replace('backup.db', file).replace('$name', cluster.path(name))
+    const line = restore
+      .replaceAll('"', '')
+      .replace('backup.db', file)
+      .replace('$name', cluster.path(name))
     expect(await runLine(line, {})).toMatchObject({ code: 0 })
   }
   await Promise.all(names.map((name) => cluster.start(name, ...startFlags.split(' '))))
@@ -30,7 +33,10 @@ test('a member from init that is back on an old disk restores the newer backup',
   const cluster = await createCluster(['a'], true)
   const [data, old] = [cluster.path('a/data'), cluster.path('old')]
   const shows = (line: string, text: string) =>
-    waitFor(text, async () => (await cluster.as('admin', line)).includes(text), 60_000)
+    vi.waitFor(async () => expect(await cluster.as('admin', line)).toContain(text), {
+      timeout: 30_000,
+      interval: 250,
+    })
   async function save(value: string) {
     await cluster.start('a')
     await shows(`put key ${value}`, 'OK')

@@ -12,6 +12,7 @@ import {
   readLatestMembers,
   readLineage,
   restoreLineageKey,
+  type Timeline,
   timelineLineageKey,
   unforkedId,
   writeLineage,
@@ -87,11 +88,14 @@ async function findPlace(
   const isReplaced = ({ name, peerUrls }: ArchivedMember) =>
     members.some((each) => each.name === name && isAt(each, peerUrls))
   const parent = others.find(({ id }) => id === continued)
+  const taken: Timeline[] = []
   for (const holder of holders) {
     const isTaken = isRestore
       ? (await readLatestMembers(target, holder, signal))?.some(isReplaced)
       : parent && (parent === holder || mayReplace(parent, holder, current))
-    if (isTaken) return { taken: [unforkedId(holder)], contested: [] }
+    // Without a record, a cluster that went back to old data holds several timelines.
+    if (isTaken && holder.clusterId === (taken[0] ?? holder).clusterId) taken.push(holder)
   }
+  if (taken.length > 0) return { taken: taken.map(unforkedId), contested: [] }
   return { taken: [], contested: holders.filter(hasWrites).map(unforkedId) }
 }

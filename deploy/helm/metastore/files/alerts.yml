@@ -251,7 +251,7 @@ groups:
           problem: backup-not-current
         annotations:
           summary: A restore would not choose this cluster
-          description: If this is a copy, an old cluster or an unrelated one, stop it or give it its own `--backup-directory`. Otherwise, stop any other cluster that writes there, and delete `continuous/current` from the backup while this one runs.
+          description: If this is only a copy or an unrelated cluster, give it its own `--backup-directory`, which gives up nothing. Otherwise, stop any other cluster that writes there, and choose. To restore the backup's revisions, stop all members, move their data directories away, run `metastore snapshot restore --from BACKUP_URL --timeline TIMELINE --config-file CONFIG_FILE` for each member that its `initial-cluster` lists, and start them. To keep this cluster and abandon those revisions, delete `continuous/current` from the backup while it runs.
       - alert: MetastoreCertificateExpired
         expr: max by (job, namespace) (metastore_problem{problem="certificate-expired"} == 1)
         for: 1m
