@@ -64,5 +64,5 @@ test('a member from init that is back on an old disk restores the newer backup',
   expect(await runLine(command, {})).toMatchObject({ code: 0 })
   await cluster.start('a')
   await shows('get key', 'newer')
-  await shows('status', 'no problems')
+  await shows('status --check', 'no problems')
 }, 240_000)
