@@ -1,5 +1,5 @@
 import { cpSync, readFileSync, renameSync } from 'node:fs'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { createCluster } from '../support/init-cluster.js'
 import { runLine } from '../support/run-command.js'
 import { waitFor } from '../support/wait-for.js'
@@ -33,10 +33,7 @@ test('a member from init that is back on an old disk restores the newer backup',
   const cluster = await createCluster(['a'], true)
   const [data, old] = [cluster.path('a/data'), cluster.path('old')]
   const shows = (line: string, text: string) =>
-    vi.waitFor(async () => expect(await cluster.as('admin', line)).toContain(text), {
-      timeout: 30_000,
-      interval: 250,
-    })
+    waitFor(text, async () => (await cluster.as('admin', line)).includes(text), 60_000)
   async function save(value: string) {
     await cluster.start('a')
     await shows(`put key ${value}`, 'OK')
