@@ -144,6 +144,24 @@ groups:
         annotations:
           summary: etcd could start again and serve outdated data{{ range $i, $s := printf "metastore_problem{problem='etcd-can-start',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
           description: "Run `touch proxy` in the member's data directory: etcd exits if it finds that file. This clears when the member restarts."
+      - alert: MetastoreForceFlagIgnored
+        expr: max by (job, namespace) (metastore_problem{problem="force-flag-ignored"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: force-flag-ignored
+        annotations:
+          summary: A member still has the flag of an earlier recovery{{ range $i, $s := printf "metastore_problem{problem='force-flag-ignored',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Remove `--force-new-cluster` from its settings, and restart it. The flag applies again after a start without it.
+      - alert: MetastoreWritesLost
+        expr: max by (job, namespace) (metastore_problem{problem="writes-lost"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: writes-lost
+        annotations:
+          summary: A majority has lost acknowledged writes, as by starting on old disks{{ range $i, $s := printf "metastore_problem{problem='writes-lost',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: To keep those writes and lose all later ones, stop all members, move the others' data directories away, start the member that has the writes with `--force-new-cluster`, and add the others with `metastore member add NAME --peer-urls URLS`. To give those writes up instead, stop that member, move its data directory away, and start it with `--replace NAME`.
       - alert: MetastoreDataCorrupt
         expr: max by (job, namespace) (metastore_problem{problem="data-corrupt"} == 1)
         for: 1m
@@ -152,7 +170,7 @@ groups:
           problem: data-corrupt
         annotations:
           summary: The members' data differs, and writes are rejected
-          description: Replace the member whose data is wrong, or restore a backup. Then run `etcdctl alarm disarm`.
+          description: Stop all members, start one whose data is right with `--force-new-cluster`, and run `etcdctl alarm disarm`. Then move the others' data directories away, and add them with `metastore member add NAME --peer-urls URLS`.
       - alert: MetastorePartitionsLost
         expr: max by (job, namespace) (metastore_problem{problem="partitions-lost"} == 1)
         for: 1m

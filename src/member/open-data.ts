@@ -8,6 +8,7 @@ import { etcdGuardProblem } from './data-directory/etcd-guard.js'
 import { readIdentities } from './identity/identities-file.js'
 import { withInitialRetention } from './initial-retention.js'
 import { storeProblems } from './local-problems.js'
+import { LostWrites } from './lost-writes.js'
 import { migrateData } from './migrations/index.js'
 import { openSpace } from './open-space.js'
 import { type MemberStoreOptions, openMemberStore } from './open-store.js'
@@ -15,6 +16,7 @@ import { PeerHost } from './peer-host.js'
 import { PeerRejections } from './peer-rejections.js'
 import { ProcessStatuses } from './process-statuses.js'
 import { removedError } from './start/errors.js'
+import { concludeForce } from './start/forced-start.js'
 import { listProblems } from './start/list-problems.js'
 import { directoryOf } from './start/read-disk.js'
 import { reviewWhileEmpty } from './start/review.js'
@@ -43,6 +45,8 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   cleanup.defer(() => peers.close())
   problems.register(() => peers.problems)
   problems.register(() => tlsProblems(startup, peers.members))
+  const lostWrites = await LostWrites.open(startup, peers)
+  problems.register(() => lostWrites.problems)
   const space = await openSpace(startup)
   const { log, snapshotThresholdBytes } = space
   const storage = location && {
@@ -51,7 +55,7 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
     space: log,
     ...tuning?.storage,
   }
-  const storeOptions = { ...startup, storage, space, peers }
+  const storeOptions = { ...startup, storage, space, peers, lostWrites }
   const isNewCluster = start.kind === 'create' && identity.initialMembers.length === 1
   const store = await openMemberStore({
     ...storeOptions,
@@ -61,7 +65,9 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   problems.register(() => storeProblems(configuration, store))
   problems.register(listProblemSource(startup, peers, store))
   store.pauseLeaseExpiry()
-  rejections.storeOpened(() => peers.members.some(({ id }) => id !== identity.memberId))
+  await concludeForce(startup, store, peers.directory.isEmpty)
+  const hasPeers = () => peers.members.some(({ id }) => id !== identity.memberId)
+  rejections.storeOpened(hasPeers, store.isForcedStart)
   space.start(() => store.storedBytes)
   cleanup.defer(() => space.close())
   await directory?.minVersion.settled()

@@ -17,6 +17,7 @@ import {
 import { availableMemory } from './available-memory.js'
 import { ClusterLog } from './cluster-log.js'
 import { corruptError } from './corruption-check.js'
+import type { LostWrites } from './lost-writes.js'
 import { logMemoryWarning } from './memory-warnings.js'
 import type { MemberSpace } from './open-space.js'
 import { hasOpenPeerPort } from './peer-connections.js'
@@ -34,6 +35,7 @@ export interface MemberStoreOptions extends IdentifiedStartup {
   readonly storage: NodeStorage | undefined
   readonly space: MemberSpace
   readonly peers: PeerHost
+  readonly lostWrites: LostWrites
 }
 
 /** Opens the engine, the log and the store. Closing the store closes all three. */
@@ -91,6 +93,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       configuration.backups?.continuous && (tuning?.archive?.appliedLogBytes ?? appliedLogBytes),
     forceNewCluster:
       configuration.forceNewCluster && mayBeForced(options.start.kind) && !peers.directory.isEmpty,
+    keepsOtherMembers: options.start.kind === 'restart',
     offset,
     node: nodeOptions(options),
     nextTurn: clock.nextTurn,
@@ -181,6 +184,7 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
     onLogSynced: (durationMs) => work.logSyncs.add(durationMs / 1000),
     onDropped: ({ from, type }, problem) => {
       if (problem === entriesLost) fatalErrors.report(entriesLostError(options.identity))
+      options.lostWrites.onDropped(from, problem)
       logger.warn('dropped an invalid Raft message', { from: toHexId(from), type, problem })
     },
     onSnapshotInstalled: ({ index, term }) => {

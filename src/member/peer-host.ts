@@ -166,6 +166,11 @@ export class PeerHost {
     })
   }
 
+  /** Stops all Raft groups from talking to a peer, or to all. Status requests still pass. */
+  shutOut(peer: bigint | 'all'): void {
+    this.#identityGate.shut(peer)
+  }
+
   transport(groupId: bigint): Transport {
     return new GatedTransport(this.#network.transport(groupId), this.#identityGate)
   }

@@ -8,10 +8,12 @@ export class PeerRejections {
   readonly #startup: IdentifiedStartup
   #hasPeers: (() => boolean) | undefined
   #earlyRemoval: (() => void) | undefined
+  #hasLeft: boolean
   #recording: Promise<void> | undefined
 
   constructor(startup: IdentifiedStartup) {
     this.#startup = startup
+    this.#hasLeft = startup.start.kind === 'force'
     startup.cleanup.defer(async () => this.#recording)
   }
 
@@ -36,14 +38,15 @@ export class PeerRejections {
   }
 
   /** Until the store is open, the peers are the initial members, which this one may have left. */
-  storeOpened(hasPeers: () => boolean): void {
+  storeOpened(hasPeers: () => boolean, isForcedStart: boolean): void {
+    this.#hasLeft ||= isForcedStart && this.#startup.start.kind === 'restart'
     this.#hasPeers = hasPeers
     this.#earlyRemoval?.()
   }
 
   #report(error: Error, marker?: MarkerKind): void {
-    const { environment, fatalErrors, markers, start, identity } = this.#startup
-    if (start.kind === 'force') return
+    const { environment, fatalErrors, markers, identity } = this.#startup
+    if (this.#hasLeft) return
     if (marker !== undefined) {
       this.#recording ??= markers.write(marker, identity.memberId).catch((cause: unknown) => {
         environment.logger.warn('failed to record that the peers have rejected this member', {

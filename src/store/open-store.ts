@@ -3,6 +3,7 @@ import { type SpaceGuard, unguarded } from '../base/disk/disk-guard.js'
 import type { MemberOffset } from '../base/member-offset.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
+import type { ForceOutcome } from '../consensus/driver/index.js'
 import { RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
 import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
 import { AuthService } from './auth/auth-service.js'
@@ -112,6 +113,8 @@ export interface OpenStoreOptions {
   readonly staticMembers?: readonly StaticMember[] | undefined
   /** Removes all other members at startup, for disaster recovery. Defaults to false. */
   readonly forceNewCluster?: boolean | undefined
+  /** Limits {@link forceNewCluster} to a member that is alone already. */
+  readonly keepsOtherMembers?: boolean | undefined
   /** Restrictions on membership changes. */
   readonly memberLimits?: Partial<MemberLimits> | undefined
   /**
@@ -182,16 +185,19 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
     const readWal = (index: number) => node.readPayloadsAfter(index)
     const appliedLog = maxBytes === undefined ? undefined : new AppliedLog({ maxBytes, readWal })
     if (appliedLog !== undefined) state.recordIn(appliedLog)
-    let wasForced = false
-    const removalOf = (id: bigint) => {
-      wasForced = true
-      return encodeRemoval(id)
-    }
+    let forceOutcome: ForceOutcome | undefined
     const node: RaftNode = await RaftNode.open({
       ...options.node,
       forceNewCluster:
         options.forceNewCluster === true
-          ? { removalOf, dateMs: options.wallClocks.ownMs() }
+          ? {
+              removalOf: encodeRemoval,
+              dateMs: options.wallClocks.ownMs(),
+              keepsOthers: options.keepsOtherMembers === true,
+              onOutcome: (outcome) => {
+                forceOutcome = outcome
+              },
+            }
           : undefined,
       groupId: options.clusterId,
       stateMachine: state,
@@ -201,8 +207,8 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       random,
       onBackgroundError: options.onBackgroundError,
     })
-    const isForcedStart = options.forceNewCluster === true
-    return connect(options, state, node, { appliedLog, wasForced, isForcedStart })
+    const isForcedStart = forceOutcome === 'removed' || forceOutcome === 'alone'
+    return connect(options, state, node, { appliedLog, forceOutcome, isForcedStart })
   } catch (error) {
     await engine.close()
     throw error
@@ -221,7 +227,7 @@ function connect(
   options: OpenStoreOptions,
   state: ReplicatedState,
   node: RaftNode,
-  startup: Pick<ReplicatedStoreParts, 'appliedLog' | 'wasForced' | 'isForcedStart'>,
+  startup: Pick<ReplicatedStoreParts, 'appliedLog' | 'forceOutcome' | 'isForcedStart'>,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
   const { headers, members, budget, clock, nextTurn, onBackgroundError } = context
@@ -251,7 +257,7 @@ function connect(
   const recoveredIndex = node.lastIndex
   // An operator who forces a new cluster has chosen this data over that of the old majority.
   const isChosen = () =>
-    options.forceNewCluster === true &&
+    startup.isForcedStart &&
     (state.appliedIndex <= recoveredIndex || node.configuration.voters.length === 1)
   state.onAlarms((alarms) => {
     const reported = reportedAlarms(alarms, members)

@@ -4,7 +4,7 @@ import { anonymous, asProgram } from '../base/caller.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { isPromise } from '../base/realm.js'
 import { isOlder } from '../base/version.js'
-import type { RaftStatus } from '../consensus/driver/index.js'
+import type { ForceOutcome, RaftStatus } from '../consensus/driver/index.js'
 import {
   type AlarmRequest,
   type AlarmResponse,
@@ -114,7 +114,7 @@ export interface ReplicatedStoreParts
   readonly compactions: Compactions
   readonly indexSaver: IndexSaver | undefined
   readonly appliedLog: AppliedLog | undefined
-  readonly wasForced: boolean
+  readonly forceOutcome: ForceOutcome | undefined
   readonly isForcedStart: boolean
   readonly publisher: SelfPublisher
   readonly memoryGuard: MemoryGuard
@@ -470,10 +470,15 @@ export class ReplicatedStore implements Store {
 
   /** Whether `forceNewCluster` removed other members at this start. */
   get wasForced(): boolean {
-    return this.#parts.wasForced
+    return this.forceOutcome === 'removed'
   }
 
-  /** Whether `forceNewCluster` is set, even if an interrupted start has removed the others already. */
+  /** Undefined without `forceNewCluster`. */
+  get forceOutcome(): ForceOutcome | undefined {
+    return this.#parts.forceOutcome
+  }
+
+  /** Whether `forceNewCluster` applies, even if an interrupted start has removed the others already. */
   get isForcedStart(): boolean {
     return this.#parts.isForcedStart
   }

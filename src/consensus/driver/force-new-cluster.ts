@@ -14,11 +14,22 @@ import type { LogStorage, RecoveredLog } from '../wal/log-storage.js'
 import { envelopeOf, ProposalEncoder } from './proposals/envelope.js'
 import { recoveryTerm } from './recovery-term.js'
 
+/**
+ * - `removed`: the other members were removed.
+ * - `alone`: there are no others.
+ * - `kept`: the others stay, as requested, or because this member is leaving.
+ * - `no-data`: the log is empty, or ends before this member was added, so the others stay.
+ */
+export type ForceOutcome = 'removed' | 'alone' | 'kept' | 'no-data'
+
 export interface ForceNewClusterOptions {
   readonly memberId: MemberId
   readonly dateMs: number
   /** Returns the state machine payload for a member's removal. */
   readonly removalOf: (id: MemberId) => Uint8Array
+  /** Only reports whether the member is alone. */
+  readonly keepsOthers?: boolean
+  readonly onOutcome?: (outcome: ForceOutcome) => void
 }
 
 /**
@@ -29,16 +40,22 @@ export interface ForceNewClusterOptions {
 export async function forceNewCluster(
   log: LogStorage,
   recovered: RecoveredLog,
-  { memberId, dateMs, removalOf }: ForceNewClusterOptions,
+  { memberId, dateMs, removalOf, keepsOthers, onOutcome }: ForceNewClusterOptions,
 ): Promise<RecoveredLog> {
   const before = latestConfiguration(recovered)
-  const others = membersOf(before).filter((id) => id !== memberId)
-  if (others.length === 0 || !isMember(before, memberId)) return recovered
+  const last = recovered.entries.at(-1) ?? recovered.previous
+  const outcome = ((): ForceOutcome => {
+    if (membersOf(before).every((id) => id === memberId)) return 'alone'
+    if (keepsOthers) return 'kept'
+    if (isMember(before, memberId)) return last.index === 0 ? 'no-data' : 'removed'
+    return isMember(recovered.configuration, memberId) ? 'kept' : 'no-data'
+  })()
+  onOutcome?.(outcome)
+  if (outcome !== 'removed') return recovered
   const encoder = new ProposalEncoder(memberId, 0)
   const changes = changesToSoleVoter(before, memberId, (id) =>
     encoder.encode(envelopeOf(removalOf(id))),
   )
-  const last = recovered.entries.at(-1) ?? recovered.previous
   // A crash while a snapshot is installed can leave the stored term behind the log.
   const term = recoveryTerm(Math.max(recovered.hardState.term, last.term), dateMs)
   const entries = changes.map((each, at): Entry => {

@@ -1,8 +1,15 @@
-export { type Configuration, entriesLost, type MemberChange, membersOf } from '../raft/index.js'
+export {
+  type Configuration,
+  entriesLost,
+  followerAhead,
+  leaderLacksCommitted,
+  type MemberChange,
+  membersOf,
+} from '../raft/index.js'
 export type { CommittedReader } from '../wal/log-storage.js'
 export { segmentNamePattern } from '../wal/segment.js'
 export { createLogOfRestored, restoredPosition } from './bootstrap.js'
-export { changesToSoleVoter } from './force-new-cluster.js'
+export { changesToSoleVoter, type ForceOutcome } from './force-new-cluster.js'
 export { chooseSuccessor } from './leader/leadership.js'
 export type { NodeStorage, ProposeOptions, RaftNodeOptions, WaitOptions } from './options.js'
 export { peekSegmentFormat, peekSnapshotFormat, snapshotChunksFromEnd } from './peek-files.js'

@@ -16,7 +16,7 @@ export {
 } from './options.js'
 export { isMember, isVoter, membersOf, reachedByQuorum } from './quorum.js'
 export { Raft } from './raft.js'
-export { entriesLost } from './step.js'
+export { entriesLost, followerAhead, leaderLacksCommitted } from './step.js'
 export {
   type BasicStatus,
   type ChangeResult,

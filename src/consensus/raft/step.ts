@@ -154,7 +154,7 @@ export function validate(member: RaftState, message: Message): string | undefine
       if (!areInRange(message.commit, message.readRound)) return outOfRange
       return validateLeader(member, message) ?? validateHeartbeat(member, message)
     case 'snapshot-request':
-      return validateLeader(member, message) ?? validateSnapshot(message)
+      return validateLeader(member, message) ?? validateSnapshot(member, message)
     case 'timeout-now':
       return validateLeader(member, message)
     default:
@@ -170,6 +170,15 @@ function validateResponder({ configuration }: RaftState, { from }: Message): str
   return isMember(configuration, from) ? undefined : 'sender is not a member'
 }
 
+/**
+ * A follower accepts an append with its commit index if that is higher, and a leader has all committed
+ * entries. This response therefore shows that a majority has lost some, as by returning on old disks.
+ */
+export const followerAhead = "the follower has committed entries beyond the end of the leader's log"
+
+/** The same loss as {@link followerAhead}, as the follower sees it. */
+export const leaderLacksCommitted = "the leader's log contradicts a committed entry"
+
 function validateFollowerResponse(
   member: RaftState,
   message: FollowerResponse,
@@ -180,7 +189,9 @@ function validateFollowerResponse(
     message.type === 'append-response'
       ? message.index <= log.lastIndex
       : message.readRound <= leaderState.lastReadRound
-  return sent ? undefined : 'response to a request that was never sent'
+  if (sent) return undefined
+  const isAccepted = message.type === 'append-response' && !message.reject
+  return isAccepted ? followerAhead : 'response to a request that was never sent'
 }
 
 function validateLeader(member: RaftState, { from, term }: Message): string | undefined {
@@ -221,22 +232,32 @@ function validateAppend(member: RaftState, message: AppendRequest): string | und
   return term < member.term ? undefined : validateAgainstCommitted(member, message)
 }
 
-/**
- * The leader of the current term or a later one has all committed entries, so its next entry cannot have a lower term
- * than the last committed one.
- */
-function validateAgainstCommitted({ log }: RaftState, { previousIndex, entries }: AppendRequest) {
-  const firstUncommitted = entries[log.commit - previousIndex]
-  const committedTerm = log.termAt(log.commit) ?? 0
-  const goesBack = firstUncommitted !== undefined && firstUncommitted.term < committedTerm
-  return goesBack ? 'entry term is below the last committed term' : undefined
+/** The leader of the current term or a later one has all committed entries. */
+function validateAgainstCommitted(member: RaftState, message: AppendRequest) {
+  const { log } = member
+  const { previousIndex, previousTerm, entries } = message
+  if (contradictsCommitted(member, previousIndex, previousTerm)) return leaderLacksCommitted
+  for (const { index, term } of entries) {
+    if (index > log.commit) break
+    if (contradictsCommitted(member, index, term)) return leaderLacksCommitted
+  }
+  return undefined
 }
 
-function validateSnapshot(message: SnapshotRequest): string | undefined {
+/** Terms never decrease along a log, which also bounds those of compacted entries. */
+function contradictsCommitted({ log }: RaftState, index: number, term: number): boolean {
+  if (index > log.commit) return false
+  const known = log.termAt(index)
+  return known === undefined ? term > (log.termAt(log.firstIndex - 1) ?? term) : term !== known
+}
+
+function validateSnapshot(member: RaftState, message: SnapshotRequest): string | undefined {
   const { index, term, configuration } = message.snapshot
   if (!areInRange(index, term) || index === 0) return outOfRange
   if (term > message.term) return 'snapshot term exceeds the message term'
-  return configuration.voters.length === 0 ? 'snapshot has no voters' : undefined
+  if (configuration.voters.length === 0) return 'snapshot has no voters'
+  const isCurrent = message.term >= member.term
+  return isCurrent && contradictsCommitted(member, index, term) ? leaderLacksCommitted : undefined
 }
 
 function isReadable(entry: Entry): boolean {

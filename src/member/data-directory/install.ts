@@ -88,7 +88,12 @@ async function run<T>(
         directory = new DataDirectory(locked, identity)
         await fill?.(directory)
         if (options.imported) await writeImportRecords(location, options.imported, false)
-        if (fill) await new Markers(disk.fileSystem, dataDirectory).clear('data-lost', 'outvoted')
+        if (fill)
+          await new Markers(disk.fileSystem, dataDirectory).clear(
+            'data-lost',
+            'outvoted',
+            'overruled',
+          )
       })
     try {
       await clear(locked, leftovers)

@@ -9,11 +9,13 @@ import { entriesOf } from './location.js'
  * - `data-lost`: a peer knew the member with data, which this directory has never held.
  * - `joining`: the member has found its cluster, and has not been admitted yet.
  * - `outvoted`: the data is that of a second cluster.
+ * - `forced`: the last start had `--force-new-cluster`.
+ * - `overruled`: the data has committed writes that a majority has lost.
  */
-export type MarkerKind = 'data-lost' | 'joining' | 'outvoted'
+export type MarkerKind = 'data-lost' | 'joining' | 'outvoted' | 'forced' | 'overruled'
 
 /**
- * What a member has learned from its peers, which may be down at its next start. Each marker is an empty
+ * What a member must know at its next start, when its peers may be down. Each marker is an empty
  * file named KIND-ID, after a member. Without a directory, they last as long as this object.
  */
 export class Markers {
@@ -37,6 +39,10 @@ export class Markers {
       const [, found, id] = markerPattern.exec(name) ?? []
       return found === kind ? BigInt(`0x${id}`) : []
     })
+  }
+
+  async has(kind: MarkerKind, memberId: bigint): Promise<boolean> {
+    return (await this.list(kind)).includes(memberId)
   }
 
   async write(kind: MarkerKind, memberId: bigint): Promise<void> {

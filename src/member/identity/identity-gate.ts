@@ -73,6 +73,8 @@ export class IdentityGate implements Gate {
   #store: IdentityStore | undefined
   #retry: Timer | undefined
   #isReplaced = false
+  /** The peers to which the gate stays closed, whatever they present. */
+  #shut: Set<bigint> | 'all' = new Set()
 
   constructor(options: IdentityGateOptions) {
     this.#options = options
@@ -132,7 +134,18 @@ export class IdentityGate implements Gate {
     if (predatesIdentities) this.#open(from, 0n)
     else this.#trusted.delete(from)
     this.#met.add(from)
-    return predatesIdentities
+    return this.isOpenTo(from)
+  }
+
+  /** Closes the gate to a peer, or to all, for good. */
+  shut(peer: bigint | 'all'): void {
+    if (peer === 'all') {
+      this.#shut = peer
+      this.#trusted.clear()
+    } else if (this.#shut !== 'all') {
+      this.#shut.add(peer)
+      this.#trusted.delete(peer)
+    }
   }
 
   /** @throws MetastoreError `no-leader` until {@link start} */
@@ -250,6 +263,7 @@ export class IdentityGate implements Gate {
   }
 
   #open(id: bigint, directoryId: bigint): void {
+    if (this.#shut === 'all' || this.#shut.has(id)) return
     this.#trusted.set(id, directoryId)
     if (this.#closing.aborted) return
     for (const listener of this.#listeners) listener(id)

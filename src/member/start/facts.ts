@@ -19,16 +19,22 @@ export interface StartFacts {
   readonly waitedMs: number
 }
 
+interface OwnData {
+  readonly identity: MemberIdentity
+  /** Whether the last start had `--force-new-cluster`. */
+  readonly wasForced?: boolean
+}
+
 /** Each `error` is the one to exit with if nothing else is possible. */
 export type DiskFacts =
   | { readonly kind: 'empty' }
   /** Empty, but the member knows that its cluster had data. */
   | { readonly kind: 'lost'; readonly error: Error }
-  | { readonly kind: 'data'; readonly identity: MemberIdentity }
+  | ({ readonly kind: 'data' } & OwnData)
   /** The data has just turned out to be corrupt or incomplete. */
   | { readonly kind: 'damaged'; readonly identity: MemberIdentity; readonly error: Error }
   /** The data is that of a second cluster, which has met the real one. */
-  | { readonly kind: 'outvoted'; readonly identity: MemberIdentity; readonly error: Error }
+  | ({ readonly kind: 'outvoted'; readonly error: Error } & OwnData)
   /** A stopped etcd's files, opened for `--migrate-from-etcd`. */
   | { readonly kind: 'etcd'; readonly identity: MemberIdentity; readonly offer: SeedOffer }
   /** The output of `etcdutl snapshot restore`, which is the same on every member. */

@@ -17,7 +17,7 @@ export function logStart(startup: Startup, { kind, reason, identity, members }: 
     dataDirectory: configuration.dataDirectory ?? 'none',
     members: (members ?? identity.initialMembers).map(({ id, name }) => `${name}=${toHexId(id)}`),
   })
-  if (configuration.forceNewCluster) {
+  if (configuration.forceNewCluster && kind !== 'restart') {
     logger.warn(
       !mayBeForced(kind)
         ? '--force-new-cluster has no effect: the member has no data'

@@ -30,7 +30,7 @@ export function planStart(facts: StartFacts): StartPlan {
     case 'data':
     case 'outvoted': {
       const { identity } = disk
-      if (flags.forceNewCluster) {
+      if (flags.forceNewCluster && !disk.wasForced) {
         return { kind: 'force', reason: '--force-new-cluster is set', identity }
       }
       if (disk.kind === 'outvoted') return reject(disk.error)

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
+import type { MarkerKind } from '../data-directory/markers.js'
 import { unfinishedRestore } from '../data-directory/survey.js'
 import { type EtcdSource, migrationAdvice, openEtcdSource } from '../etcd/etcd-source.js'
 import { isAdmitted } from '../identity/identities.js'
@@ -8,6 +9,7 @@ import { type DiskState, inspectDisk } from '../inspect-disk.js'
 import type { Startup } from '../startup.js'
 import { OutdatedStart, recordedLossError, recordedMismatchError, startError } from './errors.js'
 import { type DiskFacts, identityFromFlags } from './facts.js'
+import { withSpentForce } from './forced-start.js'
 
 export interface FoundDisk {
   readonly disk: DiskFacts
@@ -74,9 +76,12 @@ export async function readDisk(
         return lost(recordedLossError(configuration, identity.memberId, loss))
       if (failure) return { disk: { kind: 'damaged', identity, error: failure } }
       const mismatch = await findMarker(startup, 'outvoted', identity.memberId)
-      if (mismatch === undefined) return { disk: { kind: 'data', identity } }
-      const error = recordedMismatchError(configuration, mismatch)
-      return { disk: { kind: 'outvoted', identity, error } }
+      const forced = await findMarker(startup, 'forced', identity.memberId)
+      const own = { identity, wasForced: forced !== undefined }
+      if (mismatch === undefined) return { disk: { kind: 'data', ...own } }
+      const cause = recordedMismatchError(configuration, mismatch)
+      const error = forced === undefined ? cause : withSpentForce(cause, forced)
+      return { disk: { kind: 'outvoted', ...own, error } }
     }
   }
 }
@@ -95,8 +100,8 @@ async function hasHeldData({ configuration, environment }: Startup): Promise<boo
 
 async function findMarker(
   { markers }: Startup,
-  kind: 'data-lost' | 'outvoted',
+  kind: MarkerKind,
   memberId: bigint,
 ): Promise<string | undefined> {
-  return (await markers.list(kind)).includes(memberId) ? markers.pathOf(kind, memberId) : undefined
+  return (await markers.has(kind, memberId)) ? markers.pathOf(kind, memberId) : undefined
 }

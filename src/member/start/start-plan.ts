@@ -64,7 +64,10 @@ export function hasOnlyCopy({ kind, term }: Start): boolean {
   return kind === 'restore' || term !== undefined
 }
 
-/** `--force-new-cluster` applies only to data that was already on the member's disk. */
+/**
+ * `--force-new-cluster` applies only to data that was already on the member's disk. A `restart` with
+ * the flag repeats it, which removes no member.
+ */
 export function mayBeForced(kind: Start['kind']): boolean {
-  return kind === 'force' || kind === 'migrate'
+  return kind === 'force' || kind === 'migrate' || kind === 'restart'
 }

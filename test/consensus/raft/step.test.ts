@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest'
 import {
   configurationOf,
   type Entry,
+  followerAhead,
+  leaderLacksCommitted,
   type Message,
   Raft,
 } from '../../../src/consensus/raft/index.js'
@@ -86,7 +88,7 @@ describe('an invalid message is rejected', () => {
     'entry terms decrease': { ...append, entries: [entry(3, 4), entry(4, 3)] },
     'entry term exceeds the message term': { ...append, entries: [entry(3, 6)] },
     'malformed configuration change': { ...append, entries: [entry(3, 5, 'configuration')] },
-    'entry term is below the last committed term': {
+    [leaderLacksCommitted]: {
       ...append,
       previousIndex: 1,
       previousTerm: 1,
@@ -125,9 +127,42 @@ describe('an invalid message is rejected', () => {
       hintTerm: 0,
     }
     expect(raft.validate(answer)).toBeUndefined()
-    expect(raft.validate({ ...answer, index: 6 })).toBe('response to a request that was never sent')
+    expect(raft.validate({ ...answer, index: 6 })).toBe(followerAhead)
+    expect(raft.validate({ ...answer, index: 6, reject: true })).toBe(
+      'response to a request that was never sent',
+    )
     const confirmation: Message = { ...to, type: 'heartbeat-response', readRound: 1 }
     expect(raft.validate(confirmation)).toBe('response to a request that was never sent')
+  })
+
+  it('when a current leader contradicts a committed entry', () => {
+    const request = { ...address, type: 'append-request', commit: 0, entries: [] }
+    const after = (previousIndex, previousTerm, entries = [], term = 5) =>
+      follower().validate({ ...request, term, previousIndex, previousTerm, entries })
+    expect(after(1, 1, [entry(2, 5)])).toBe(leaderLacksCommitted)
+    expect(after(2, 2)).toBe(leaderLacksCommitted)
+    // A repeated entry, an uncommitted one, and a deposed leader.
+    expect(after(1, 1, [entry(2, 3)])).toBeUndefined()
+    expect(after(2, 3, [entry(3, 5)])).toBeUndefined()
+    expect(after(1, 1, [entry(2, 2)], 2)).toBeUndefined()
+
+    const configuration = configurationOf([1n, 2n, 3n])
+    const compacted = new Raft(
+      raftOptions({
+        configuration,
+        hardState: { term: 5, vote: 0n, commit: 9 },
+        log: { previous: { index: 9, term: 3 }, entries: [] },
+        applied: 9,
+      }),
+    )
+    const snapshotAt = (index, term) => {
+      const snapshot = { index, term, configuration }
+      return compacted.validate({ ...address, term: 5, type: 'snapshot-request', snapshot })
+    }
+    expect(snapshotAt(4, 4)).toBe(leaderLacksCommitted)
+    expect([snapshotAt(4, 2), snapshotAt(4, 3), snapshotAt(10, 4)]).toEqual(
+      Array(3).fill(undefined),
+    )
   })
 
   it('when it comes from a second leader in the same term', () => {

@@ -19,7 +19,7 @@ test('a cluster grows from one member to three, and survives removal of the firs
   expect(await read(cluster, 'c', 'key')).toBe('1')
   expect(await memberNames(cluster, 'a')).toEqual(['a', 'b', 'c'])
 
-  await cluster.complete(first.removeMember({ id: cluster.idOf('a') }))
+  await cluster.complete(cluster.store('b').cluster.removeMember({ id: cluster.idOf('a') }))
   expect((await cluster.exited('a'))?.message).toContain(removed)
   await put(cluster, 'b', 'key', '2')
   await expect(cluster.start('a')).rejects.toThrow(removed)

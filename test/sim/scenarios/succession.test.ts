@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import { currentKey } from '../../../src/archive/format/index.js'
+import { toHexId } from '../../../src/base/ids.js'
 import { defaultRaise, restoreDataDirectory } from '../../../src/member/backup/restore.js'
 import { runRestore } from '../archive/restore-command.js'
-import { SimulatedCluster } from '../simulated-cluster.js'
+import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
 import { put } from './requests.js'
@@ -64,7 +65,9 @@ test.each([
     const learner = { peerUrls: [`http://new-${count}:2380`], isLearner: true }
     await cluster.complete(cluster.store('a').cluster.addMember(learner))
     await cluster.advance(settleMs)
+    const record = `${dataDirectory}/forced-${toHexId(cluster.idOf('a'))}`
     cluster.kill('a')
+    cluster.machine('a').disk.erase(record)
   }
   cluster.bucket.snapshotUploadMs = 0
   await cluster.start('a', ['--force-new-cluster'])

@@ -15,12 +15,26 @@ export const dataKinds = {
     remedy:
       "Run `touch proxy` in the member's data directory: etcd exits if it finds that file. This clears when the member restarts.",
   },
+  'force-flag-ignored': {
+    severity: 'warning',
+    scope: 'member',
+    title: 'A member still has the flag of an earlier recovery',
+    remedy:
+      'Remove `--force-new-cluster` from its settings, and restart it. The flag applies again after a start without it.',
+  },
+  'writes-lost': {
+    severity: 'critical',
+    scope: 'member',
+    title: 'A majority has lost acknowledged writes, as by starting on old disks',
+    remedy:
+      "To keep those writes and lose all later ones, stop all members, move the others' data directories away, start the member that has the writes with `--force-new-cluster`, and add the others with `metastore member add NAME --peer-urls URLS`. To give those writes up instead, stop that member, move its data directory away, and start it with `--replace NAME`.",
+  },
   'data-corrupt': {
     severity: 'critical',
     scope: 'cluster',
     title: "The members' data differs, and writes are rejected",
     remedy:
-      'Replace the member whose data is wrong, or restore a backup. Then run `etcdctl alarm disarm`.',
+      "Stop all members, start one whose data is right with `--force-new-cluster`, and run `etcdctl alarm disarm`. Then move the others' data directories away, and add them with `metastore member add NAME --peer-urls URLS`.",
   },
   'partitions-lost': {
     severity: 'critical',

@@ -175,7 +175,7 @@ export const settings = {
   }),
   'force-new-cluster': cluster.boolean(
     false,
-    'Remove all other members and keep the local data; use for a single start after a permanent loss of quorum',
+    'Remove all other members and keep the local data; use after a permanent loss of quorum. It applies once, until a start without it',
   ),
   'confirm-first-start': cluster.boolean(
     false,

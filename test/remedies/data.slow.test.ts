@@ -1,0 +1,201 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { toHexId } from '../../src/base/ids.js'
+import { runCommand } from '../../src/cli/command.js'
+import { AlarmAction } from '../../src/wire/index.js'
+import { engineFlags, put, read, replaced } from '../sim/scenarios/requests.js'
+import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
+import { createMetastore } from '../support/embedded-server.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { remedyIn } from './printed.js'
+import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
+
+describe('writes-lost', () => {
+  const readLocally = (cluster) => read(cluster, 'a', 'key', { serializable: true })
+  const lostWrites = async (cluster, name) =>
+    (await findingsOf(cluster, name)).filter(({ id }) => id === 'writes-lost')
+  const reported = [{ severity: 'critical', detail: 'member a has writes that the leader lacks' }]
+
+  /** b and c run on old disks, and have elected a leader while a is stopped. */
+  async function onOldDisks(flags) {
+    const cluster = await SimulatedCluster.start({ flags: ['--auto-replace', ...flags] })
+    await put(cluster, 'a', 'key', 'old')
+    await cluster.converged()
+    const copies = [...'bc'].map((name) => {
+      const { disk } = cluster.machine(name)
+      const { rows, position } = disk.engine
+      return { disk, files: disk.copy(dataDirectory), rows: new Map(rows), position }
+    })
+    for (let count = 0; count < 8; count++) await put(cluster, 'a', 'key', 'acknowledged')
+    await cluster.advance(1000)
+    for (const name of 'abc') cluster.kill(name)
+    for (const { disk, files, ...engine } of copies) {
+      disk.restore(dataDirectory, files)
+      Object.assign(disk.engine, engine)
+    }
+    for (const name of 'bc') cluster.launch(name)
+    await cluster.converged()
+    return cluster
+  }
+
+  async function writeMore(cluster) {
+    for (let count = 0; count < 20; count++) await put(cluster, 'b', 'key', 'later')
+    await cluster.advance(10_000)
+  }
+
+  async function overruled(flags, isLate = false) {
+    const cluster = await onOldDisks(flags)
+    if (isLate) await writeMore(cluster)
+    await cluster.start('a')
+    await writeMore(cluster)
+    expect(await lostWrites(cluster, 'b')).toMatchObject(reported)
+    expect(await readLocally(cluster)).toBe('acknowledged')
+    const remedy = remedyIn(
+      await remediesOf(cluster, 'b'),
+      'To keep those writes and lose all later',
+    )
+    return { cluster, remedy }
+  }
+
+  test.each(engineFlags)('the survivor keeps its writes through a restart (%s)', async (engine) => {
+    const { cluster, remedy } = await overruled([engine], engine === '--engine=level')
+    const marker = `${dataDirectory}/overruled-${toHexId(cluster.idOf('a'))}`
+    expect(cluster.machine('a').disk.has(marker)).toBe(true)
+    await stopAll(cluster)
+    await cluster.start('a')
+    expect(await lostWrites(cluster, 'a')).toMatchObject(reported)
+
+    await cluster.stop('a')
+    await cluster.start('a', remedy.flag('--force-new-cluster'))
+    await addEmpty(cluster, 'a', 'bc', remedy)
+    await cluster.stop('a')
+    await cluster.start('a')
+    await expectRecovered(cluster, 'acknowledged')
+  })
+
+  test('the survivor takes no snapshot from the leader, and can be given up', async () => {
+    const { cluster, remedy } = await overruled([])
+    const types = new Set()
+    const { network } = cluster
+    const carry = network.carry.bind(network)
+    const id = cluster.idOf('a')
+    network.carry = (sender, message) => {
+      if (message.from === id) types.add(message.type)
+      carry(sender, message)
+    }
+    await writeMore(cluster)
+    expect([...types]).toEqual([])
+
+    await cluster.stop('a')
+    cluster.wipeDisk('a')
+    cluster.launch('a', remedy.flag('--replace', { NAME: 'a' }))
+    await replaced(cluster, 'a', id)
+    await expectRecovered(cluster, 'later')
+  })
+
+  test('the leader protects a survivor that cannot tell, as one of an earlier release', async () => {
+    const cluster = await onOldDisks([])
+    const { network } = cluster
+    const carry = network.carry.bind(network)
+    const ids = [cluster.idOf('b'), cluster.idOf('c')]
+    network.carry = (sender, message) => {
+      const isToSurvivor = message.type === 'append-request' && !ids.includes(message.to)
+      const matching = { previousIndex: 0, previousTerm: 0, entries: [] }
+      carry(sender, isToSurvivor ? { ...message, ...matching } : message)
+    }
+    await cluster.start('a')
+    await cluster.advance(3000)
+    network.carry = carry
+    await writeMore(cluster)
+    expect(await lostWrites(cluster, 'b')).toMatchObject(reported)
+    expect(cluster.machine('a').port.services.statuses.own().problems.findings).toEqual([])
+    expect(await readLocally(cluster)).toBe('acknowledged')
+  })
+
+  test("is not reported for a deposed leader's unacknowledged write", async () => {
+    const cluster = await SimulatedCluster.start()
+    const leader = await cluster.converged()
+    cluster.partition(leader)
+    await expect(put(cluster, leader, 'key', 'unsure')).rejects.toThrow()
+    await put(cluster, leader === 'a' ? 'b' : 'a', 'key', 'value')
+    cluster.heal()
+    await expectRecovered(cluster, 'value')
+  })
+})
+
+describe('data-corrupt', () => {
+  async function withWrongValueOnB(names) {
+    const cluster = await SimulatedCluster.start({ names, flags: ['--engine=level'] })
+    await put(cluster, 'a', 'key', 'right value')
+    await cluster.converged()
+    const id = cluster.idOf('b')
+    await cluster.stop('b')
+    const { rows } = cluster.machine('b').disk.engine
+    const [key, row] = [...rows].find(([, value]) => value.includes('right value'))
+    rows.set(key, Buffer.from(row.toString('latin1').replace('right', 'wrong'), 'latin1'))
+    await cluster.start('b')
+    await cluster.advance(10_000)
+    return { cluster, id }
+  }
+
+  test('a member that differs from the majority is replaced', async () => {
+    const { cluster, id } = await withWrongValueOnB(['a', 'b', 'c'])
+    const { message } = await cluster.exited('b')
+    const remedy = remedyIn(
+      message,
+      'differs from that of the other members; move its data directory away',
+    )
+    cluster.wipeDisk('b')
+    cluster.launch('b', [...remedy.flag('--replace'), 'b'])
+    await replaced(cluster, 'b', id)
+    await expectRecovered(cluster, 'right value')
+  })
+
+  test('clears without a majority once the right member continues alone', async () => {
+    const { cluster } = await withWrongValueOnB(['a', 'b'])
+    const remedy = remedyIn(
+      await remediesOf(cluster, 'a'),
+      'Stop all members, start one whose data is right',
+    )
+    await stopAll(cluster)
+    await cluster.start('a', remedy.flag('--force-new-cluster'))
+    expect(remedy.text).toContain('`etcdctl alarm disarm`')
+    const store = cluster.store('a')
+    for (const alarm of (await cluster.complete(store.alarm({}))).alarms) {
+      await cluster.complete(store.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }))
+    }
+    await addEmpty(cluster, 'a', 'b', remedy)
+    await put(cluster, 'b', 'other', '')
+    await expectRecovered(cluster, 'right value')
+  })
+})
+
+test('partitions-lost clears once the loss is accepted', async () => {
+  await using folder = await temporaryFolder('partitions-lost')
+  const options = { name: 'a', dataDirectory: folder.path }
+  const run = async ({ endpoints }, line: string) => {
+    let printed = ''
+    const stdout = { write: (text: string) => (printed += text) }
+    const argv = ['node', 'metastore', ...line.split(' ')]
+    const env = { ETCDCTL_ENDPOINTS: endpoints.join() }
+    await runCommand({ argv, env, stdout, stderr: stdout } as never)
+    return printed
+  }
+  {
+    await using before = await createMetastore(options)
+    await run(before, 'topic create orders')
+    await run(before, 'topic append orders gone')
+  }
+  await rm(join(folder.path, 'partitions'), { recursive: true })
+  await using server = await createMetastore(options)
+  const status = () => run(server, 'status')
+  await expect.poll(status, { timeout: 10_000 }).toContain('lost data')
+  const remedy = remedyIn(await status(), 'Start any member that is down. Otherwise, find them')
+  const described = await run(server, remedy.command('topic describe', { TOPIC: 'orders' }))
+  const [, NUMBER] = /--partition (\d+)/.exec(described)
+  await run(server, remedy.command('topic accept-loss', { TOPIC: 'orders', NUMBER }))
+  await expect.poll(status, { timeout: 10_000 }).not.toContain('lost data')
+  await run(server, 'topic append orders kept')
+  expect(await run(server, 'topic read orders')).toBe('kept\n')
+})
