@@ -94,6 +94,7 @@ export class PeerHost {
         ),
       // A stranger may belong to another bootstrap, so it cannot stop a member that has data.
       onRemoved: (isStranger) => {
+        if (!isStranger) members.history?.cluster.confirmOwnRemoval()
         if (!isStranger || identityGate.isEmpty) rejections.onRemoved(identityGate.isEmpty)
       },
       directoryId: () => identityGate.directory.directoryId,

@@ -1,5 +1,5 @@
 import { asProgram } from '../../base/caller.js'
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -11,6 +11,7 @@ import {
   AddedMember,
   Command,
   ForwardedRequest,
+  type Member,
   MemberAddRequest,
   MemberAddResponse,
   MemberChangeRequest,
@@ -94,6 +95,8 @@ export class ClusterService implements Cluster {
   /** Serializes membership changes. */
   readonly #changes = new Mutex()
   #drain: Drain | undefined
+  /** One for each pending request to remove this member. */
+  readonly #ownRemovals = new Set<CancelSource>()
 
   constructor(parts: ClusterServiceParts) {
     this.members = parts.members
@@ -169,13 +172,35 @@ export class ClusterService implements Cluster {
     options: CallerOptions,
   ): Promise<MemberRemoveResponse> {
     const remove = MemberRemoveRequest.create(init)
-    const members = await this.#askLeader({ remove }, options).catch((error: unknown) => {
-      // A member that removes itself stops as soon as the removal is applied.
-      if (!hasCode(error, 'server-stopped') || !this.#parts.members.isRemoved(remove.id))
-        throw error
-      return this.#parts.members.list().map(wireMember)
-    })
+    const response = this.#askLeader({ remove }, options)
+    const isOwn = remove.id === this.#parts.node.status().nodeId
+    const members = await (isOwn ? this.#untilRemoved(remove.id, response) : response)
     return MemberRemoveResponse.create({ header: this.#header(), members })
+  }
+
+  /** Call when a peer rejects this member as removed. Completes the requests for that removal. */
+  confirmOwnRemoval(): void {
+    for (const pending of this.#ownRemovals) pending.abort(new MetastoreError('member-removed'))
+  }
+
+  /**
+   * The peers disconnect a removed member, so the leader's response may never arrive. The member
+   * then learns of its removal by applying it, which stops the node, or from a peer's rejection.
+   */
+  async #untilRemoved(ownId: bigint, response: Promise<readonly Member[]>) {
+    const { members } = this.#parts
+    const confirmed = new CancelSource()
+    this.#ownRemovals.add(confirmed)
+    try {
+      return await abortable(response, confirmed)
+    } catch (error) {
+      const isApplied = hasCode(error, 'server-stopped') && members.isRemoved(ownId)
+      if (!isApplied && !confirmed.aborted) throw error
+    } finally {
+      this.#ownRemovals.delete(confirmed)
+    }
+    const others = members.list().filter(({ id }) => id !== ownId)
+    return others.map(wireMember)
   }
 
   async updateMember(

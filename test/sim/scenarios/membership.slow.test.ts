@@ -19,10 +19,37 @@ test('a cluster grows from one member to three, and survives removal of the firs
   expect(await read(cluster, 'c', 'key')).toBe('1')
   expect(await memberNames(cluster, 'a')).toEqual(['a', 'b', 'c'])
 
-  await cluster.complete(cluster.store('b').cluster.removeMember({ id: cluster.idOf('a') }))
+  await cluster.complete(first.removeMember({ id: cluster.idOf('a') }))
   expect((await cluster.exited('a'))?.message).toContain(removed)
   await put(cluster, 'b', 'key', '2')
   await expect(cluster.start('a')).rejects.toThrow(removed)
+})
+
+test.each(['leader', 'follower'])('a %s that removes itself responds first', async (role) => {
+  const cluster = await SimulatedCluster.start()
+  const [leader, follower] = await leaderFirst(cluster)
+  const name = role === 'leader' ? leader : follower
+  const id = cluster.idOf(name)
+  const { network } = cluster
+  const carry = network.carry.bind(network)
+  // It never applies the removal, and learns of it from a peer's rejection.
+  network.carry = (sender, message) => {
+    if (message.to !== id || message.type !== 'append-request') carry(sender, message)
+  }
+  const { members } = await cluster.complete(cluster.store(name).cluster.removeMember({ id }))
+  expect((await cluster.exited(name))?.message).toContain(removed)
+  expect(members.map((member) => member.name).sort()).toEqual(cluster.running)
+  expect(await memberNames(cluster, cluster.running[0])).toEqual(cluster.running)
+})
+
+test('a member that stops before its removal commits reports no success', async () => {
+  const cluster = await SimulatedCluster.start()
+  const [, name] = await leaderFirst(cluster)
+  cluster.partition(name)
+  const removal = cluster.store(name).cluster.removeMember({ id: cluster.idOf(name) })
+  const outcome = removal.catch((error) => error)
+  await cluster.stop(name)
+  expect(await outcome).toMatchObject({ code: 'server-stopped' })
 })
 
 test('a member with a wiped disk rejoins as its own replacement', async () => {
