@@ -1,0 +1,15 @@
+// Usage: npx tsx test/upgrade/record-start-markers.ts
+// Records a single member's data directory with the files `forced-ID` and `overruled-ID`.
+import { systemFileSystem } from '../../src/base/disk/file-system.js'
+import { Metastore } from '../../src/embed/metastore.js'
+import { Markers } from '../../src/member/data-directory/markers.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { packFixture } from './fixture.js'
+
+await using folder = await temporaryFolder('fixture')
+const server = await Metastore.create({ dataDirectory: folder.path, engine: 'level' })
+const { header } = await server.store.put({ key: Buffer.from('key'), value: Buffer.from('value') })
+await server.close()
+const markers = new Markers(systemFileSystem, folder.path)
+for (const kind of ['forced', 'overruled'] as const) await markers.write(kind, header.memberId)
+packFixture('start-markers', 'level', folder.path)

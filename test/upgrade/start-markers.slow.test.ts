@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest'
+import { runCommand } from '../../src/cli/command.js'
+import { startMember } from '../support/member-process.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { unpackFixture } from './fixture.js'
+
+test('the recorded `forced-ID` and `overruled-ID` still apply', async () => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('start-markers', 'level', folder.path)
+  // A forced start would clear `overruled-ID`, unless `forced-ID` marks the flag as a leftover.
+  const flags = ['--force-new-cluster']
+  await using member = await startMember({ engine: 'level', dataDirectory: folder.path, flags })
+  const run = async (...words: string[]) => {
+    let printed = ''
+    const stdout = { write: (text: string) => (printed += text) }
+    const env = { ETCDCTL_ENDPOINTS: member.endpoint }
+    await runCommand({ argv: ['node', 'metastore', ...words], env, stdout, stderr: stdout })
+    return printed
+  }
+  expect(await run('status')).toContain('has writes that the leader lacks')
+  expect(await run('get', 'key')).toContain('value')
+})
