@@ -94,6 +94,16 @@ describe('writes-lost', () => {
     await expectRecovered(cluster, 'later')
   })
 
+  test('the survivor is protected after the leader has compacted its log', async () => {
+    const cluster = await onOldDisks(['--snapshot-catchup-entries=1', '--engine=level'])
+    await writeMore(cluster)
+    await writeMore(cluster)
+    cluster.launch('a')
+    await cluster.advance(15_000)
+    expect(await lostWrites(cluster, 'b')).toMatchObject(reported)
+    expect(await readLocally(cluster)).toBe('acknowledged')
+  })
+
   test('the leader protects a survivor that cannot tell, as one of an earlier release', async () => {
     const cluster = await onOldDisks([])
     const { network } = cluster
@@ -113,12 +123,16 @@ describe('writes-lost', () => {
     expect(await readLocally(cluster)).toBe('acknowledged')
   })
 
-  test("is not reported for a deposed leader's unacknowledged write", async () => {
-    const cluster = await SimulatedCluster.start()
+  test.each([1, 5000])("is not reported for a deposed leader's write (%i)", async (retained) => {
+    const flags = [`--snapshot-catchup-entries=${retained}`, '--engine=level']
+    const cluster = await SimulatedCluster.start({ flags })
     const leader = await cluster.converged()
     cluster.partition(leader)
     await expect(put(cluster, leader, 'key', 'unsure')).rejects.toThrow()
-    await put(cluster, leader === 'a' ? 'b' : 'a', 'key', 'value')
+    for (let count = 0; count < 20; count++) {
+      await put(cluster, leader === 'a' ? 'b' : 'a', 'key', 'value')
+    }
+    await cluster.advance(10_000)
     cluster.heal()
     await expectRecovered(cluster, 'value')
   })

@@ -190,10 +190,27 @@ export function handleAppendResponse(
   if (message.reject) {
     const hint = member.log.findConflictByTerm(message.hintIndex, message.hintTerm)
     progress.rejected(message.index, hint.index, member.log.firstIndex)
+    probeTermStart(member, leaderState, message)
     return
   }
   progress.accepted(message.index, member.log.firstIndex)
   advanceCommit(member, leaderState)
+}
+
+/**
+ * A follower with older entries in place of this term's first is about to get a snapshot, which
+ * would not show the conflict. This append does, so that the follower can tell if they are committed.
+ */
+function probeTermStart(
+  { id: from, term, log, outbox }: RaftState,
+  { termStartIndex }: LeaderState,
+  { from: to, index, hintIndex, hintTerm }: AppendResponse,
+): void {
+  const conflicts = hintIndex >= termStartIndex && hintTerm < term
+  const isRejectedProbe = index === termStartIndex
+  if (!conflicts || isRejectedProbe || termStartIndex >= log.firstIndex) return
+  const previous = { previousIndex: termStartIndex, previousTerm: term }
+  outbox.send({ type: 'append-request', from, to, term, ...previous, entries: [], commit: 0 })
 }
 
 /**

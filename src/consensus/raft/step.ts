@@ -244,9 +244,9 @@ function validateAgainstCommitted(member: RaftState, message: AppendRequest) {
   return undefined
 }
 
-/** Terms never decrease along a log, which also bounds those of compacted entries. */
+/** Terms never decrease along a log, which also bounds those of compacted and later entries. */
 function contradictsCommitted({ log }: RaftState, index: number, term: number): boolean {
-  if (index > log.commit) return false
+  if (index > log.commit) return term < (log.termAt(log.commit) ?? 0)
   const known = log.termAt(index)
   return known === undefined ? term > (log.termAt(log.firstIndex - 1) ?? term) : term !== known
 }

@@ -7,7 +7,7 @@ import {
   type Message,
   Raft,
 } from '../../../src/consensus/raft/index.js'
-import { raftOptions } from '../../support/single-raft-member.js'
+import { raftOptions, work } from '../../support/single-raft-member.js'
 
 function entry(index: number, term: number, kind: Entry['kind'] = 'normal'): Entry {
   return { index, term, kind, data: Buffer.from('x') }
@@ -141,6 +141,11 @@ describe('an invalid message is rejected', () => {
       follower().validate({ ...request, term, previousIndex, previousTerm, entries })
     expect(after(1, 1, [entry(2, 5)])).toBe(leaderLacksCommitted)
     expect(after(2, 2)).toBe(leaderLacksCommitted)
+    // An uncommitted entry of an earlier term than the last committed one.
+    expect(after(2, 2, [entry(3, 2)])).toBe(leaderLacksCommitted)
+    expect(after(2, 3, [entry(3, 2)])).toBe('entry terms decrease')
+    expect(after(20, 2)).toBe(leaderLacksCommitted)
+    expect(after(20, 3)).toBeUndefined()
     // A repeated entry, an uncommitted one, and a deposed leader.
     expect(after(1, 1, [entry(2, 3)])).toBeUndefined()
     expect(after(2, 3, [entry(3, 5)])).toBeUndefined()
@@ -155,11 +160,18 @@ describe('an invalid message is rejected', () => {
         applied: 9,
       }),
     )
-    const snapshotAt = (index, term) => {
+    const snapshotAt = (index, term, leaderTerm = 5) => {
       const snapshot = { index, term, configuration }
-      return compacted.validate({ ...address, term: 5, type: 'snapshot-request', snapshot })
+      return compacted.validate({
+        ...address,
+        term: leaderTerm,
+        type: 'snapshot-request',
+        snapshot,
+      })
     }
     expect(snapshotAt(4, 4)).toBe(leaderLacksCommitted)
+    expect(snapshotAt(10, 2)).toBe(leaderLacksCommitted)
+    expect(snapshotAt(10, 2, 2)).toBeUndefined()
     expect([snapshotAt(4, 2), snapshotAt(4, 3), snapshotAt(10, 4)]).toEqual(
       Array(3).fill(undefined),
     )
@@ -171,5 +183,32 @@ describe('an invalid message is rejected', () => {
     const raft = follower()
     raft.step(heartbeat)
     expect(raft.validate({ ...append, from: 3n })).toBe('another member is the leader of this term')
+  })
+})
+
+describe("a leader that has compacted its term's first entry", () => {
+  /** Returns the appends that follow a rejection. The term is 6, and starts at index 5. */
+  function appendsAfter(rejection, compactsTo = 6) {
+    const raft = leader()
+    const response = { ...address, type: 'append-response', term: 6, hintIndex: 0, hintTerm: 0 }
+    raft.propose([{ data: Buffer.from('x') }])
+    work(raft)
+    raft.step({ ...response, index: 6, reject: false })
+    work(raft)
+    raft.compact(compactsTo)
+    raft.step({ ...response, from: 3n, index: 6, reject: true, ...rejection })
+    return raft.ready().messages.filter(({ type, to }) => type === 'append-request' && to === 3n)
+  }
+  const probe = expect.objectContaining({ previousIndex: 5, previousTerm: 6, entries: [] })
+
+  it('shows it to a follower that has an older entry there', () => {
+    expect(appendsAfter({ hintIndex: 5, hintTerm: 3 })).toContainEqual(probe)
+  })
+
+  it('does not repeat that, or send it to a follower that is only behind', () => {
+    expect(appendsAfter({ index: 5, hintIndex: 5, hintTerm: 3 })).not.toContainEqual(probe)
+    expect(appendsAfter({ hintIndex: 4, hintTerm: 3 })).not.toContainEqual(probe)
+    expect(appendsAfter({ hintIndex: 5, hintTerm: 6 })).not.toContainEqual(probe)
+    expect(appendsAfter({ hintIndex: 5, hintTerm: 3 }, 4)).not.toContainEqual(probe)
   })
 })
