@@ -214,6 +214,6 @@ export class CorruptionCheck {
 
 /** The fatal error for a member whose data differs from that of its peers. */
 export function corruptError(memberId: bigint): MetastoreError {
-  const message = `the data of member ${toHexId(memberId)} differs from that of the other members; move its data directory away, and start it with --replace and its name`
+  const message = `the data of member ${toHexId(memberId)} differs from that of the other members; move its data directory and any --wal-dir away, and start it with --replace NAME`
   return new MetastoreError('data-corrupt', message)
 }

@@ -75,7 +75,7 @@ function conflict(location: DirectoryLocation, etcd: EtcdFiles): MetastoreError 
   return unusable(
     location,
     `contains both metastore's data and etcd data that was not imported (${cause}); ` +
-      `to keep metastore's, move ${join(location.dataDirectory, etcdFolderName)} away; ` +
-      `to use etcd's, move everything but etcd's files out of ${paths.join(' and ')}`,
+      `to keep metastore's and lose what etcd has written since, move ${join(location.dataDirectory, etcdFolderName)} away; ` +
+      `to use etcd's and lose every write to metastore, move everything but etcd's files out of ${paths.join(' and ')}`,
   )
 }

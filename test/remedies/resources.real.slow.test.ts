@@ -6,6 +6,7 @@ import { type ServedMember, serveMember } from '../support/served-member.js'
 import { waitFor } from '../support/wait-for.js'
 import { remedyIn } from './printed.js'
 
+const anyPort = '--listen-client-urls=http://127.0.0.1:0'
 const valueBytes = 256 * 1024
 
 async function run({ url }: ServedMember, line: string, typed = '') {
@@ -41,7 +42,7 @@ async function deleteAndCompact(served: ServedMember, remedy: ReturnType<typeof 
 }
 
 test('deleting and compacting ends quota-full', async () => {
-  await using served = await serveMember('--quota-backend-bytes=4000000')
+  await using served = await serveMember(anyPort, '--quota-backend-bytes=4000000')
   const status = await fill(served, 'quota-full')
   const remedy = remedyIn(status, 'Delete keys and run `metastore compact now`, set `--early')
   expect((await run(served, remedy.command('top'))).printed).toContain('junk/')
@@ -49,7 +50,7 @@ test('deleting and compacting ends quota-full', async () => {
 })
 
 test('deleting and compacting ends memory-full', async () => {
-  await using served = await serveMember('--memory-limit-bytes=300000000')
+  await using served = await serveMember(anyPort, '--memory-limit-bytes=300000000')
   const status = await fill(served, 'memory-full')
   const logged = served.lines.map(({ message }) => message).join('\n')
   expect(remedyIn(logged, 'delete keys and compact').text).toContain('more memory')
@@ -61,7 +62,12 @@ test('deleting and compacting ends memory-full', async () => {
 
 test.each(['level', 'memory'])('deleting and compacting ends disk-full (%s)', async (engine) => {
   await using disk = await smallDisk(64)
-  await using served = await serveMember('--data-dir', `${disk.path}/data`, `--engine=${engine}`)
+  await using served = await serveMember(
+    anyPort,
+    '--data-dir',
+    `${disk.path}/data`,
+    `--engine=${engine}`,
+  )
   const status = await fill(served, 'disk-full')
   await deleteAndCompact(served, remedyIn(status, 'To shrink the data, delete keys'))
 })

@@ -125,7 +125,7 @@ test('a member whose data differs rejoins', async () => {
   rows.set(key, Buffer.from(value.toString('latin1').replace('kept', 'lost'), 'latin1'))
   const remedy = remedyIn(await errorOf(cluster, 'c'), 'differs from that of the other members')
   erase(cluster, 'c', dataDirectory)
-  await cluster.start('c', [...remedy.flag('--replace'), 'c'])
+  await cluster.start('c', remedy.flag('--replace', { NAME: 'c' }))
   await expectOneCluster(cluster, 'kept')
   expect((await cluster.complete(cluster.store('a').alarm({}))).alarms).toEqual([])
 })
@@ -141,9 +141,26 @@ describe('a member with a corrupt identities file', () => {
 
   test('is replaced', async () => {
     const { cluster } = await corrupt(names)
-    remedyIn(await errorOf(cluster, 'a'), 'is corrupt; replace this member')
+    const remedy = remedyIn(await errorOf(cluster, 'a'), 'is corrupt; move the data directory')
     erase(cluster, 'a', dataDirectory)
-    await cluster.start('a', ['--replace', 'a'])
+    await cluster.start('a', remedy.flag('--replace', { NAME: 'a' }))
+    await expectOneCluster(cluster, 'kept')
+  })
+
+  test('is replaced automatically, and does not need the data that it set aside', async () => {
+    const { cluster } = await corrupt(names, ['--auto-replace'])
+    await cluster.start('a')
+    await cluster.converged()
+    const restart = async () => {
+      await cluster.stop('a')
+      const seen = cluster.logs('a').length
+      await cluster.start('a')
+      return cluster.logs('a').find(({ fields }, at) => at >= seen && fields.paths)
+    }
+    const { message, fields } = await restart()
+    remedyIn(message, 'earlier data of this member is set aside; delete it')
+    for (const path of fields.paths) erase(cluster, 'a', path)
+    expect(await restart()).toBeUndefined()
     await expectOneCluster(cluster, 'kept')
   })
 
@@ -163,7 +180,7 @@ describe('a member with a corrupt identities file', () => {
     const remedy = remedyIn(await errorOf(cluster, 'a'), 'free some space, or move the data')
     if (choice === 'move') erase(cluster, 'a', dataDirectory)
     disk.capacityBytes = capacityBytes
-    await cluster.start('a', choice === 'move' ? [...remedy.flag('--replace'), 'a'] : [])
+    await cluster.start('a', choice === 'move' ? remedy.flag('--replace', { NAME: 'a' }) : [])
     await expectOneCluster(cluster, 'kept')
   })
 })

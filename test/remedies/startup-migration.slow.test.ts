@@ -94,13 +94,13 @@ describe('a member whose imported data is gone', () => {
   test('is replaced', async () => {
     const { cluster, remedy } = await gone(names)
     for (const name of ['b', 'c']) cluster.launch(name, migrate)
-    cluster.launch('a', [...migrate, ...remedy.flag('--replace'), 'a'])
+    cluster.launch('a', [...migrate, ...remedy.flag('--replace', { NAME: 'a' })])
     await expectOneCluster(cluster, 'written since')
   })
 
   test('imports it again', async () => {
     const { cluster, remedy } = await gone(['a'])
-    expect(remedy.text).toContain("delete everything but etcd's files")
+    expect(remedy.text).toMatch(/delete everything but etcd's files .* loses every write since/)
     await eraseOwnFiles(cluster)
     await cluster.start('a', migrate)
     await expectOneCluster(cluster, 'from etcd', ['a'])
@@ -117,7 +117,7 @@ describe('after etcd has run on migrated data', () => {
     expect(etcdStartOn(disk, dataDirectory)).toBe('serves')
     await runEtcd(cluster, 'a', ['a'], { other: 'write', key: 'from etcd again' })
     const message = await errorOf(cluster, 'a', migrate)
-    return { cluster, remedy: remedyIn(message, "to keep metastore's, move ") }
+    return { cluster, remedy: remedyIn(message, "to keep metastore's and lose") }
   }
 
   test("metastore's data is kept", async () => {

@@ -142,3 +142,18 @@ test('the newest snapshot is restored if there is no continuous backup', async (
   await restoreAll(cluster, remedy.part(/give (\S+) instead of --from/))
   await expectOneCluster(cluster)
 })
+
+test("a restore without the member's settings warns that it makes a cluster of one", async () => {
+  const { cluster, archive } = await lostCluster()
+  const printed = await run(
+    `snapshot restore --from ${archive} --data-dir ${cluster.path('a/data')}`,
+  )
+  expect(printed).toContain("a cluster of its own, but the backup's cluster had 3 members")
+  const remedy = remedyIn(printed, 'To restore several members as one cluster')
+  await moveRestoredAway(cluster, ['a'])
+  for (const name of names) {
+    const flag = remedy.flag('--config-file', { FILE: fileOf(cluster, name) }).join(' ')
+    expect(await run(`snapshot restore --from ${archive} ${flag}`)).not.toContain('of its own')
+  }
+  await expectOneCluster(cluster)
+})

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { snapshotDateMs } from '../../archive/format/index.js'
+import { readLatestMembers, snapshotDateMs } from '../../archive/format/index.js'
 import {
   describeUncertainty,
   type Replayed,
@@ -78,6 +78,7 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
         ...uncertain,
         ...restored.warnings,
         ...unreadableWarnings(planned),
+        ...(await loneMemberWarnings(identity, planned, options)),
         ...unrecorded,
       ]
       return { ...restored, planned, replayed, warnings }
@@ -117,6 +118,22 @@ function unreadableWarnings({ catalogue }: PlannedPoint): string[] {
       ? `the new cluster may reuse revisions of timeline ${id}: ${unreadable.message}`
       : [],
   )
+}
+
+/** A restored member ignores `--initial-cluster`, so members that are each restored alone never meet. */
+async function loneMemberWarnings(
+  { initialMembers }: MemberIdentity,
+  { plan }: PlannedPoint,
+  { target, signal }: ArchiveRestoreOptions,
+): Promise<string[]> {
+  if (initialMembers.length > 1) return []
+  // The data is restored by now, and an unreadable list must not undo that.
+  const members = await readLatestMembers(target, plan.timeline, signal).catch(() => undefined)
+  if (members === undefined || members.length < 2) return []
+  return [
+    `this member is restored as a cluster of its own, but the backup's cluster had ${members.length} members. ` +
+      'To restore several members as one cluster, move the restored data away, and restore each with its own --config-file FILE, or its --name, --initial-cluster and --initial-advertise-peer-urls',
+  ]
 }
 
 /** Returns warnings. */

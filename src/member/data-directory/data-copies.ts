@@ -70,7 +70,7 @@ export class DataCopies {
       if (bytes <= freeBytes) continue
       throw directoryError(
         `${path}: no space to keep this member's data while it rejoins the cluster (${bytes} bytes needed, ${freeBytes} free); ` +
-          "free some space, or move the data to another disk and start with --replace and the member's name",
+          'free some space, or move the data to another disk and start with --replace NAME',
       )
     }
   }

@@ -50,7 +50,7 @@ export async function readIdentities({
   }
   throw new MetastoreError(
     'data-corrupt',
-    `${path} is corrupt; replace this member, or delete the file if there is no other member`,
+    `${path} is corrupt; move the data directory and any --wal-dir away and start with --replace NAME, or delete the file if there is no other member`,
   )
 }
 

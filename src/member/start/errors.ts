@@ -14,7 +14,7 @@ type Flags = Pick<
   'name' | 'dataDirectory' | 'walDirectory' | 'initialAdvertisePeerUrls'
 >
 
-function addCommand({ name, initialAdvertisePeerUrls: urls }: Flags): string {
+export function addCommand({ name, initialAdvertisePeerUrls: urls }: Flags): string {
   return `metastore member add ${shellWord(name)} --peer-urls=${shellWord(urls.join())}`
 }
 

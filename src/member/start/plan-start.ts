@@ -1,5 +1,6 @@
 import { configurationError } from '../../base/errors/errors.js'
 import {
+  addCommand,
   noEtcdDataError,
   noPeersError,
   replacedError,
@@ -95,7 +96,7 @@ function planJoining(facts: StartFacts, best: PeerWithData, others: PeerWithData
   }
   if (self === undefined) {
     const problem = `${url}: the cluster has no member with these URLs`
-    const hint = `run: metastore member add ${name} --peer-urls=${initialAdvertisePeerUrls.join()}`
+    const hint = `run: ${addCommand(flags)}`
     if (facts.archive.kind === 'unread') return awaitResponses
     const expectsToJoin = flags.initialClusterState === 'existing' || flags.autoReplace
     return expectsToJoin ? cannotJoin([problem], hint) : reject(unlistedError(flags, problem, hint))

@@ -88,7 +88,7 @@ export async function readDisk(
 
 const notMigrated = `contains etcd data that is not a fresh snapshot restore; ${migrationAdvice}`
 const importedDataLost =
-  "the data imported from etcd is gone; start with --replace and the member's name, or delete everything but etcd's files to import them again"
+  "the data imported from etcd is gone; start with --replace NAME. If no member has its data, delete everything but etcd's files to import them again, which loses every write since the migration"
 
 /** An operator may have copied the lost data back, beside the marker. */
 async function hasHeldData({ configuration, environment }: Startup): Promise<boolean> {
