@@ -148,21 +148,23 @@ async function stopSurvivor(
 
 async function startAlone(site: Site, workload: Workload, survivor: string): Promise<void> {
   const machine = site.cluster.machine(survivor)
-  const force = async () => {
-    site.launch(survivor, commands.force)
-    await site.cluster.until(() => machine.member !== undefined || machine.process === undefined)
-  }
+  const hasSettled = () => machine.member !== undefined || machine.process === undefined
   const logged = site.cluster.logs(survivor).length
-  await force()
-  // If its previous start was forced too, the member says which file to delete.
-  const hints = site.cluster.logs(survivor).map(({ fields }) => fields.hint)
-  const printed = [machine.failure?.message, ...hints.slice(logged)].join('\n')
-  const record = /delete (\S+\/forced-\w+)/.exec(printed)?.[1]
+  // If its previous start was forced too, the member says which file to delete, and awaits a quorum.
+  const namedRecord = () => {
+    const hints = site.cluster.logs(survivor).map(({ fields }) => fields.hint)
+    const printed = [machine.failure?.message, ...hints.slice(logged)].join('\n')
+    return /delete (\S+\/forced-\w+)/.exec(printed)?.[1]
+  }
+  site.launch(survivor, commands.force)
+  await site.cluster.until(() => hasSettled() || namedRecord() !== undefined)
+  const record = namedRecord()
   if (record !== undefined) {
     site.note(`the operator deletes ${record}`)
     await site.cluster.stop(survivor)
     machine.disk.erase(record)
-    await force()
+    site.launch(survivor, commands.force)
+    await site.cluster.until(hasSettled)
   }
   site.names.add(survivor)
   site.settings.membersChanged(site.names)
