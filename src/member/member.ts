@@ -1,4 +1,4 @@
-import { openTarget, type Target } from '../archive/target/index.js'
+import { openTarget, type Target, type TargetFiles } from '../archive/target/index.js'
 import { backupFiles } from '../archive/writer/index.js'
 import { hasCode } from '../base/errors/errors.js'
 import { ProblemSources } from '../base/problems/problem-sources.js'
@@ -67,14 +67,18 @@ export class Member {
     serve: (member: Member) => Promise<T>,
   ): Promise<T> {
     const logger = given.logger.with({ caller: 'member/member.ts' })
-    const markers = new Markers(given.disk.fileSystem, configuration.dataDirectory)
+    const { dataDirectory, walDirectory } = configuration
+    const markers = new Markers(given.disk.fileSystem, dataDirectory)
+    const ownDirectories = [dataDirectory, walDirectory].filter((path) => path !== undefined)
+    // Calls that hang outlive their attempt, so all attempts share one limit.
+    const targetFiles = backupFiles(given.disk.fileSystem, ownDirectories)
     const context = { configuration, environment: { ...given, logger }, markers }
     let failure: Error | undefined
     while (true) {
       // A rejection is final, and so is a second failure in a row.
       let mayRetry = false
       try {
-        const member = await Member.#open(context, failure, () => {
+        const member = await Member.#open(context, targetFiles, failure, () => {
           mayRetry = failure === undefined
         })
         mayRetry = true
@@ -91,6 +95,7 @@ export class Member {
 
   static async #open(
     context: Pick<Startup, 'configuration' | 'environment' | 'markers'>,
+    targetFiles: TargetFiles,
     failure: Error | undefined,
     onDecided: () => void,
   ): Promise<Member> {
@@ -98,7 +103,7 @@ export class Member {
     const cleanup = new CleanupStack()
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     try {
-      const backupTarget = await openBackupTarget({ ...context, cleanup })
+      const backupTarget = await openBackupTarget({ ...context, cleanup }, targetFiles)
       const startup = {
         ...context,
         cleanup,
@@ -175,15 +180,13 @@ function startCorruptionCheck(data: OpenedData): CorruptionCheck {
 /** Sends no request, so an unreachable bucket does not prevent the start. */
 async function openBackupTarget(
   startup: Pick<Startup, 'configuration' | 'environment' | 'cleanup'>,
+  files: TargetFiles,
 ): Promise<Target | undefined> {
   const { configuration, environment, cleanup } = startup
-  const { backups, dataDirectory, walDirectory } = configuration
+  const { backups } = configuration
   if (backups === undefined) return undefined
-  const { disk, random } = environment
-  const ownDirectories = [dataDirectory, walDirectory].filter((path) => path !== undefined)
-  const files = backupFiles(disk.fileSystem, ownDirectories)
   const open = environment.openBackupTarget ?? openTarget
-  const target = await open(backups.directory, { files, random })
+  const target = await open(backups.directory, { files, random: environment.random })
   cleanup.defer(async () => target.close())
   return target
 }

@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import * as targets from '../../../src/archive/target/open-target.js'
 import { Markers } from '../../../src/member/data-directory/markers.js'
 import { dataDirectory, peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
@@ -79,6 +80,19 @@ test.each([false, true])(
     expect(await read(cluster, 'a', 'key')).toBe('value')
   },
 )
+
+test('all attempts of a start share one limit on calls to the backup directory', async () => {
+  const cluster = await grownCluster()
+  const formerId = cluster.idOf('a')
+  cluster.wipeDisk('a')
+  cluster.partition('a')
+  using open = vi.spyOn(targets, 'openTarget')
+  await cluster.start('a', [listOf('abc'), '--backup-directory=/backups'])
+  cluster.heal()
+  await replaced(cluster, 'a', formerId)
+  const [first, second] = open.mock.calls.map(([, { files }]) => files)
+  expect(first.inTurn).toBe(second.inTurn)
+})
 
 test('a survivor carries on once the others have their volumes back', async () => {
   const cluster = await SimulatedCluster.start({ flags })
