@@ -4,20 +4,24 @@ import { expect, test, vi } from 'vitest'
 import {
   currentKey,
   encodeMemberList,
+  latestTimelines,
+  latestTimelinesOf,
   readCatalogue,
   readCurrent,
   readLineage,
+  restoreLineageKey,
   timelineLineageKey,
   writeCurrent,
   writeLineage,
 } from '../../src/archive/format/index.js'
 import { CurrentKeeper } from '../../src/archive/writer/index.js'
 import { recordLineage } from '../../src/archive/writer/record-lineage.js'
+import { chooseStartingPoint } from '../../src/archive/writer/starting-point.js'
 import { toHexId } from '../../src/base/ids.js'
 import { identityFromFlags } from '../../src/member/start/facts.js'
 import { readArchive } from '../../src/member/start/read-archive.js'
 import { configurationOf } from '../sim/world/machine.js'
-import { hourMs, id, SampleArchive } from './format/sample-archive.js'
+import { hourMs, id, position, SampleArchive } from './format/sample-archive.js'
 
 const { signal } = new AbortController()
 const atHour = (hour: number) => ({ kind: 'time' as const, timeMs: hour * hourMs })
@@ -253,6 +257,68 @@ test.each([
 ])('the cluster ID does not rule out a timeline that %s', async (_, hour, how) => {
   const { archive, check } = await withOwnId(hour, how)
   expect([await check(), await archive.found()]).toEqual(['1', 'unusable'])
+})
+
+test('the cluster ID does not choose if the record is damaged', async () => {
+  const { archive, check } = await withOwnId(1)
+  await check()
+  archive.flip(currentKey)
+  expect(await archive.found()).toBe('unusable')
+})
+
+test('the cluster ID rules out no unreadable timeline, and prefers no unused one', () => {
+  const timeline = (clusterId: string, hour: number, revision = 5) => ({
+    id: clusterId,
+    clusterId,
+    periods: [],
+    end: { revision, timeMs: hour * hourMs },
+  })
+  const [own, other] = [timeline('own', 10), timeline('other', 1)]
+  const chosen = (...timelines) => latestTimelinesOf({ timelines }, 'own').map((each) => each.id)
+  expect(chosen(other, own)).toEqual(['own'])
+  expect(chosen({ ...other, unreadable: new Error() }, own)).toEqual(['other', 'own'])
+  const unused = { ...timeline('own', 10, 1), lineage: { supersedes: ['gone'] } }
+  expect(chosen(other, unused)).toEqual(['other', 'own'])
+  // A lineage without a start is from 0.5.0.
+  const guessed = { ...other, periods: [{ bases: [] }], lineage: { supersedes: ['own'] } }
+  expect(chosen(guessed, own)).toEqual(['own'])
+})
+
+test.each([
+  ['one cluster', 'c', []],
+  ['two clusters', 'd', ['2']],
+])(
+  'a restore replaces the undecided timelines of only one cluster: %s',
+  async (_, clusterId, kept) => {
+    const archive = new Archive()
+    await archive.begin('1', 1)
+    await archive.begin('2', 10)
+    archive.base('a', 10, { timeline: '2', clusterId })
+    const source = restoreLineageKey({ clusterId: 1n, revision: 20 })
+    await writeLineage(archive, source, { parent: id('1'), supersedes: [id('1')] })
+    await archive.begin('3', 20, 'restored')
+    const latest = latestTimelines(await readCatalogue(archive))
+    expect(latest.map((each) => each.id[0])).toEqual([...kept, '3'])
+  },
+)
+
+test.each([
+  ['its own', 5, 8, 'new'],
+  ['possibly its own', 1, 1, 'new'],
+  ['possibly its own, but the earlier one is in its log', 1, 8, 'continue'],
+  ["a copy's", 20, 8, 'continue'],
+  ["a copy's, and its log has moved on", 20, 1, 'gap'],
+])('a writer passes over a forked timeline that is %s', async (_, firstIndex, endIndex, kind) => {
+  const existing = [
+    { timeline: 'forked', tip: { isForked: true, first: position(firstIndex) } },
+    { timeline: 'earlier', tip: { position: position(endIndex) } },
+  ]
+  const log = {
+    last: position(10),
+    positionAt: (index) => (index < 5 ? undefined : position(index)),
+  }
+  const reader = { read: async () => undefined }
+  expect(await chooseStartingPoint({ existing, next: 'next' }, log, reader)).toMatchObject({ kind })
 })
 
 test('without a record, an empty start hides nothing', async () => {

@@ -224,6 +224,20 @@ test('a cluster that restarts does not continue a timeline that has forked', asy
   expect(printed(cluster)).toContain('backup-not-current')
 })
 
+test('a forced cluster whose timeline has forked does not return to its earlier one', async () => {
+  const cluster = await start(['a', 'b', 'c'])
+  for (const name of cluster.running) cluster.kill(name)
+  await cluster.start('a', ['--force-new-cluster'])
+  await write(cluster, 'a', 'forced')
+  await bootCopy(cluster)
+  await write(cluster, 'copy', 'test')
+  await cluster.stop('copy')
+  await write(cluster, 'a', 'own')
+  const { timelines } = await readCatalogue(readerOf(cluster.bucket.objects))
+  const unforked = timelines.filter(({ fork }) => fork === undefined)
+  expect(unforked.map(({ end }) => end.revision)).toEqual([2, 4])
+})
+
 test('two running copies settle on a timeline each', async () => {
   const cluster = await start()
   await bootCopy(cluster)

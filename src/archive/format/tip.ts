@@ -17,6 +17,8 @@ export interface Tip {
   readonly hasBase: boolean
   /** Whether other writers have archived another history in this timeline. */
   readonly isForked: boolean
+  /** The earliest position that was read. */
+  readonly first: Position | undefined
   /** Reliable only in a young timeline, because older runs are not read. */
   readonly lastGap: Gap | undefined
 }
@@ -35,8 +37,7 @@ export async function findTip(
   const contents = contentsOf(survey, history)
   const { periods, gaps } = describeTimeline(timeline, survey, contents, listing)
   const period = periods.at(-1)
-  const lastGap = gaps.at(-1)
-  const isForked = forks.length > 0
+  const common = { isForked: forks.length > 0, first: contents.positions[0], lastGap: gaps.at(-1) }
   const base = period?.bases.at(-1)
   const stretch = contents.stretches.toSorted((a, b) => a.last.index - b.last.index).at(-1)
   const archived = stretch?.last.index ?? -1
@@ -53,15 +54,14 @@ export async function findTip(
       position: base.position,
       entry: undefined,
       hasBase: true,
-      isForked,
-      lastGap,
+      ...common,
     }
   }
   if (stretch === undefined) return undefined
   const segment = await reader.segmentAt(stretch.run, archived)
   const entry = segment?.entries[archived - segment.after.index - 1]
   const hasBase = entry !== undefined && period !== undefined && period.last.index >= archived
-  return { writer: stretch.run.writer, position: stretch.last, entry, hasBase, isForked, lastGap }
+  return { writer: stretch.run.writer, position: stretch.last, entry, hasBase, ...common }
 }
 
 /** Leaves out runs that end well before the newest base. `runs` is sorted by writer and index. */

@@ -76,10 +76,20 @@ export async function chooseStartingPoint(
   reader: LogReader,
 ): Promise<StartingPoint> {
   let interrupted: TimelineTip | undefined
-  for (const each of existing.filter(({ tip }) => !tip.isForked)) {
+  let mayLeaveGap = true
+  for (const each of existing) {
+    const { isForked, first } = each.tip
+    if (isForked) {
+      // A cluster that has written to this timeline has left the earlier ones for good.
+      const isOwn =
+        first && (await hasSameHistory({ position: first, entry: undefined }, log, reader))
+      if (isOwn === true) break
+      if (isOwn === undefined) mayLeaveGap = false
+      continue
+    }
     const isSame = await hasSameHistory(each.tip, log, reader)
     if (isSame === true) return { kind: 'continue', ...each }
-    if (isSame === undefined) interrupted ??= each
+    if (isSame === undefined && mayLeaveGap) interrupted ??= each
   }
   return interrupted ? { kind: 'gap', ...interrupted } : { kind: 'new', timeline: next }
 }
@@ -98,7 +108,7 @@ export async function isContinuedByOther(
 
 /** Returns undefined if the log no longer reaches back to the tip. */
 export async function hasSameHistory(
-  { position, entry }: Tip,
+  { position, entry }: Pick<Tip, 'position' | 'entry'>,
   log: AppliedLog,
   reader: LogReader,
 ): Promise<boolean | undefined> {
