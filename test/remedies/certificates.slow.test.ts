@@ -33,7 +33,7 @@ async function deploy(cluster: Cluster, names: readonly string[]) {
     },
     async expectClear(user = 'admin') {
       await expect
-        .poll(() => check(user), { timeout: 20_000 })
+        .poll(() => check(user), { timeout: 20_000, interval: 250 })
         .toEqual({ code: 0, out: expect.stringContaining('no problems'), err: '' })
       expect(await cluster.as('admin', 'get k')).toBe('1')
     },
@@ -164,21 +164,21 @@ test('a renewal that only some members have is no rotation', async () => {
 
 test('a member that cannot report its CAs gets a note, and one that fails to is a problem', async () => {
   const cluster = await createCluster(['a'])
-  const run = (metastoreVersion: string | undefined, call: () => Promise<object>) => {
-    const rpc = { endpoints: ['a'], at: () => ({ call, close() {} }) }
-    const members = [{ id: '0000000000000001', name: 'a', role: 'leader', metastoreVersion }]
-    return checkRotation(cluster.path('admin/ca.crt'), rpc as never, { members } as never)
+  const run = (report: object) => {
+    const reports = [{ member: { id: 1n, name: 'a' }, status: {}, ...report }]
+    return checkRotation(cluster.path('admin/ca.crt'), reports as never)
   }
-  const fail = () => Promise.reject(new Error('no response'))
-  expect(await run('0.7.0', fail)).toEqual({ problems: [], notes: [] })
+  const failed = { detailsError: 'no response' }
+  expect(run(failed)).toEqual({ problems: [], notes: [] })
 
   await cluster.setUp('cert rotate start')
   const certificates = [CertificateStatus.create({ shownTo: 'clients' })]
-  const members = [MemberStatus.create({ memberId: 1n, status: {} as never, certificates })]
+  const older = MemberStatus.create({ status: {} as never, version: '0.6.0', certificates })
   const noted = { problems: [], notes: [expect.stringContaining('a does not report its CAs')] }
-  expect(await run('0.6.0', async () => ({ members }))).toEqual(noted)
-  expect(await run(undefined, fail)).toEqual(noted)
-  expect((await run('0.7.0', fail)).problems).toMatchObject([
-    { detail: 'member a did not report its CAs' },
-  ])
+  expect(run({ details: older })).toEqual(noted)
+  // etcd has no details, and an unreachable member is reported anyway.
+  expect(run({})).toEqual(noted)
+  expect(run({ status: undefined })).toEqual({ problems: [], notes: [] })
+  for (const report of [failed, { details: MemberStatus.create({ version: '0.7.0' }) }])
+    expect(run(report).problems).toMatchObject([{ detail: 'member a did not report its CAs' }])
 })

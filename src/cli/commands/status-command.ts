@@ -4,7 +4,7 @@ import { escapeControls } from '../../base/encoding/quoting.js'
 import { byKind } from '../../base/problems/kinds.js'
 import { systemClock } from '../../base/time/clock.js'
 import { formatSeconds } from '../../base/time/durations.js'
-import { type ClusterStatus, readStatus } from '../../client/index.js'
+import { type ClusterStatus, surveyMembers } from '../../client/index.js'
 import { drained, formatTable, printLine, printProblem } from '../output/printing.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
@@ -37,10 +37,10 @@ export async function runStatus(
 ): Promise<number> {
   const { status, notes } = await withStore(command, process, async (rpc, flags) => {
     const timeoutMs = flags.duration('command-timeout') ?? flags.duration('dial-timeout')
-    const read = await readStatus({ rpc, clock: systemClock }, { timeoutMs })
-    const rotation = await checkRotation(flags.get('cacert'), rpc, read, timeoutMs)
-    const findings = [...(read.findings ?? []), ...rotation.problems]
-    return { status: { ...read, findings }, notes: rotation.notes }
+    const { status, reports } = await surveyMembers({ rpc, clock: systemClock }, { timeoutMs })
+    const rotation = checkRotation(flags.get('cacert'), reports)
+    const findings = [...(status.findings ?? []), ...rotation.problems]
+    return { status: { ...status, findings }, notes: rotation.notes }
   })
   const { json, check = false } = command.flags
   const problems = problemLines(status)

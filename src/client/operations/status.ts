@@ -25,14 +25,33 @@ export interface StatusOptions {
 
 const defaultTimeoutMs = 3000
 
+interface Connection {
+  readonly rpc: Rpc
+  readonly clock: Clock
+}
+
+export interface SurveyResult {
+  readonly status: ClusterStatus
+  /** The responses that `status` summarizes. */
+  readonly reports: readonly MemberReport[]
+}
+
+/** Returns the summary of {@link surveyMembers}. */
+export async function readStatus(
+  connection: Connection,
+  options?: StatusOptions,
+): Promise<ClusterStatus> {
+  return (await surveyMembers(connection, options)).status
+}
+
 /**
  * Asks all members for their status in parallel. It needs no leader.
  * @throws MetastoreError only if none of the client's endpoints returns the member list
  */
-export async function readStatus(
-  { rpc, clock }: { readonly rpc: Rpc; readonly clock: Clock },
+export async function surveyMembers(
+  { rpc, clock }: Connection,
   options: StatusOptions = {},
-): Promise<ClusterStatus> {
+): Promise<SurveyResult> {
   checkOptions(options, 'timeoutMs', 'signal')
   const { timeoutMs = defaultTimeoutMs, signal } = options
   if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs must be greater than 0, got ${timeoutMs}`)
@@ -41,8 +60,8 @@ export async function readStatus(
   signal?.addEventListener('abort', stop)
   try {
     if (signal?.aborted) stop()
-    const status = await survey.run()
-    if (!signal?.aborted) return status
+    const result = await survey.run()
+    if (!signal?.aborted) return result
   } catch (error) {
     if (!signal?.aborted) throw error
   } finally {
@@ -72,7 +91,7 @@ class Survey {
     this.#timeoutMs = timeoutMs
   }
 
-  async run(): Promise<ClusterStatus> {
+  async run(): Promise<SurveyResult> {
     const { endpoints } = this.#rpc
     // Started now, so that explaining a failure takes no second timeout.
     const responder = firstOf(endpoints.map((each) => this.#statusAt(each).then(() => each))).catch(
@@ -100,7 +119,8 @@ class Survey {
     const clockSkew = found
       .flatMap(({ view }) => view?.problems?.findings ?? [])
       .find(({ id }) => id === 'clock-skew')
-    return clusterStatusOf(clusterId, reports, Date.now(), clockSkew && toProblem(clockSkew))
+    const skew = clockSkew && toProblem(clockSkew)
+    return { status: clusterStatusOf(clusterId, reports, Date.now(), skew), reports }
   }
 
   stop(): void {

@@ -3,15 +3,12 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { messageOf } from '../../../base/errors/errors.js'
-import { toHexId } from '../../../base/ids.js'
 import { type Problem, problem } from '../../../base/problems/kinds.js'
+import { sortedByName } from '../../../base/problems/observation.js'
 import { departures, type ExpectedCas, parseCaName } from '../../../base/problems/rotation.js'
-import { systemClock, withDeadline } from '../../../base/time/clock.js'
-import type { ClusterStatus, RemoteStore } from '../../../client/index.js'
+import type { MemberReport } from '../../../client/index.js'
 import { commonNameOf } from '../../../net/tls/certificate-fields.js'
 import { fingerprintOf } from '../../../net/tls/trusted-cas.js'
-import { getClusterStatusMethod } from '../../../wire/generated/admin-service.js'
-import type { MemberStatus } from '../../../wire/index.js'
 import { planFile, readPlan } from './admin-folder.js'
 import { adminFolder, type ClusterPlan } from './cluster-plan.js'
 import { caNames, findIssuedFiles, ownCas, readCertificates } from './issued-files.js'
@@ -22,15 +19,11 @@ export interface RotationCheck {
   readonly notes: readonly string[]
 }
 
-const defaultTimeoutMs = 3000
-
 /** @param caFile the caller's CA file, which is in admin/ or in a folder beside it */
-export async function checkRotation(
+export function checkRotation(
   caFile: string | undefined,
-  rpc: RemoteStore,
-  { members }: ClusterStatus,
-  timeoutMs = defaultTimeoutMs,
-): Promise<RotationCheck> {
+  reports: readonly MemberReport[],
+): RotationCheck {
   if (caFile === undefined) return { problems: [], notes: [] }
   const directory = dirname(dirname(resolve(caFile)))
   const admin = join(directory, adminFolder)
@@ -39,16 +32,15 @@ export async function checkRotation(
   if (!hasRotated(admin, caFile)) return { problems, notes }
   try {
     const expected = expectedCas(directory)
-    const reports = await fetchReports(rpc, timeoutMs)
-    for (const { id, name, role, metastoreVersion } of members) {
-      const details = reports.find(({ memberId }) => toHexId(memberId) === id)
+    for (const report of sortedByName(reports)) {
+      const { member, status, details, detailsError } = report
       if (details?.certificates.some(({ cas }) => cas.length > 0)) {
-        const member = { id: details.memberId, name, isLearner: role === 'learner' }
-        problems.push(...expected.flatMap((each) => departures({ member, details }, each)))
-      } else if (details?.status !== undefined || (!metastoreVersion && role !== 'unreachable')) {
-        notes.push(`note: member ${name} does not report its CAs; compare its files with ${admin}`)
-      } else if (role !== 'unreachable') {
-        problems.push(problem('member-unreachable', `member ${name} did not report its CAs`))
+        problems.push(...expected.flatMap((each) => departures(report, each)))
+      } else if (details?.status !== undefined || (status && !details?.version && !detailsError)) {
+        const note = `member ${member.name} does not report its CAs; compare its files with ${admin}`
+        notes.push(`note: ${note}`)
+      } else if (status !== undefined) {
+        problems.push(problem('member-unreachable', `member ${member.name} did not report its CAs`))
       }
     }
   } catch (error) {
@@ -97,21 +89,4 @@ function hasReplacedKeys(directory: string, plan: ClusterPlan): boolean {
   // A rebuilt admin/ has no CA key, and gets its new root certificate before the `keys` step.
   const isRebuilt = !existsSync(join(admin, 'ca.key'))
   return leaves.some(({ purpose }) => purpose !== 'client' || !isRebuilt)
-}
-
-/** Returns what the first member to respond has just heard from all. etcd has no such method. */
-async function fetchReports(rpc: RemoteStore, timeoutMs: number): Promise<readonly MemberStatus[]> {
-  const connections = rpc.endpoints.map((endpoint) => rpc.at(endpoint))
-  try {
-    const { members } = await withDeadline({ clock: systemClock, timeoutMs }, (signal) => {
-      const options = { signal, repeatable: true, needsLeader: false }
-      return Promise.any(connections.map((each) => each.call(getClusterStatusMethod, {}, options)))
-    })
-    return members
-  } catch {
-    // The caller reports each member that is missing.
-    return []
-  } finally {
-    for (const connection of connections) connection.close()
-  }
 }
