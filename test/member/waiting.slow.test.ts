@@ -1,10 +1,12 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { Server } from 'node:net'
-import { Metadata } from '@grpc/grpc-js'
+import { Client, credentials, Metadata } from '@grpc/grpc-js'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
+import { KvService } from '../../src/wire/generated/services.js'
+import { PutRequest } from '../../src/wire/index.js'
 import { methodRows } from '../../src/wire/methods.js'
 import { configurationOf } from '../sim/world/machine.js'
 import { allocateMemberSpecs, clusterFlags } from '../support/cluster-processes.js'
@@ -80,6 +82,10 @@ const post = async (endpoint: string, route: string, body = {}) =>
     await fetch(`http://${endpoint}/v3/${route}`, { method: 'POST', body: JSON.stringify(body) })
   ).text()
 
+/** Like etcd's clients, it does not ask for a leader. */
+const putRequest = (key: string) =>
+  PutRequest.create({ key: Buffer.from(key), value: Buffer.from('value') })
+
 test.each([
   ['--grpc-server=own', '--io-threads=0'],
   ['--grpc-server=own', '--io-threads=1'],
@@ -119,12 +125,17 @@ test.each([
     )
 
     // etcd's clients do not resend a write, so it waits for the store.
-    const written = post(endpoint, 'kv/put', { key: btoa('key'), value: btoa('value') })
-    const invalid = post(endpoint, 'kv/put')
+    const written = client.unary(KvService.put, putRequest('key'), 50_000)
+    const invalid = client.unary(KvService.put, putRequest(''), 50_000)
+    // The revision below shows that these two never run.
+    expect(await client.unary(KvService.put, putRequest('late'), 50)).toMatchObject({
+      failure: { code: 'DEADLINE_EXCEEDED' },
+    })
+    expect(await post(endpoint, 'kv/put', { key: btoa('http') })).toContain(noLeader)
     expect(await post(endpoint, 'kv/range', { key: btoa('key') })).toContain(noLeader)
     await Promise.all([start(1), started])
-    expect(await written).toContain('"revision":"2"')
-    expect(await invalid).toContain('key is not provided')
+    expect(await written).toMatchObject({ response: { header: { revision: 2 } } })
+    expect((await invalid).failure.message).toContain('key is not provided')
     expect((await runLine(`get key --endpoints ${endpoint}`, {})).out).toBe('value')
     await waitFor(
       'the metrics',
@@ -162,12 +173,26 @@ test('status names no path, and an aborted start frees the ports', async () => {
 
 test('with TLS and --initial-auth, status explains the wait, and a held write needs its permission', async () => {
   const cluster = await createCluster(['a', 'b', 'c'], true)
-  const status = () => cluster.as('admin', 'status --check --command-timeout 1s')
+  const status = () => cluster.as('admin', 'status --check')
   await cluster.setUp('cert client stranger')
   const { started } = await untilWaiting(cluster.lines, () => cluster.start('a'))
   await waitFor('the reason', async () => (await status()).includes('waiting for all members'))
   expect(await status()).toMatch(/member a is starting: .*\(b: .*; c: .*\(member-waiting\)\. Start/)
-  const write = cluster.as('stranger', 'put key value --command-timeout 30s')
+  const [ca, key, cert] = ['ca.crt', 'client.key', 'client.crt'].map((file) =>
+    readFileSync(cluster.path(`stranger/${file}`)),
+  )
+  const stranger = new Client(
+    `${cluster.host('a')}:${cluster.port}`,
+    credentials.createSsl(ca, key, cert),
+  )
+  onTestFinished(() => stranger.close())
+  await new Promise((resolve) => stranger.waitForReady(Number.POSITIVE_INFINITY, resolve))
+  const { path, request, response } = KvService.put
+  const write = new Promise((resolve) =>
+    stranger.makeUnaryRequest(path, request.encode, response.decode, putRequest('key'), (error) =>
+      resolve(error?.details),
+    ),
+  )
   await Promise.all([started, cluster.start('b'), cluster.start('c')])
   expect(await write).toContain('permission denied')
 
@@ -189,7 +214,8 @@ test("while a peer has data, etcd's clients are sent on with their writes", asyn
   await waitFor('the reason', async () =>
     (await post(endpoint, 'metastore/cluster/status')).includes('cannot join a cluster'),
   )
-  expect(await post(endpoint, 'kv/put', { key: btoa('key') })).toContain(
-    'not supported for learner',
-  )
+  const client = new RawClient(endpoint)
+  onTestFinished(() => client.close())
+  const { failure } = await client.unary(KvService.put, putRequest('key'))
+  expect(failure.message).toContain('not supported for learner')
 }, 60_000)

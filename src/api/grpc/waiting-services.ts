@@ -30,7 +30,8 @@ export interface WaitingState {
 
 export interface WaitingServicesOptions {
   readonly state: () => WaitingState
-  readonly held: HeldCalls
+  /** If undefined, writes are rejected too. */
+  readonly held: HeldCalls | undefined
   readonly versions: Versions
   readonly clock: Clock
   readonly maxTxnOps: number | undefined
@@ -71,6 +72,8 @@ function unserved(method: Method, { state, held }: WaitingServicesOptions): Rout
   if (method.kind !== 'unary') {
     return stream(method, () => Promise.reject(new MetastoreError('no-leader')))
   }
+  if (held === undefined)
+    return unary(method, () => Promise.reject(new MetastoreError('no-leader')))
   const row = methodRows.get(method.path)
   return held.route(method, (context: CallContext) => {
     if (isRetried(row, context)) throw new MetastoreError('no-leader')

@@ -239,7 +239,7 @@ export async function makeHost(
   configuration: MemberConfiguration,
   served: Served &
     ErrorReporting &
-    Pick<HostOptions, 'predecessor' | 'handsOverPorts'> &
+    Pick<HostOptions, 'predecessor' | 'handsOverPorts' | 'handshakeDelayMs'> &
     Pick<Http2Settings, 'wideWindowBytes'>,
 ): Promise<Host> {
   const { grpcServer, timesCalls, reusesPorts } = configuration

@@ -7,7 +7,7 @@ import {
 } from '../../api/http/index.js'
 import { systemClock } from '../../base/time/clock.js'
 import { HeldCalls } from '../../net/rpc/held-calls.js'
-import type { Host, HostOptions } from '../../net/rpc/host.js'
+import type { HostOptions } from '../../net/rpc/host.js'
 import type { ListenUrl } from '../configuration/index.js'
 import type { WaitingListener, WaitingListenerOptions } from '../environment.js'
 import { versions } from '../process-statuses.js'
@@ -17,6 +17,11 @@ import { limitConnections } from './connection-limits.js'
 
 /** How long the writes that were held may take once the member has a store. */
 const handoverGraceMs = 60_000
+/**
+ * etcd's clients use every endpoint that has completed the handshake, and do not resend a watch or,
+ * in 3.4, a write. Well below the timeout of `status`.
+ */
+const handshakeDelayMs = 500
 /** Stands in for the store's request budget. */
 const wideWindowBytes = 16 * 2 ** 20
 
@@ -30,11 +35,18 @@ export async function listenWhileWaiting(given: WaitingListenerOptions): Promise
   const { configuration, state, work, audit } = options
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, maxTxnOps } = configuration
   const held = new HeldCalls()
-  const routes = waitingRoutes({ state, held, versions, clock: systemClock, maxTxnOps })
+  const services = { state, versions, clock: systemClock, maxTxnOps }
+  const routes = waitingRoutes({ ...services, held })
   const reporting = errorReporting(logger)
   const errorToStatus = HeldCalls.errorMapping(reporting.errorToStatus)
   const member = waitingSiteMember(work, audit)
-  const hosts: Host[] = []
+  // Holds no write, because an HTTP/1.1 client that has given up looks like one that still waits.
+  const gateway = await makeHost(configuration, {
+    ...reporting,
+    routes: waitingRoutes({ ...services, held: undefined }),
+    wideWindowBytes,
+  })
+  const hosts = [gateway]
   const open = async (
     urls: readonly ListenUrl[],
     site: SiteSettings | undefined,
@@ -46,9 +58,8 @@ export async function listenWhileWaiting(given: WaitingListenerOptions): Promise
       errorToStatus,
       wideWindowBytes,
       handsOverPorts: true,
-      web:
-        site &&
-        ((calls) => new WebServer({ ...site, member, logger }, hosts[0]?.callStarter ?? calls)),
+      handshakeDelayMs,
+      web: site && (() => new WebServer({ ...site, member, logger }, gateway.callStarter)),
     })
     hosts.push(host)
     await bindClientUrls(host, urls, options)

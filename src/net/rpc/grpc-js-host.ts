@@ -50,6 +50,8 @@ export class GrpcJsHost extends BaseHost {
 
   protected override serve(socket: Socket): void {
     this.#injector.injectConnection(socket)
+    // node:http2 does not start reading from a socket that was accepted paused.
+    socket.read(0)
   }
 
   protected override drain(): void {

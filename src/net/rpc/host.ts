@@ -44,6 +44,11 @@ export interface HostOptions {
   readonly predecessor?: ListenerSource | undefined
   /** Whether this host may become another's {@link predecessor}. Default: false. */
   readonly handsOverPorts?: boolean
+  /**
+   * Delays HTTP/2 on each connection, so that a gRPC client with several endpoints gets through to
+   * the others first. Default: 0.
+   */
+  readonly handshakeDelayMs?: number
   /** Decides whether to serve or close a new connection. By default, all are served. */
   readonly admit?: ((socket: Socket) => boolean) | undefined
   /** Receives unexpected errors that closed a connection. Must not throw. */
@@ -153,8 +158,10 @@ export abstract class BaseHost implements Host {
     }
     this.web = options.web?.(this.callStarter)
     this.#offload = options.offload
+    const { handshakeDelayMs = 0 } = options
     this.#connections = new Connections({
-      serveHttp2: (socket) => this.serve(socket),
+      serveHttp2: (socket) =>
+        handshakeDelayMs > 0 ? this.#serveAfter(handshakeDelayMs, socket) : this.serve(socket),
       web: this.web,
       onClose: () => this.#checkIdle(),
       onInternalError: this.onInternalError,
@@ -195,6 +202,15 @@ export abstract class BaseHost implements Host {
   protected abstract drain(): void
   /** Releases remaining resources. Called after all connections have been destroyed. */
   protected abstract release(): void
+
+  #serveAfter(delayMs: number, socket: Socket): void {
+    const timeout = setTimeout(() => {
+      if (this.#closing !== undefined || socket.destroyed) socket.destroy()
+      else this.serve(socket)
+    }, delayMs)
+    socket.pause().on('error', () => {})
+    socket.once('close', () => clearTimeout(timeout))
+  }
 
   #acceptor(tls: ListenerTls | undefined): (socket: Socket) => void {
     const accept = this.#connections.acceptor(tls)
