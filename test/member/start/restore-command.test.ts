@@ -45,7 +45,7 @@ test.each([
   { 'wal-dir': 'wal' },
   { 'initial-cluster': '', 'discovery-srv': 'example.test' },
 ])('does not rely on a file with %j', (change) => {
-  expect(restoreCommand(configured({ ...settings, ...change }))).toContain(' --data-dir /')
+  expect(restoreCommand(configured({ ...settings, ...change }))).toMatch(/ --data-dir '?\//)
 })
 
 test('replaces an outdated member list, unless the member is not in the new one', () => {
