@@ -11,7 +11,7 @@ const addedFields: Record<string, readonly string[]> = {
   AppendRequest: ['topicId'],
   BackupStatus: ['overdue'],
   BrokerRequest: ['acceptLoss', 'exportRecords', 'impairments', 'roomBytes', 'wait'],
-  CertificateStatus: ['caValidFrom', 'caValidUntil', 'validFrom'],
+  CertificateStatus: ['caValidFrom', 'caValidUntil', 'trusted', 'validFrom'],
   CommandHeader: [
     'allRights',
     'bypassesQuota',

@@ -41,7 +41,7 @@ function certificateStatus(loaded: Credentials): CertificateStatus[] {
     validUntil: seconds(validity.untilMs),
     caValidFrom: ca && seconds(ca.fromMs),
     caValidUntil: ca && seconds(ca.untilMs),
-    cas,
+    trusted: { cas: [...cas] },
   })
   return [status]
 }

@@ -20,7 +20,7 @@ function observed(cas: string, index = 0) {
   })
   return {
     member: { id: BigInt(index), name: 'abc'[index], isLearner: false },
-    details: { certificates: [{ shownTo: 'clients', validUntil: 1e9, cas: listed }] },
+    details: { certificates: [{ shownTo: 'clients', validUntil: 1e9, trusted: { cas: listed } }] },
   }
 }
 

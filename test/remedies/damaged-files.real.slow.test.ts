@@ -1,4 +1,4 @@
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
+import { readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { ClassicLevel } from 'classic-level'
 import { expect, test } from 'vitest'
 import { formatName, internalPrefix } from '../../src/store/engine/level/batch-writer.js'
@@ -31,7 +31,8 @@ test('a member with a damaged database is replaced', async () => {
   const { cluster, remedy } = await withDamagedDatabase(['a', 'b', 'c'])
   const { store } = await cluster.start('a', manual, ...remedy.flag('--replace', { NAME: 'a' }))
   expect(String((await store.range({ key: Buffer.from('key') })).kvs[0].value)).toBe('kept')
-  expect((await store.members()).map(({ name }) => name).sort()).toEqual(['a', 'b', 'c'])
+  const listed = async () => (await store.members()).map(({ name }) => name).sort()
+  await expect.poll(listed).toEqual(['a', 'b', 'c'])
 })
 
 test('the only member is restored instead', async () => {
@@ -52,19 +53,21 @@ test('a member does not need the partition data that it set aside', async () => 
   {
     await using served = await start()
     await run(served, 'topic create orders')
-    await run(served, 'topic append orders kept')
+    await run(served, 'topic append orders gone')
   }
-  const stray = `${folder.path}/partitions/records/${'f'.repeat(8).padStart(12, '0')}0000`
-  await mkdir(stray, { recursive: true })
-  await writeFile(`${stray}/records`, 'of another cluster')
+  for (const name of await readdir(`${folder.path}/partitions`, { recursive: true })) {
+    if (name.endsWith('.log'))
+      await writeFile(`${folder.path}/partitions/${name}`, 'x'.repeat(4096))
+  }
   {
     await using served = await start()
     const logged = () => served.lines.find(({ message }) => message.includes('aside'))
     await waitFor('the warning', () => logged() !== undefined)
     remedyIn(logged().message, 'moved partition data aside; delete it')
     await rm(logged().fields.path, { recursive: true })
-    await run(served, 'topic append orders later')
   }
   await using served = await start()
-  expect(await run(served, 'topic read orders')).toBe('kept\nlater\n')
+  await run(served, 'topic create later')
+  await run(served, 'topic append later kept')
+  expect(await run(served, 'topic read later')).toBe('kept\n')
 })

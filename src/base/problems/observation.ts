@@ -49,7 +49,7 @@ export interface ObservedCertificate {
   readonly caValidFrom?: number | undefined
   readonly caValidUntil?: number | undefined
   /** Empty before 0.7.0. */
-  readonly cas?: readonly ObservedCa[]
+  readonly trusted?: { readonly cas: readonly ObservedCa[] } | undefined
 }
 
 /** A CA that a member trusts. */

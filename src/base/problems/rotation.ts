@@ -84,7 +84,7 @@ function groupByCas(
 }
 
 function casOf({ details }: Observation, shownTo: string): readonly ObservedCa[] {
-  return details?.certificates.find((each) => each.shownTo === shownTo)?.cas ?? []
+  return details?.certificates.find((each) => each.shownTo === shownTo)?.trusted?.cas ?? []
 }
 
 function tokenOf({ name }: ObservedCa): string | undefined {

@@ -324,7 +324,10 @@ export class ClusterService implements Cluster {
     const { node } = this.#parts
     const successor = chooseSuccessor(node.followers, node.configuration.voters)
     if (successor?.active !== true) throw new MetastoreError('unhealthy-cluster')
-    await node.transferLeadership(successor.id, { signal })
+    await node.transferLeadership(successor.id, { signal }).catch((error: unknown) => {
+      // Nothing has changed yet, so the request can be sent to whichever member now leads.
+      if (signal.aborted || !hasCode(error, 'request-timed-out', 'leader-changed')) throw error
+    })
     throw new MetastoreError('not-leader')
   }
 

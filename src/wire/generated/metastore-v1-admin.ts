@@ -667,7 +667,7 @@ export interface CertificateStatus {
   validFrom?: number | undefined
   caValidFrom?: number | undefined
   caValidUntil?: number | undefined
-  cas: readonly CaStatus[]
+  trusted?: TrustedCas | undefined
 }
 
 export const CertificateStatus: MessageCodec<CertificateStatus> = {
@@ -678,7 +678,7 @@ export const CertificateStatus: MessageCodec<CertificateStatus> = {
     validFrom: init.validFrom,
     caValidFrom: init.caValidFrom,
     caValidUntil: init.caValidUntil,
-    cas: init.cas ?? [],
+    trusted: init.trusted,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -696,7 +696,7 @@ function readCertificateStatus(reader: Reader): CertificateStatus {
   let validFrom: number | undefined
   let caValidFrom: number | undefined
   let caValidUntil: number | undefined
-  const cas: CaStatus[] = []
+  let trusted: TrustedCas | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -717,7 +717,8 @@ function readCertificateStatus(reader: Reader): CertificateStatus {
         break
       case 50: {
         const outer = reader.enter()
-        cas.push(readCaStatus(reader))
+        reader.once(trusted)
+        trusted = readTrustedCas(reader)
         reader.leave(outer)
         break
       }
@@ -731,14 +732,14 @@ function readCertificateStatus(reader: Reader): CertificateStatus {
     validFrom,
     caValidFrom,
     caValidUntil,
-    cas,
+    trusted,
   }
 }
 
 function writeCertificateStatus(message: CertificateStatus, writer: Writer): void {
-  for (let index = message.cas.length - 1; index >= 0; index--) {
+  if (message.trusted !== undefined) {
     const mark = writer.mark()
-    writeCaStatus(message.cas[index] as CaStatus, writer)
+    writeTrustedCas(message.trusted, writer)
     writer.message(50, mark)
   }
   if (message.caValidUntil !== undefined) writer.int64(40, message.caValidUntil)
@@ -746,6 +747,53 @@ function writeCertificateStatus(message: CertificateStatus, writer: Writer): voi
   if (message.validFrom !== undefined) writer.int64(24, message.validFrom)
   if (message.validUntil !== 0) writer.int64(16, message.validUntil)
   if (message.shownTo !== '') writer.string(10, message.shownTo)
+}
+
+export interface TrustedCas {
+  cas: readonly CaStatus[]
+}
+
+export const TrustedCas: MessageCodec<TrustedCas> = {
+  name: 'metastore.v1.TrustedCas',
+  create: (init = {}) => ({
+    cas: init.cas ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeTrustedCas(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readTrustedCas(new Reader(bytes)),
+  read: readTrustedCas,
+  write: writeTrustedCas,
+}
+
+function readTrustedCas(reader: Reader): TrustedCas {
+  const cas: CaStatus[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        cas.push(readCaStatus(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    cas,
+  }
+}
+
+function writeTrustedCas(message: TrustedCas, writer: Writer): void {
+  for (let index = message.cas.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeCaStatus(message.cas[index] as CaStatus, writer)
+    writer.message(10, mark)
+  }
 }
 
 export interface CaStatus {

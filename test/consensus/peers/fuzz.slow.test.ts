@@ -40,16 +40,19 @@ function harmless<T>(codec: Codec<T>, isHarmless: (message: T) => boolean) {
 
 /**
  * Generates corrupt RPCs, and RPCs with a valid group ID whose contents reach the leader. Members
- * trust each other, so none claims a later term or adds a voter, which the leader would correctly
- * honor.
+ * trust each other, so none claims a later term, adds a voter or accepts entries that the leader
+ * lacks, which the leader would correctly act on.
  */
 function callsTo(groupId: bigint, term: number): fc.Arbitrary<Call> {
   const inGroup = (id: bigint) => (inner: Buffer) =>
     Buffer.concat([varintField(1, id), bytesField(2, inner)])
   const isNotLater = (message: { readonly term: number }) => message.term <= term
+  const isNotAhead = ({ appendResponse: response }) =>
+    response === undefined || response.reject || response.matchIndex <= 1
   const batch = damaged('PeerMessage')
     .map((message) => Buffer.concat([varintField(1, term), message]))
     .filter(harmless(PeerMessage, isNotLater))
+    .filter(harmless(PeerMessage, isNotAhead))
     .map((message) => bytesField(1, inGroup(groupId)(message)))
   const header = damaged('PeerSnapshotHeader')
     .map((fields) => Buffer.concat([varintField(1, groupId), varintField(2, term), fields]))

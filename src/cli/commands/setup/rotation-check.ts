@@ -34,7 +34,7 @@ export function checkRotation(
     const expected = expectedCas(directory)
     for (const report of sortedByName(reports)) {
       const { member, status, details, detailsError } = report
-      if (details?.certificates.some(({ cas }) => cas.length > 0)) {
+      if (details?.certificates.some(({ trusted }) => trusted?.cas.length)) {
         problems.push(...expected.flatMap((each) => departures(report, each)))
       } else if (details?.status !== undefined || (status && !details?.version && !detailsError)) {
         const note = `member ${member.name} does not report its CAs; compare its files with ${admin}`
