@@ -1,4 +1,4 @@
-import { readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { rename, rm, writeFile } from 'node:fs/promises'
 import { ClassicLevel } from 'classic-level'
 import { expect, test } from 'vitest'
 import { formatName, internalPrefix } from '../../src/store/engine/level/batch-writer.js'
@@ -55,12 +55,12 @@ test('a member does not need the partition data that it set aside', async () => 
     await run(served, 'topic create orders')
     await run(served, 'topic append orders gone')
   }
-  for (const name of await readdir(`${folder.path}/partitions`, { recursive: true })) {
-    if (name.endsWith('.log'))
-      await writeFile(`${folder.path}/partitions/${name}`, 'x'.repeat(4096))
-  }
+  await writeFile(`${folder.path}/partitions/log/0000000000000001.log`, 'x'.repeat(4096))
   {
     await using served = await start()
+    const status = () => runLine('status', { ETCDCTL_ENDPOINTS: served.url })
+    await waitFor('the loss', async () => (await status()).err.includes('partitions-lost'))
+    await run(served, 'topic accept-loss orders --partition 0')
     const logged = () => served.lines.find(({ message }) => message.includes('aside'))
     await waitFor('the warning', () => logged() !== undefined)
     remedyIn(logged().message, 'moved partition data aside; delete it')
