@@ -213,7 +213,7 @@ export class ArchiveWriter {
     }
     this.#hurry(index)
     while (tenure !== undefined && tenure === this.#tenure) {
-      const isChecked = tenure.baseCheckAtMs > 0 || this.#isDraining
+      const isChecked = !tenure.hasBase || tenure.baseCheckAtMs > 0 || this.#isDraining
       if (isChecked && tenure.run.position.index >= index) return
       await pause(this.#options.clock, pollMs / 10, this.#closing)
       if (this.#closing.aborted) break

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readCatalogue } from '../../../src/archive/format/index.js'
+import { decodeRun, encodeRun, readCatalogue } from '../../../src/archive/format/index.js'
 import { restoreDataDirectory } from '../../../src/member/backup/restore.js'
 import { restore } from '../archive/restore.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
@@ -120,6 +120,22 @@ test('a member that crashes before an upload continues from its WAL', async () =
   await cluster.start('a')
   await cluster.advance(3000)
   await expectRestorable(cluster, [...pending])
+})
+
+test('the first base is completed although another member began the same timeline', async () => {
+  const cluster = await SimulatedCluster.start({ names: ['a'], flags: ['--engine=memory'] })
+  const { bucket } = cluster
+  await cluster.stop('a')
+  bucket.snapshotUploadMs = 8000
+  await cluster.start('a', [...archiveFlags, '--backup-every=1h'])
+  await cluster.advance(3000)
+  const [name, bytes] = [...bucket.objects].find(([name]) => name.endsWith('/run'))
+  const other = encodeRun({ ...decodeRun(name, bytes), writer: '0123456789abcdef' })
+  bucket.objects.set(other.key, other.bytes)
+  await write(cluster, 'during the upload', 1)
+  await cluster.advance(5000)
+
+  await expectRestorable(cluster, [...(await write(cluster, 'after it', 1))])
 })
 
 test('a restore rejects the writes that the quota rejected, and clears its alarm', async () => {
