@@ -101,7 +101,12 @@ export class PartitionClients {
       const range = { offset, earliest: true, maxRecords: 20 }
       const request = ReadRequest.create({ topic: topicName, partition: this.#partition, ...range })
       const via = this.#anyMember()
-      const response = await this.#attempt((signal) => via?.read(request, { signal }), [])
+      const read = (signal: CancelSignal) =>
+        via?.read(request, { signal }).catch((error: unknown) => {
+          if (hasCode(error, 'offset-out-of-range')) this.#ledger.missed('a read', offset)
+          throw error
+        })
+      const response = await this.#attempt(read, [])
       if (response !== undefined) {
         const { records, nextOffset } = response
         world.count('reads')

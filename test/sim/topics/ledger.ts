@@ -32,6 +32,11 @@ export class Ledger {
     this.#fail(`lost record: ${source} ends at offset ${endOffset} instead of ${expected}`)
   }
 
+  /** Records that the partition ended before `offset`, which it had already reached. */
+  missed(source: string, offset: number): never {
+    return this.#fail(`lost record: ${source} finds no offset ${offset}`)
+  }
+
   /** Requires that every append has been acknowledged. */
   checkOrder(): void {
     const next = new Map<string, number>()
