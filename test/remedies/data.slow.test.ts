@@ -158,10 +158,10 @@ describe('data-corrupt', () => {
     const { message } = await cluster.exited('b')
     const remedy = remedyIn(
       message,
-      'differs from that of the other members; move its data directory away',
+      'differs from that of the other members; move its data directory and any --wal-dir away',
     )
     cluster.wipeDisk('b')
-    cluster.launch('b', [...remedy.flag('--replace'), 'b'])
+    cluster.launch('b', remedy.flag('--replace', { NAME: 'b' }))
     await replaced(cluster, 'b', id)
     await expectRecovered(cluster, 'right value')
   })
