@@ -65,6 +65,8 @@ const storedFormats = {
   configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
   /** `admin/cluster.json`, which `init` writes. It is not in a data directory. */
   clusterPlan: { name: 'cluster plan', introducedIn: { 1: '0.5.0' } },
+  /** The value of a leased key that a client writes. Servers do not read it. */
+  instanceReport: { name: 'instance report', introducedIn: { 1: '0.7.0' } },
 } as const satisfies Record<string, StoredFormat>
 
 export type FormatKind = keyof typeof storedFormats
