@@ -59,6 +59,7 @@ export type {
   WithPrevious,
   WriteOptions,
 } from './client/index.js'
+export { type ConnectFromOptions, connectFrom } from './client/settings/connect-from.js'
 export type {
   AlterTopicOptions,
   Consumer,

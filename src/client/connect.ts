@@ -61,7 +61,14 @@ interface Connector {
  *   by commas. The type allows `undefined` so that an environment variable can be passed directly; it throws if unset.
  * @throws MetastoreError `configuration-invalid`
  */
-export const connect: Connector['connect'] = (endpoints, options = {}) => {
+export const connect: Connector['connect'] = (endpoints, options = {}) =>
+  connectClient(endpoints, options)
+
+/** Like {@link connect}, with the options that are not part of the API. */
+export function connectClient(
+  endpoints: string | readonly string[] | undefined,
+  options: StoreOptions,
+): Client {
   const storeOptions = remoteStoreOptions(endpoints, options)
   const store = new RemoteStore({ ...storeOptions, givesAdvice: true })
   const processRef = new ProcessRef()

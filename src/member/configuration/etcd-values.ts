@@ -1,8 +1,8 @@
+import { parseGoDuration, parseGoInteger } from '../../base/encoding/go-syntax.js'
 import { excerpt, quote } from '../../base/encoding/quoting.js'
 import { formerlyIgnored } from './etcd-flags.js'
 import type { Setting } from './settings/setting.js'
 import { type RawValue, type RawValues, type SettingName, settings } from './settings/settings.js'
-import { parseGoDuration, parseGoInteger } from './syntax/go-syntax.js'
 import { jwtOptionNames, readValue } from './syntax/values.js'
 
 /** What stands in for a value. */

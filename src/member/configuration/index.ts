@@ -25,7 +25,6 @@ export {
   readConfiguration,
   type ServerSetup,
 } from './sources.js'
-export { parseGoDuration } from './syntax/go-syntax.js'
 export { suggestion } from './syntax/suggestion.js'
 export type { HostUrl, InitialMember, ListenUrl, SocketUrl } from './syntax/urls.js'
 export { wordsOf } from './syntax/values.js'

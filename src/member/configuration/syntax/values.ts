@@ -1,8 +1,8 @@
 import { getCiphers } from 'node:tls'
 import * as v from 'valibot'
+import { parseGoDuration, parseGoInteger } from '../../../base/encoding/go-syntax.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import type { CompactionRetention } from '../../../store/index.js'
-import { parseGoDuration, parseGoInteger } from './go-syntax.js'
 
 /**
  * Parses a setting's text into its value. Error messages are predicates, such as "must be true or

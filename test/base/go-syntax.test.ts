@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  parseGoDuration,
-  parseGoInteger,
-} from '../../../src/member/configuration/syntax/go-syntax.js'
+import { parseGoDuration, parseGoInteger } from '../../src/base/encoding/go-syntax.js'
 
 test.each(['1000', '+1_000', '0x3e8', '0X_3E8', '0o1750', '01750', '0_1750', '0b1111101000'])(
   '%s is 1000',
