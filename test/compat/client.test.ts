@@ -5,6 +5,7 @@ import { CompactionRequest, CompactionResponse } from '../../src/wire/index.js'
 import { take } from '../client/client-fixture.js'
 import { testConfigCases } from '../client/config-cases.js'
 import { testKeyValueCases } from '../client/key-value-cases.js'
+import { testReportCases } from '../client/report-cases.js'
 import { startEtcd } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -41,6 +42,7 @@ testKeyValueCases(() => ({
   compact: (revision) => store.call(compactMethod, { revision }),
 }))
 testConfigCases(() => client)
+testReportCases(() => client)
 
 test('reads at a revision and ignores a reason, but explains that etcd has no times', async () => {
   const at = await client.put('past', 'old', { reason: 'für etcd' })

@@ -10,9 +10,11 @@ import { LiveEmitter, notify, report } from '../live/live-emitter.js'
 import { type StandardSchema, type Validator, validatorOf } from '../schema.js'
 import { checkOptions, textBytes, type UnreadableValueError } from '../values.js'
 import { frozenCopy, mergeSettings, type Setting, settingsOf } from './config-tree.js'
+import type { Objection } from './instance-state.js'
 import { LivePrefixes } from './live-prefixes.js'
-import type { PrefixSnapshot } from './prefix-snapshot.js'
-import { mismatchError } from './schema-mismatch.js'
+import { folderOf, type PrefixSnapshot } from './prefix-snapshot.js'
+import { objectionOf, Reporter } from './reporter.js'
+import { mismatchError, mismatchSummary } from './schema-mismatch.js'
 
 export interface ConfigOptions extends LiveOptions {
   /**
@@ -26,6 +28,13 @@ export interface ConfigOptions extends LiveOptions {
    * fails the schema.
    */
   readonly required?: boolean | readonly string[] | undefined
+  /**
+   * Keeps a leased key under this prefix, from which `metastore instances` tells whether this
+   * instance runs with the current settings or rejects them. It never holds a value. The prefix must
+   * not overlap the watched ones. A report that cannot be written is a process warning, and is
+   * retried in the background.
+   */
+  readonly report?: string | undefined
 }
 
 /** What a `change` listener of a configuration receives. */
@@ -50,6 +59,9 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
   readonly #prefixes: readonly string[]
   readonly #validate: Validator<Value>
   #live: LivePrefixes | undefined
+  #reporter: Reporter | undefined
+  /** What a report says in place of a schema's messages. */
+  readonly #objections = new WeakMap<Error, Objection>()
   #current: Validated<Value> | undefined
   /** Becomes current together with its revision. */
   #staged: Validated<Value> | undefined
@@ -73,7 +85,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     schema: StandardSchema<unknown, Value>,
     options: ConfigOptions = {},
   ): Promise<Config<Value>> {
-    checkOptions(options, 'cacheFile', 'required', 'signal', 'onError')
+    checkOptions(options, 'cacheFile', 'required', 'report', 'signal', 'onError')
     const { cacheFile, signal, onError } = options
     const { calls, clock, processRef } = context.connection
     const prefixes = foldersOf(prefix)
@@ -86,6 +98,8 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
         ? error
         : new KeyError(prefixes.join(', '), error, 'prefix')
     const stored = prefixes.map((each) => context.keys.encode(each))
+    const reporter = reporterOf(context, options.report, stored)
+    config.#reporter = reporter
     const tooWide = emptyPrefixWarning(stored)
     if (tooWide !== undefined) warn(tooWide)
     const opening = LivePrefixes.open({
@@ -97,12 +111,23 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       required: required.map((each) => context.keys.encode(each)),
       nameOf: (key) => context.keys.decode(key),
       accept: (snapshot) => config.#stage(snapshot),
-      onCurrent: ({ revision }) => config.#publish(revision),
-      onRejected: (error) => report(config, explain(error)),
+      onRead: (snapshot) => reporter?.read(snapshot),
+      onCurrent: (snapshot) => {
+        config.#publish(snapshot.revision)
+        reporter?.accept(snapshot)
+        reporter?.run(snapshot)
+      },
+      onRejected: (error, snapshot) => {
+        reporter?.reject(snapshot, config.#objectionTo(error))
+        report(config, explain(error))
+      },
       onWarning: warn,
       onError: (error) => report(config, explain(error)),
       onSync: (inSync) => notify(config, 'sync', inSync),
-      onClose: () => config.stopped(),
+      onClose: () => {
+        config.stopped()
+        void reporter?.close()
+      },
     })
     config.#live = await processRef.during(opening).catch((error: unknown) => {
       throw signal?.aborted ? error : explain(error)
@@ -133,9 +158,13 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     return this.#live?.error as UnreadableValueError | undefined
   }
 
-  /** Stops following the cluster, and waits for the cache file. `value` stays readable. Idempotent. */
+  /**
+   * Stops following the cluster, waits for the cache file, and deletes the report. `value` stays
+   * readable. Idempotent.
+   */
   async close(): Promise<void> {
     await this.#live?.close()
+    if (this.#reporter) await this.#context.connection.processRef.during(this.#reporter.close())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -153,15 +182,25 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     }
     const result = await this.#validate(input)
     if (result.issues) {
-      throw mismatchError({
+      const mismatch = {
         issues: result.issues,
         settings,
         previous: current?.settings ?? [],
         lastPrefix: this.#prefixes.at(-1) ?? '',
         revision: snapshot.revision,
-      })
+      }
+      const error = mismatchError(mismatch)
+      const { key, reason } = mismatchSummary(mismatch)
+      const stored = key === undefined ? undefined : this.#context.keys.encode(key)
+      this.#objections.set(error, { key: stored, reason })
+      throw error
     }
     this.#staged = { settings, input, value: frozenCopy(result.value, current?.value) as Value }
+  }
+
+  #objectionTo(error: unknown): Objection {
+    const { keys } = this.#context
+    return this.#objections.get(error as Error) ?? objectionOf(error, (key) => keys.encode(key))
   }
 
   #publish(revision: number): void {
@@ -173,6 +212,22 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
   }
 }
 
+function reporterOf(
+  { connection, keys }: ClientContext<unknown>,
+  prefix: string | undefined,
+  watched: readonly Buffer[],
+): Reporter | undefined {
+  if (prefix === undefined) return undefined
+  textBytes(prefix, 'report')
+  return new Reporter({
+    connection,
+    under: keys.encode(prefix).toString(),
+    prefixes: watched.map(String),
+    optionName: 'report',
+    onWarning: warn,
+  })
+}
+
 function requiredOf(required: boolean | readonly string[], prefixes: string[]): string[] {
   if (typeof required === 'boolean') return required ? prefixes : []
   const folders = required.flatMap(foldersOf)
@@ -181,12 +236,11 @@ function requiredOf(required: boolean | readonly string[], prefixes: string[]): 
   throw new TypeError(`required: ${quote(stray)} is not one of the prefixes`)
 }
 
-/** `web` means `web/`, so that it does not take in `website/`. Other separators are kept. */
 function foldersOf(prefix: string | readonly string[]): string[] {
   const prefixes = [prefix].flat()
   if (prefixes.length === 0) throw new TypeError('the array of prefixes must not be empty')
   return prefixes.map((each) => {
     textBytes(each, 'the prefix')
-    return /[\p{L}\p{M}\p{N}]$/u.test(each) ? `${each}/` : each
+    return folderOf(each)
   })
 }

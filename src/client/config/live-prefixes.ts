@@ -45,6 +45,8 @@ export interface LivePrefixesOptions {
   readonly signal?: CancelSignal | undefined
   /** Returns a stored key as the user spells it. */
   nameOf?(key: Buffer): string
+  /** Receives each snapshot from the cluster, ahead of the callbacks below. */
+  onRead?(snapshot: PrefixSnapshot): void
   /**
    * Receives each snapshot that differs from the one before, never concurrently. It throws to
    * reject the snapshot, which then is not cached.
@@ -53,7 +55,7 @@ export interface LivePrefixesOptions {
   /** Called when a snapshot has been accepted, or found unchanged at another revision. */
   onCurrent?(snapshot: PrefixSnapshot): void
   /** Called when the last accepted snapshot stays in use instead of a newer one. */
-  onRejected(error: unknown): void
+  onRejected(error: unknown, snapshot: PrefixSnapshot): void
   /** Called after accepting a snapshot that empties a prefix. */
   onWarning(message: string): void
   /** If present, the first load waits out an outage, and passes its errors here. */
@@ -212,6 +214,7 @@ export class LivePrefixes {
     const previous = this.#accepted ?? (this.#hasTriedCache ? undefined : await this.#cached)
     const rejected = this.#rejected
     if (this.#closed.aborted) return
+    this.#options.onRead?.(snapshot)
     if (rejected?.isLoss === isLoss && hasSameContents(snapshot, rejected.snapshot)) return
     const isNew = this.#accepted === undefined || !hasSameContents(snapshot, this.#accepted)
     try {
@@ -220,7 +223,7 @@ export class LivePrefixes {
     } catch (error) {
       this.#rejected = { snapshot, error, isLoss }
       if (!(await this.#useCache())) this.#stop(error)
-      else if (!this.#closed.aborted) this.#options.onRejected(error)
+      else if (!this.#closed.aborted) this.#options.onRejected(error, snapshot)
       return
     }
     if (this.#closed.aborted) return

@@ -18,6 +18,32 @@ export interface Mismatch {
   readonly revision: number
 }
 
+/** The only values of an issue's `expected` that are known not to come from the input. */
+const typeName = /^(?:string|number|int|boolean|bigint|array|object|record|null|date)$/i
+
+/**
+ * Describes the first issue for a report. It leaves out the schema's message, which can quote a value
+ * in any form, and the path inside a value. `key` is set if the issue is about a single key.
+ */
+export function mismatchSummary(mismatch: Mismatch): { key?: string; reason: string } {
+  const [issue = { message: '' }] = mismatch.issues
+  const path = pathOf(issue)
+  const blamed = blame(path, mismatch)
+  const exists = mismatch.settings.some((each) => contains(each, path) || isBelow(each, path))
+  const reason = exists ? `does not match the schema${ruleOf(issue)}` : 'is missing'
+  if (path.length === 0) return { reason: `the configuration ${reason}` }
+  if (contains(blamed, path)) return { key: blamed.key, reason: `the value ${reason}` }
+  return { reason: `${quote(path.join('/'))} ${reason}` }
+}
+
+/** zod and ArkType name the rule in `code`, and valibot in `type`. */
+function ruleOf(issue: Issue): string {
+  const { expected, code, type } = issue as { expected?: unknown; code?: unknown; type?: unknown }
+  if (typeof expected === 'string' && typeName.test(expected)) return `: expected ${expected}`
+  const rule = code ?? type
+  return typeof rule === 'string' && /^[a-z_]{1,32}$/i.test(rule) ? `: rule ${rule}` : ''
+}
+
 /** Names the stored keys. It has no `cause`, because validators put the values in their issues. */
 export function mismatchError(mismatch: Mismatch): UnreadableValueError {
   const { issues, settings, revision } = mismatch
@@ -56,7 +82,7 @@ function blame(
   )
 }
 
-function contains({ name }: Setting, path: readonly string[]): boolean {
+function contains({ name }: Pick<Setting, 'name'>, path: readonly string[]): boolean {
   return `${path.join('/')}/`.startsWith(`${name}/`)
 }
 

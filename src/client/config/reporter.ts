@@ -1,0 +1,160 @@
+import { randomBytes } from 'node:crypto'
+import { hostname } from 'node:os'
+import { CancelSource } from '../../base/cancel-signal.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { configurationError, hasCode, messageOf } from '../../base/errors/errors.js'
+import { encodeReport, type InstanceReport } from '../../base/instances/instance-report.js'
+import { systemRandom } from '../../base/random.js'
+import { backoffMs } from '../../base/time/backoff.js'
+import { type Clock, pause } from '../../base/time/clock.js'
+import { awaitCleanup } from '../concurrency/index.js'
+import { type ClientConnection, ClientContext } from '../context.js'
+import { Registration } from '../coordination/registration.js'
+import { textValues, UnreadableValueError } from '../values.js'
+import { InstanceState, type Objection } from './instance-state.js'
+import { folderOf, type PrefixSnapshot } from './prefix-snapshot.js'
+
+/** A denied attempt can cost the cluster a lease. The reload after an outage cuts the wait short. */
+const backoff = { firstMs: 1000, maxMs: 30_000 }
+/** How often to look whether the registration has lost its key. It takes no request. */
+const recheckMs = 5000
+
+export interface ReporterOptions {
+  readonly connection: ClientConnection
+  /** The stored prefix of the report's key. `instances` means `instances/`. */
+  readonly under: string
+  /** The stored prefixes that the instance watches. */
+  readonly prefixes: readonly string[]
+  /** Each prefix stands for just that key. */
+  readonly exact?: boolean | undefined
+  /** The option's name, for errors. */
+  readonly optionName: string
+  /** Called once for each series of failed writes. */
+  onWarning(message: string): void
+}
+
+/** For an error that quotes no value. `stored` turns the key that it names into the stored one. */
+export function objectionOf(
+  error: unknown,
+  stored: (key: string) => Buffer = (key) => Buffer.from(key),
+): Objection {
+  if (!(error instanceof UnreadableValueError)) return { reason: messageOf(error) }
+  return { key: stored(error.key), reason: error.message.slice(`${quote(error.key)}: `.length) }
+}
+
+/**
+ * Keeps an {@link InstanceState} in a leased key, which it writes in the background from the first
+ * verdict on. Only the constructor throws.
+ */
+export class Reporter {
+  readonly #options: ReporterOptions
+  readonly #clock: Clock
+  readonly #key: string
+  readonly #identity: InstanceReport
+  readonly #state = new InstanceState()
+  readonly #closed = new CancelSource()
+  /** Ends the writer's current wait. */
+  #news = new CancelSource()
+  #registration: Registration<string> | undefined
+  #writing: Promise<void> | undefined
+  #closing: Promise<void> | undefined
+
+  /** @throws MetastoreError `configuration-invalid` if the report would be among the watched keys */
+  constructor(options: ReporterOptions) {
+    const { prefixes, exact, optionName } = options
+    const under = folderOf(options.under)
+    const clash = prefixes.find(
+      (prefix) => prefix.startsWith(under) || (!exact && under.startsWith(prefix)),
+    )
+    if (clash !== undefined) {
+      throw configurationError(
+        `${optionName}: ${quote(under)} overlaps the watched ${exact ? 'key' : 'prefix'} ${quote(clash)}; keep reports and settings under separate prefixes`,
+      )
+    }
+    const [host, pid] = [hostname(), process.pid]
+    this.#options = options
+    this.#clock = options.connection.clock
+    // Containers can share a host name and a process ID, and one process can have several reports.
+    this.#key = `${under}${host}-${pid}-${randomBytes(4).toString('hex')}`
+    this.#identity = { host, pid, prefixes, exact }
+  }
+
+  /** Takes each snapshot from the cluster, before any verdict on it. */
+  read(snapshot: PrefixSnapshot): void {
+    this.#state.read(snapshot)
+    this.#wake()
+  }
+
+  /** The snapshot is valid, which clears a rejection. */
+  accept(snapshot: PrefixSnapshot): void {
+    this.#state.accept(snapshot)
+    this.#publish()
+  }
+
+  /** The service now uses this accepted snapshot. */
+  run(snapshot: PrefixSnapshot): void {
+    this.#state.run(snapshot)
+    this.#publish()
+  }
+
+  reject(snapshot: PrefixSnapshot, objection: Objection): void {
+    this.#state.reject(snapshot, objection)
+    this.#publish()
+  }
+
+  /** Deletes the report. After 2 s, it leaves that to the lease. Idempotent. */
+  close(): Promise<void> {
+    this.#closed.abort(undefined)
+    this.#wake()
+    const deleted = async (): Promise<void> => {
+      // Closing cancels an update. A registration that was still opening exists only afterward.
+      await Promise.all([this.#registration?.close(), this.#writing])
+      await this.#registration?.close()
+    }
+    this.#closing ??= awaitCleanup(this.#clock, deleted())
+    return this.#closing
+  }
+
+  #publish(): void {
+    this.#writing ??= this.#keepWriting()
+    this.#wake()
+  }
+
+  #wake(): void {
+    this.#news.abort(undefined)
+  }
+
+  async #keepWriting(): Promise<void> {
+    let written: string | undefined
+    let failures = 0
+    // Verdicts that are given together make one write.
+    await Promise.resolve()
+    while (!this.#closed.aborted) {
+      const news = new CancelSource()
+      this.#news = news
+      try {
+        const text = encodeReport({ ...this.#identity, ...this.#state.summary })
+        if (text !== written || this.#registration?.registered === false) await this.#write(text)
+        written = text
+        failures = 0
+      } catch (error) {
+        if (this.#closed.aborted || hasCode(error, 'client-closed')) return
+        // The write may have been applied.
+        written = undefined
+        if (failures++ === 0) {
+          this.#options.onWarning(
+            `cannot write the report under ${quote(this.#options.under)}, retrying: ${messageOf(error)}`,
+          )
+        }
+      }
+      const waitMs = failures === 0 ? recheckMs : backoffMs(backoff, failures - 1, systemRandom)
+      await pause(this.#clock, waitMs, news)
+    }
+  }
+
+  async #write(text: string): Promise<void> {
+    if (this.#registration !== undefined) return this.#registration.update(text)
+    const context = new ClientContext(this.#options.connection, textValues)
+    this.#registration = await Registration.open(context, this.#key, text, { signal: this.#closed })
+  }
+}
