@@ -19,8 +19,6 @@ export interface Dump {
   readonly entries: Iterable<FileEntry>
   /** The exported prefix, which every key starts with. Other tools do not record it. */
   readonly prefix?: ByteString
-  /** How many keys were attached to a lease. */
-  readonly leased: number
   /** Whether the file says that it omits some keys of its range. */
   readonly isPartial: boolean
   readonly warnings?: readonly string[]
@@ -68,11 +66,11 @@ function readExport(root: Mapping, lastLine: () => number): Dump {
         const problem = `the key ${quoteKey(key)} is outside the exported prefix ${quoteKey(prefix)}`
         throw new ImportError(problem, item.line)
       }
-      yield { key, value: bytes(item, 'value'), line: item.line }
+      const isLeased = scalar(item, 'leased')?.text === 'true'
+      yield { key, value: bytes(item, 'value'), line: item.line, isLeased }
     }
   }
-  const leased = items.filter((item) => scalar(item, 'leased')?.text === 'true').length
-  return { entries: entries(), prefix, leased, isPartial: false }
+  return { entries: entries(), prefix, isPartial: false }
 }
 
 function readEtcdctl(root: Mapping): Dump {
@@ -85,12 +83,17 @@ function readEtcdctl(root: Mapping): Dump {
     for (const item of items) {
       const [key, value] = [scalar(item, 'key'), scalar(item, 'value')]
       if (key === undefined) throw new ImportError('"key" is missing', item.line)
-      yield { key: decodeBase64(key), value: value ? decodeBase64(value) : '', line: item.line }
+      const isLeased = (scalar(item, 'lease')?.text ?? '0') !== '0'
+      yield {
+        key: decodeBase64(key),
+        value: value ? decodeBase64(value) : '',
+        line: item.line,
+        isLeased,
+      }
     }
   }
   return {
     entries: entries(),
-    leased: items.filter((item) => (scalar(item, 'lease')?.text ?? '0') !== '0').length,
     isPartial:
       scalar(root, 'more')?.text === 'true' || Number(scalar(root, 'count')?.text) > items.length,
   }
@@ -115,7 +118,7 @@ function readConsul({ items }: List): Dump | undefined {
   })
   const warnings =
     flagged > 0 ? [`Consul flags are not imported (keys with flags: ${flagged})`] : []
-  return { entries, leased: 0, isPartial: false, warnings }
+  return { entries, isPartial: false, warnings }
 }
 
 function checkFields({ fields }: Mapping, known: readonly string[]): void {

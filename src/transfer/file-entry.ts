@@ -7,6 +7,8 @@ export interface FileEntry {
   readonly line: number
   /** Set if a typed value holds a string that YAML 1.1 reads as a boolean or number. */
   readonly isAmbiguous?: boolean
+  /** Set if the key was attached to a lease when it was exported. */
+  readonly isLeased?: boolean
 }
 
 /** Rejects a file. The message starts with the line, if the problem has one. */

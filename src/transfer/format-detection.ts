@@ -89,7 +89,7 @@ async function readContent(source: Source): Promise<Reading> {
   if (format === 'yaml') {
     const reading = await readAs(format, source)
     const isNested = /^(?:[ \t]+[^\s#]|-)/m.test(source.text)
-    return isNested || 'leased' in reading ? reading : compared(format, listed(reading), source)
+    return isNested || 'isPartial' in reading ? reading : compared(format, listed(reading), source)
   }
   let entries: FileEntry[]
   try {

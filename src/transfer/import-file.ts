@@ -44,7 +44,7 @@ export async function readImportFile(
   const source = sourceOf(bytes, document, typed)
   const reading = await (format ? readAs(format, source) : readDetected(name, source))
   const file =
-    'leased' in reading ? placeDump(reading, prefix) : placeRelative(reading.entries, prefix)
+    'isPartial' in reading ? placeDump(reading, prefix) : placeRelative(reading.entries, prefix)
   return { ...file, warnings: [...(reading.warnings ?? []), ...file.warnings] }
 }
 
@@ -67,11 +67,6 @@ function placeDump(dump: Dump, wanted: ByteString | undefined): ImportFile {
     if (listed.entries.every(({ key }) => key.startsWith(wanted))) replaced = wanted
   }
   const file = place(entries, replaced, prefix)
-  if (dump.leased > 0) {
-    warnings.push(
-      `leases are not imported, so new keys will not expire (leased keys in the file: ${dump.leased})`,
-    )
-  }
   if (dump.isPartial) warnings.push('the file holds only part of the range that etcdctl read')
   return { ...file, isPartial: dump.isPartial, warnings: [...file.warnings, ...warnings] }
 }
@@ -92,7 +87,7 @@ function place(
   const entries = new Map<ByteString, FileEntry>()
   const ambiguous: string[] = []
   let skipped = 0
-  for (const { key: original, value, line, isAmbiguous } of source) {
+  for (const { key: original, value, line, isAmbiguous, isLeased } of source) {
     const key = replacement + original.slice(replaced.length)
     keys.use(1, line)
     bytes.use(key.length + value.length, line)
@@ -102,7 +97,8 @@ function place(
     if (first !== undefined) {
       throw new ImportError(`duplicate key ${quoteKey(key)}, first set at line ${first.line}`, line)
     }
-    if (isTransferred(key, prefix ?? '')) entries.set(key, { key, value, line })
+    if (isTransferred(key, prefix ?? ''))
+      entries.set(key, { key, value, line, ...(isLeased && { isLeased }) })
     else skipped++
     if (isAmbiguous) ambiguous.push(decodeUtf8(key) ?? key)
   }

@@ -14,6 +14,8 @@ export interface Change {
   readonly before: StoredEntry | undefined
   /** Undefined if the key is deleted. */
   readonly after: ByteString | undefined
+  /** Set if the key was exported with a lease, and is added without one. */
+  readonly losesLease?: boolean
 }
 
 export interface TransactionLimits {
@@ -29,6 +31,8 @@ export interface ImportPlan {
   readonly unchangedEntries: readonly StoredEntry[]
   /** The changes, one transaction per batch. Deletions come last, in case a batch fails. */
   readonly batches: readonly (readonly Change[])[]
+  /** The keys that pruning leaves to the clients that hold their leases, in key order. */
+  readonly skipped: readonly ByteString[]
   /** Says which neighboring folders were not pruned. */
   readonly warning: string | undefined
 }
@@ -51,7 +55,8 @@ const changeOverheadBytes = 40
 const requestOverheadBytes = 256
 
 /**
- * Compares a file with the store.
+ * Compares a file with the store. Like a rollback, pruning skips a key that is leased now or was
+ * leased in the export. A file that sets a leased key as an ordinary one changes its value.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
  * @throws ImportError if the file cannot be used to prune, or an entry fits no transaction
  */
@@ -76,10 +81,14 @@ export function planImport(
     }
     changes.push(change)
   }
-  for (const { key, value, line } of file.entries) {
+  const skipped: ByteString[] = []
+  for (const { key, value, line, isLeased } of file.entries) {
     const before = remaining.get(key)
     remaining.delete(key)
-    if (before?.value === value) unchangedEntries.push(before)
+    if (prune && isLeased) skipped.push(key)
+    else if (before?.value === value) unchangedEntries.push(before)
+    else if (before === undefined && isLeased)
+      add({ key, before, after: value, losesLease: true }, line)
     else add({ key, before, after: value }, line)
   }
   const spared = new Set<ByteString>()
@@ -88,14 +97,35 @@ export function planImport(
     for (const [key, before] of remaining) {
       if (!key.startsWith(scope) || !isTransferred(key, scope)) continue
       const folder = options.pruneNeighbors ? undefined : neighborFolder(scope, key)
-      if (folder === undefined || ownFolders.has(folder)) add({ key, before, after: undefined })
+      if (before.isLeased) skipped.push(key)
+      else if (folder === undefined || ownFolders.has(folder))
+        add({ key, before, after: undefined })
       else spared.add(folder)
     }
   }
   changes.sort((left, right) => (left.key < right.key ? -1 : 1))
+  skipped.sort()
   const batches = batchesOf(changes, limits)
   const warning = spared.size > 0 ? describeSpared([...spared]) : undefined
-  return { changes, unchanged: unchangedEntries.length, unchangedEntries, batches, warning }
+  return {
+    changes,
+    unchanged: unchangedEntries.length,
+    unchangedEntries,
+    batches,
+    skipped,
+    warning,
+  }
+}
+
+/** The keys that a plan sets, deletes or finds unchanged. */
+export function plannedKeys({ changes, unchangedEntries }: ImportPlan): Set<ByteString> {
+  return new Set([...changes, ...unchangedEntries].map(({ key }) => key))
+}
+
+/** Returns a filter that drops leased keys, which belong to their clients, unless they are planned. */
+export function concernsImport(plan: ImportPlan): (entry: StoredEntry) => boolean {
+  const planned = plannedKeys(plan)
+  return ({ key, isLeased }) => !isLeased || planned.has(key)
 }
 
 /** Upper bound for the protobuf framing of a change in an import request. */

@@ -33,6 +33,7 @@ export async function importWarnings(
   { prefix = '', typed, limits, firstKeys, hints }: WarningOptions,
 ): Promise<string[]> {
   const retyped = typed ? [] : changes.filter(losesType).map(({ key }) => key)
+  const permanent = changes.filter(({ losesLease }) => losesLease).map(({ key }) => key)
   const conflicts = firstKeys
     ? await findKeys(rangesAround(changes, prefix), firstKeys, limits)
     : []
@@ -42,8 +43,12 @@ export async function importWarnings(
       `the value loses its JSON quotes, and with them its type; ${hints.typed}`,
     ),
     ...warningOf(
+      permanent,
+      `leases are not imported, so the key will not expire, and a lock stays held; to skip it, remove it from the file, or ${hints.prune}`,
+    ),
+    ...warningOf(
       conflicts,
-      `the file adds a key above or below this stored key, so the prefix cannot be read as nested settings; delete it, or ${hints.prune}`,
+      `the file adds a key above or below this stored key, so the prefix cannot be read as nested settings; unless it is leased, delete it, or ${hints.prune}`,
     ),
   ]
 }

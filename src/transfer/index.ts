@@ -14,10 +14,12 @@ export { type ImportFile, readImportFile } from './import-file.js'
 export { formatNames, type ImportFormat, isImportFormat, readDocument } from './import-formats.js'
 export {
   type Change,
+  concernsImport,
   defaultTransactionLimits,
   fitsOneRevision,
   type ImportPlan,
   planImport,
+  plannedKeys,
   pruningPrefix,
   type TransactionLimits,
 } from './import-plan.js'

@@ -1,9 +1,12 @@
 import type { ByteString } from './stored-entry.js'
 import { quoteKey } from './utf8.js'
 
-/** Whether a prefix ends within a name, in any script, rather than with a separator such as `:`. */
+/**
+ * Whether a prefix ends within a name, rather than with a separator such as `:`. A name consists of
+ * letters in any script, digits, `-` and `_`.
+ */
 export function endsInName(prefix: ByteString): boolean {
-  return /[a-zA-Z\d\x80-\xff]$/.test(prefix)
+  return /[\w\x80-\xff-]$/.test(prefix)
 }
 
 /**

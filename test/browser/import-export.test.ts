@@ -171,6 +171,27 @@ test('an import asks for an ambiguous format and for a YAML document', async () 
   expect(await stored('formats')).toEqual({ title: '"Shop" #4' })
 })
 
+test('pruning skips a leased key, also one that is leased after the preview', async () => {
+  const { store } = served.member
+  const { id: lease } = await store.leaseGrant({ ttl: 600 })
+  const hold = (key: string) => store.put({ key: Buffer.from(key), lease })
+  await hold('jobs/lock/1')
+  await put('jobs/late', '')
+  await put('jobs/old', '')
+  await using visitor = await visit(browser, `${served.url}/#/keys`)
+  const { page } = visitor
+  const { dialog, choose } = await openImport(page, 'jobs/')
+  await choose('jobs.yaml', 'port: 1')
+  await dialog.getByLabel('Prune').check()
+  await dialog.getByText('2 to delete · 0 unchanged · 1 leased key skipped').waitFor()
+  await hold('jobs/late')
+  await dialog.getByRole('button', { name: 'Apply 3 changes' }).click()
+  await dialog.getByText('1 to delete · 0 unchanged · 2 leased keys skipped').waitFor()
+  await dialog.getByRole('button', { name: 'Apply 2 changes' }).click()
+  await page.getByText('Imported 2 changes.').waitFor()
+  expect(await stored('jobs')).toEqual({ late: '', 'lock/1': '', port: '1' })
+})
+
 test('an import warns of what a service would misread, and can keep types', async () => {
   await put('shop/version', '"1.10"')
   await put('shop/db', 'old')

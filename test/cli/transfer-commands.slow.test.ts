@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
 import { readPrefix } from '../../src/cli/commands/stored-entries.js'
 import { applyImport, readAtomicLimits } from '../../src/cli/commands/transfer/apply-import.js'
@@ -247,6 +247,114 @@ test.each([
   })
   await expect(applying).rejects.toThrow('changed a key during the import\nnothing was imported')
   expect(await values('a/x')).toEqual({})
+})
+
+/** Starts a server with a lease, and a schema that allows only `port`, which it requires. */
+async function startWithLease() {
+  const started = await start()
+  const folder = await temporaryFolder('schema')
+  onTestFinished(() => folder.remove())
+  const schema = join(folder.path, 'schema.yaml')
+  writeFileSync(
+    schema,
+    'required: [port]\nproperties: {port: {type: integer}}\nadditionalProperties: false',
+  )
+  await started.store.leaseGrant({ id: 7n, ttl: 100 })
+  return { ...started, schema }
+}
+
+test('pruning, the drift check and a schema leave a leased key alone', async () => {
+  const { run, put, values, schema } = await startWithLease()
+  const load = (flags: string, file = 'port: 1') =>
+    run(`import - --format yaml --prefix a/ --schema ${schema} ${flags}`, file)
+  await put('a/lock/7', '', 7n)
+  await put('a/old', '')
+  expect(await load('--prune')).toEqual({
+    code: 0,
+    out: '1 added, 0 changed, 1 deleted, 0 unchanged (revision 4)\n',
+    err: expect.stringContaining('skipped 1 leased key\n'),
+  })
+  expect(await load('--prune --dry-run --exit-code')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^! a\/lock\/7 is skipped: attached to a lease\n0 added/),
+  })
+  for (const flags of ['--prune --json', '--prune --json --dry-run']) {
+    const result = { deleted: 0, skipped: [{ key: 'a/lock/7' }] }
+    expect(JSON.parse((await load(flags)).out)).toMatchObject(result)
+  }
+  expect(await load('--typed', 'port: 2')).toMatchObject({ code: 0, err: '' })
+  expect(await values()).toEqual({ 'a/lock/7': '', 'a/port': '2' })
+
+  await put('a/port', '2', 7n)
+  expect((await load('--prune', 'port: x')).err).toContain('"a/port" must be integer')
+  expect((await load('--prune', 'port: 3')).code).toBe(0)
+  await put('a/lock/7', '')
+  expect((await load('--prune --dry-run --exit-code', 'port: 3')).code).toBe(3)
+})
+
+test('pruning neither restores nor deletes a key that was exported with a lease', async () => {
+  const { store, run, put, values, schema } = await startWithLease()
+  await put('a/port', '1')
+  for (const key of ['a/released', 'a/rewritten']) await put(key, 'old', 7n)
+  const { out: file } = await run('export a/')
+  await store.deleteRange({ key: Buffer.from('a/released') })
+  await put('a/rewritten', 'new', 7n)
+  expect((await run('import - --prune --dry-run --exit-code', file)).code).toBe(0)
+  await put('a/port', '2')
+  const { err } = await run('import - --dry-run', file)
+  expect(err).toMatch(/warning: "a\/released": leases are not imported.*add --prune\n$/)
+  expect((await run(`import - --prune --schema ${schema}`, file)).code).toBe(0)
+  expect(await values()).toEqual({ 'a/port': '1', 'a/rewritten': 'new' })
+  await run('import - --prefix b/', file)
+  expect(Object.keys(await values('b/'))).toEqual(['b/port', 'b/released', 'b/rewritten'])
+})
+
+describe.each([
+  ['pruned', 128, false],
+  ['pruned', 128, true],
+  ['validated', 128, true],
+  // The guard for the prefix takes the place of the one for a/old.
+  ['validated', 2, false],
+])('a %s import of up to %i operations (bulk: %s)', (guard, maxOperations, isBulk) => {
+  /** Before each attempt to write, another client puts the next key. Only a/other has no lease. */
+  async function importAmid(keys: string[]) {
+    const { store, put, stored, values } = await startWithLease()
+    await put('a/old', '')
+    const limits = { ...defaultTransactionLimits, maxOperations }
+    const file = await readImportFile(Buffer.from('port=1'), { prefix: 'a/' })
+    const plan = planImport(file, await stored(), { prune: true, limits })
+    const interfere = async () => {
+      const key = keys.shift()
+      if (key) await put(key, '', key === 'a/other' ? 0n : 7n)
+    }
+    const contended = {
+      range: store.range.bind(store),
+      txn: (request) => interfere().then(() => store.txn(request)),
+      call: (method, request) => interfere().then(() => store.call(method, request)),
+    } as typeof store
+    const outcome = await applyImport(contended, plan, {
+      limits,
+      atomicLimits: isBulk ? await readAtomicLimits(store) : undefined,
+      [guard]: { prefix: 'a/', revision: 2, kept: [] },
+      signal: new AbortController().signal,
+      onProgress() {},
+    }).catch((error) => error.message)
+    return { outcome, keys: Object.keys(await values()) }
+  }
+
+  test('succeeds beside a lock that is taken before every attempt', async () => {
+    expect((await importAmid(Array(100).fill('a/lock'))).keys).toEqual(['a/lock', 'a/port'])
+  })
+
+  test.each([
+    ['a/other', 'a key'],
+    ['a/old', 'a/old'],
+  ])('still fails if %s is put meanwhile', async (key, named) => {
+    expect(await importAmid(['a/lock', key])).toEqual({
+      outcome: `another client changed ${named} during the import\nnothing was imported`,
+      keys: [...new Set(['a/lock', 'a/old', key])],
+    })
+  })
 })
 
 test('a diff line shows where long values differ, and escapes control characters', () => {

@@ -19,8 +19,8 @@ const options = {
 test.each([
   ['shop:', true],
   ['shop.', true],
-  ['shop_', true],
-  ['shop-', true],
+  ['shop_', false],
+  ['shop-', false],
   ['shop', false],
   ['v2', false],
   ['café', false],

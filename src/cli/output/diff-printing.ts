@@ -58,6 +58,11 @@ export function describeChange({ key, before, after }: Change): string {
   return `~ ${name} = ${describeValue(before.value, from)} -> ${describeValue(after, from)}${lease}`
 }
 
+/** Returns the diff line for a key that is left to the client that holds its lease. */
+export function describeSkipped(key: ByteString): string {
+  return `! ${describeKey(key)} is skipped: attached to a lease`
+}
+
 /** Counts changes as they stream past, and prints as `2 added, 1 changed, 0 deleted`. */
 export class ChangeCount {
   total = 0

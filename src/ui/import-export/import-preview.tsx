@@ -1,9 +1,9 @@
 import { shown } from '../base/bytes.js'
-import { formatCount } from '../base/format.js'
+import { formatCount, formatCounted } from '../base/format.js'
 import { DiffView } from '../diff/diff-view.js'
 import type { Preview } from './import-steps.js'
 
-export function describePreview({ changes, unchanged, prefix }: Preview): string {
+export function describePreview({ changes, unchanged, skipped, prefix }: Preview): string {
   const added = changes.filter(({ before }) => before === undefined).length
   const deleted = changes.filter(({ after }) => after === undefined).length
   const counts = [
@@ -12,6 +12,7 @@ export function describePreview({ changes, unchanged, prefix }: Preview): string
     `${formatCount(deleted)} to delete`,
     `${formatCount(unchanged)} unchanged`,
   ]
+  if (skipped.length > 0) counts.push(`${formatCounted(skipped.length, 'leased key')} skipped`)
   return `${prefix ? `${shown(prefix)}: ` : ''}${counts.join(' · ')}`
 }
 

@@ -6,7 +6,7 @@ import { type Change, fromText, neighborWarning } from '../../../transfer/index.
 import { HistoryService } from '../../../wire/generated/services.js'
 import {
   ChangeCount,
-  describeKey,
+  describeSkipped,
   printDiff,
   printJsonWithChanges,
 } from '../../output/diff-printing.js'
@@ -56,7 +56,7 @@ export function runRollback(
     const skippedKeys: object[] = []
     const preview = await readPreview(store, scope, targetRevision, async (change, isLeased) => {
       if (!isJson && isLeased) {
-        await report(`! ${describeKey(change.key)} is skipped: attached to a lease`)
+        await report(describeSkipped(change.key))
       } else if (!isJson) await printDiff([secrets.mask(change)], process)
       else if (isLeased) skippedKeys.push(dataField('key', fromByteString(change.key)))
       else changes.push(secrets.mask(change))

@@ -3,7 +3,13 @@ import { type ByteString, fromByteString, prefixRange } from '../../../base/enco
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
-import type { Change, ImportPlan, StoredEntry, TransactionLimits } from '../../../transfer/index.js'
+import {
+  type Change,
+  concernsImport,
+  type ImportPlan,
+  type StoredEntry,
+  type TransactionLimits,
+} from '../../../transfer/index.js'
 import { KeysService } from '../../../wire/generated/services.js'
 import {
   Compare,
@@ -17,7 +23,7 @@ import {
   TxnRequest,
 } from '../../../wire/index.js'
 import { describeKey } from '../../output/diff-printing.js'
-import { readKeys, type TransferStore } from '../stored-entries.js'
+import { readKeys, readPrefix, type TransferStore } from '../stored-entries.js'
 
 /** A prefix, and the revision at which it was read. */
 interface PrefixRead {
@@ -30,13 +36,21 @@ export interface ApplyOptions {
   /** Set to apply the whole plan in one `Keys.Import` request, which has these limits. */
   readonly atomicLimits?: TransactionLimits | undefined
   readonly pruned?: PrefixRead | undefined
-  /** What a schema was checked against. `kept` holds the stored keys that the file lacks. */
+  /** What a schema was checked against. `kept` holds the stored settings that the file lacks. */
   readonly validated?: (PrefixRead & { readonly kept: readonly StoredEntry[] }) | undefined
   readonly reason?: string | undefined
   /** Stops between transactions, so that the outcome is known. */
   readonly signal: CancelSignal
   readonly onProgress: (appliedChanges: number) => void
 }
+
+interface Attempt extends ApplyOptions {
+  /** Requires that the prefix has had no puts since this read. */
+  readonly guarded: PrefixRead | undefined
+}
+
+/** How often a request is sent with the guard for the prefix, while only leased keys change. */
+const maxGuardedAttempts = 4
 
 /** Room for the framing of a request, and of a compare. */
 const overheadBytes = { request: 256, compare: 32 }
@@ -73,18 +87,26 @@ export async function applyImport(
   let applied = 0
   let revision = 0
   let isInDoubt = false
+  const write = async (batch: readonly Change[], attempt: Attempt): Promise<number | undefined> => {
+    if (options.signal.aborted) throw options.signal.reason
+    isInDoubt = true
+    const { succeeded, header } = await (atomicLimits
+      ? store.call(KeysService.import, importOf(plan, atomicLimits, attempt), { reason })
+      : store.txn(guardedTransactionOf(batch, plan, attempt), { reason }))
+    isInDoubt = false
+    return succeeded ? (header?.revision ?? 0) : undefined
+  }
   try {
     if (batches.length > 1) await probeLimits(store, batches)
     for (const batch of batches) {
-      if (options.signal.aborted) throw options.signal.reason
-      isInDoubt = true
-      const { succeeded, header } = await (atomicLimits
-        ? store.call(KeysService.import, importOf(plan, atomicLimits, options), { reason })
-        : store.txn(guardedTransactionOf(batch, plan, options), { reason }))
-      isInDoubt = false
-      if (!succeeded) throw new Error(await describeConflict(store, batch, options.limits))
+      const guarded = applied === 0 ? (options.validated ?? options.pruned) : undefined
+      const written = await writeAmidLeasedKeys(store, plan, guarded, (read) =>
+        write(batch, { ...options, guarded: read }),
+      )
+      if (written === undefined)
+        throw new Error(await describeConflict(store, batch, options.limits))
       applied += batch.length
-      revision = header?.revision ?? 0
+      revision = written
       options.onProgress(applied)
     }
     return revision
@@ -97,6 +119,32 @@ export async function applyImport(
     else if (atomicLimits) outcome = 'either all changes were applied or none; run the import again'
     throw new Error(`${messageOf(error)}${limitAdvice(error)}\n${outcome}`, { cause: error })
   }
+}
+
+/**
+ * A compare cannot leave out leased keys, so a client that takes a lock fails the guard for the
+ * prefix. This repeats the write while no other key has been put. A busy lock could fail the guard
+ * forever, so the last attempt relies on the guards for single keys.
+ * @param write Returns the revision, or undefined if a guard failed, as this function does.
+ */
+async function writeAmidLeasedKeys(
+  store: TransferStore,
+  plan: ImportPlan,
+  firstRead: PrefixRead | undefined,
+  write: (guarded: PrefixRead | undefined) => Promise<number | undefined>,
+): Promise<number | undefined> {
+  let read = firstRead
+  for (let attempt = 0; read !== undefined && attempt < maxGuardedAttempts; attempt++) {
+    const written = await write(read)
+    if (written !== undefined) return written
+    const { prefix, revision: since } = read
+    const concerns = concernsImport(plan)
+    for await (const { entries, revision } of readPrefix(store, prefix)) {
+      if (entries.some((entry) => entry.modRevision > since && concerns(entry))) return undefined
+      read = { prefix, revision }
+    }
+  }
+  return write(undefined)
 }
 
 /** Names the flag to set if the server's limits are lower than assumed. */
@@ -135,7 +183,7 @@ async function probeLimits(store: TransferStore, batches: ImportPlan['batches'])
 function importOf(
   plan: ImportPlan,
   limits: TransactionLimits,
-  options: ApplyOptions,
+  options: Attempt,
 ): ImportKeysRequest {
   const request = ImportKeysRequest.create({
     changes: plan.changes.map(({ key, before, after }) =>
@@ -147,7 +195,7 @@ function importOf(
         ignoreLease: before?.isLeased ?? false,
       }),
     ),
-    guards: options.validated ? [hasNoPutsSince(options.validated)] : [],
+    guards: options.validated && options.guarded ? [hasNoPutsSince(options.guarded)] : [],
   })
   const bytes = ImportKeysRequest.encode(request).length
   request.guards = withSpareGuards(request.guards, bytes, plan, { ...options, limits })
@@ -157,13 +205,13 @@ function importOf(
 function guardedTransactionOf(
   batch: readonly Change[],
   plan: ImportPlan,
-  options: ApplyOptions,
+  options: Attempt,
 ): TxnRequest {
   const request = transactionOf(batch)
-  if (options.validated && batch === plan.batches[0]) {
+  if (options.validated && options.guarded) {
     // In a full transaction this replaces the guard of one key, whose puts it covers too.
     const room = options.limits.maxOperations - 1
-    request.compare = [hasNoPutsSince(options.validated), ...request.compare.slice(0, room)]
+    request.compare = [hasNoPutsSince(options.guarded), ...request.compare.slice(0, room)]
   }
   if (plan.batches.length > 1) return request
   const bytes = TxnRequest.encode(request).length
@@ -190,14 +238,14 @@ function withSpareGuards(
   required: readonly Compare[],
   requestBytes: number,
   plan: ImportPlan,
-  { limits, pruned, validated }: ApplyOptions,
+  { limits, guarded, validated }: Attempt,
 ): Compare[] {
   const compare = [...required]
   const guards = plan.unchangedEntries
     .concat(validated?.kept ?? [])
     .slice(0, limits.maxOperations)
     .map(({ key, modRevision }) => hasRevision(key, modRevision))
-  if (pruned !== undefined && validated === undefined) guards.unshift(hasNoPutsSince(pruned))
+  if (guarded !== undefined && validated === undefined) guards.unshift(hasNoPutsSince(guarded))
   let bytes = requestBytes + overheadBytes.request
   for (const guard of guards) {
     bytes += guard.key.length + guard.rangeEnd.length + overheadBytes.compare

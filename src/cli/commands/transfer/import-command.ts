@@ -1,10 +1,13 @@
 import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
+import { fromByteString } from '../../../base/encoding/bytes.js'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import {
+  concernsImport,
   defaultTransactionLimits,
+  type FileEntry,
   fitsOneRevision,
   formatNames,
   fromText,
@@ -15,12 +18,19 @@ import {
   importWarnings,
   isImportFormat,
   planImport,
+  plannedKeys,
   pruningPrefix,
   readImportFile,
   type StoredEntry,
   type TransactionLimits,
 } from '../../../transfer/index.js'
-import { ChangeCount, printDiff, printJsonWithChanges } from '../../output/diff-printing.js'
+import {
+  ChangeCount,
+  describeSkipped,
+  printDiff,
+  printJsonWithChanges,
+} from '../../output/diff-printing.js'
+import { dataField } from '../../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import { SecretScreen } from '../../output/secret-screen.js'
@@ -30,7 +40,7 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../client-flags.js'
 import { firstKeysOf, readKeys, readPrefix, type TransferStore } from '../stored-entries.js'
 import { applyImport, limitAdvice, readAtomicLimits } from './apply-import.js'
-import { schemaProblems } from './schema-check.js'
+import { type CheckedEntry, schemaProblems } from './schema-check.js'
 
 const formats = Object.keys(formatNames).join('|')
 const hints = {
@@ -157,8 +167,9 @@ class ImportRun {
     }
     const plan = planImport(file, current, { prune, pruneNeighbors, limits })
     if (plan.warning) this.#warn(`${plan.warning}; add --prune-neighbors to delete them`)
+    if (plan.skipped.length > 0) this.#warn(`skipped ${counted(plan.skipped.length, 'leased key')}`)
     const kept = schema ? keptEntries(current, plan) : []
-    if (schema) this.#validate(schema, file, kept)
+    if (schema) this.#validate(schema, file.prefix ?? '', [...kept, ...importedEntries(file, plan)])
     const { changes } = plan
     const warnings = await importWarnings(changes, {
       prefix: file.prefix,
@@ -180,7 +191,7 @@ class ImportRun {
         signal: stopSignal(this.#process),
         onProgress: (done) => this.progress.show(`importing: ${done} of ${changes.length} changes`),
       })
-      if (schema) await validateWritten(schema, store, prefix ?? '', written)
+      if (schema) await validateWritten(schema, store, plan, prefix ?? '', written)
     }
     await this.#print(plan, written)
     return changes.length
@@ -206,8 +217,8 @@ class ImportRun {
     return undefined
   }
 
-  #validate(schema: ValidateFunction, file: ImportFile, kept: readonly StoredEntry[]): void {
-    const problems = schemaProblems(schema, file.prefix ?? '', [...kept, ...file.entries])
+  #validate(schema: ValidateFunction, prefix: string, entries: readonly CheckedEntry[]): void {
+    const problems = schemaProblems(schema, prefix, entries)
     if (problems.length === 0) return
     if (!this.#flags.typed && problems.some((text) => /^line .* must be string$/.test(text))) {
       problems.push('without --typed, text such as "123" or "true" is read as JSON')
@@ -224,7 +235,14 @@ class ImportRun {
     const count = new ChangeCount().add(changes)
     const masked = () => changes.map((change) => this.#secrets.mask(change))
     if (this.#flags.json) {
-      const result = { ...count.toJSON(), unchanged: plan.unchanged, dryRun, revision: written }
+      const skipped = plan.skipped.map((key) => dataField('key', fromByteString(key)))
+      const result = {
+        ...count.toJSON(),
+        unchanged: plan.unchanged,
+        dryRun,
+        revision: written,
+        ...(skipped.length > 0 && { skipped }),
+      }
       // Only a dry run shows values, as in the text form: they may be secrets.
       if (dryRun) return printJsonWithChanges(result, masked(), this.#process)
       printLine(stdout, JSON.stringify(result))
@@ -233,6 +251,10 @@ class ImportRun {
     let summary = `${count}, ${plan.unchanged} unchanged`
     if (dryRun) {
       await printDiff(masked(), this.#process)
+      for (const key of plan.skipped) {
+        printLine(stdout, describeSkipped(key))
+        await drained(stdout)
+      }
       this.#secrets.printHint()
       summary += ' (dry run: nothing was written)'
     } else if (written !== undefined) summary += ` (revision ${written})`
@@ -276,16 +298,22 @@ async function readBytes(input: AsyncIterable<string | Buffer>, limit: number): 
   return Buffer.concat(chunks)
 }
 
-/** The stored entries that the import neither sets nor deletes. */
+function importedEntries(file: ImportFile, plan: ImportPlan): FileEntry[] {
+  const skipped = new Set(plan.skipped)
+  return file.entries.filter(({ key }) => !skipped.has(key))
+}
+
+/** The stored settings that the import neither sets nor deletes. A leased key is not a setting. */
 function keptEntries(current: readonly StoredEntry[], plan: ImportPlan): StoredEntry[] {
-  const keys = new Set([...plan.changes, ...plan.unchangedEntries].map(({ key }) => key))
-  return current.filter(({ key }) => !keys.has(key))
+  const planned = plannedKeys(plan)
+  return current.filter(({ key, isLeased }) => !isLeased && !planned.has(key))
 }
 
 /** Catches the concurrent changes that the transactions had no room to guard against. */
 async function validateWritten(
   schema: ValidateFunction,
   store: TransferStore,
+  plan: ImportPlan,
   prefix: string,
   revision: number,
 ): Promise<void> {
@@ -296,7 +324,7 @@ async function validateWritten(
   } catch (error) {
     throw new Error(`${outcome} reading it back failed: ${messageOf(error)}`, { cause: error })
   }
-  const problems = schemaProblems(schema, prefix, pages.flat())
+  const problems = schemaProblems(schema, prefix, pages.flat().filter(concernsImport(plan)))
   if (problems.length === 0) return
   const summary = `${outcome} another client changed the prefix, which no longer matches the schema`
   throw new Error([summary, ...problems].join('\n'))
