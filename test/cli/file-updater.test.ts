@@ -7,6 +7,7 @@ import { FakeClock } from '../support/fake-clock.js'
 function start() {
   const clock = new FakeClock()
   const events: string[] = []
+  const verdicts: string[] = []
   const world = {
     keys: 'a',
     file: 'old',
@@ -30,13 +31,18 @@ function start() {
     check: () => world.check(),
     reload: () => world.reload(),
     onEvent: ({ state }) => events.push(state),
+    verdicts: {
+      written: () => verdicts.push('written'),
+      inUse: () => verdicts.push('in use'),
+      rejected: () => verdicts.push('rejected'),
+    },
   })
   const change = (keys: string, waitMs = 500) => {
     world.keys = keys
     updater.changed()
     return clock.advance(waitMs)
   }
-  return { clock, world, updater, change, events: () => events.splice(0).join(' ') }
+  return { clock, world, updater, change, verdicts, events: () => events.splice(0).join(' ') }
 }
 
 const fail = () => Promise.reject(new HookError('failed', ''))
@@ -49,6 +55,22 @@ test('writes once per burst, and not at all if the burst changes nothing', async
   await change('e', 100)
   await change('d')
   expect([world.file, events()]).toEqual(['d', 'updated reloaded'])
+})
+
+test('keys are in use only after the reload, and a failure of the disk does not reject them', async () => {
+  const { clock, world, change, verdicts } = start()
+  world.reload = fail
+  await change('b')
+  expect(verdicts.splice(0)).toEqual(['written'])
+  world.reload = async () => {}
+  await clock.advance(1000)
+  expect(verdicts.splice(0)).toEqual(['in use'])
+  world.check = () => Promise.reject(new Error('ENOSPC'))
+  await change('c')
+  expect(verdicts).toEqual([])
+  world.check = fail
+  await change('d')
+  expect(verdicts).toEqual(['rejected'])
 })
 
 test('reports a failed check once per content, and retries it silently', async () => {

@@ -113,7 +113,7 @@ test('variables that load code are told from ordinary settings', () => {
 /** Supervises fake programs with one variable, which exit only when told to. */
 function supervise(onChange, hasUnsignaled = false) {
   const clock = new FakeClock()
-  const [events, reports] = [[], []]
+  const [events, reports, applied] = [[], [], []]
   let exit = (_code) => {}
   const spawn = (environment) => {
     events.push(`start ${environment.get('A')}`)
@@ -127,6 +127,7 @@ function supervise(onChange, hasUnsignaled = false) {
     }
     return {
       exited,
+      hasStarted: environment.get('A') !== 'unstartable',
       signal,
       forward: signal,
       terminate,
@@ -136,13 +137,22 @@ function supervise(onChange, hasUnsignaled = false) {
     }
   }
   const report = (message) => reports.push(message)
-  const supervisor = new Supervisor({ clock, onChange, killTimeoutMs: 10_000, spawn, report })
+  const onApplied = (environment) => applied.push(environment.get('A'))
+  const supervisor = new Supervisor({
+    clock,
+    onChange,
+    killTimeoutMs: 10_000,
+    spawn,
+    report,
+    onApplied,
+  })
   const offer = (value) => supervisor.offer(new Map([['A', value]]))
   offer('1')
   return {
     clock,
     events,
     reports,
+    applied,
     supervisor,
     result: supervisor.run(),
     change(value, thenMs = 500) {
@@ -241,6 +251,28 @@ test.each([
     expect(await result).toBe(143)
   },
 )
+
+test('a change is applied only once the new process has started', async () => {
+  const { applied, change, exit } = supervise('restart')
+  await change('2')
+  await change('1')
+  expect(applied).toEqual(['1'])
+  await change('3')
+  await exit(0)
+  await change('unstartable')
+  await exit(0)
+  expect(applied).toEqual(['1', '3'])
+})
+
+test.each([
+  ['none', ['1', '1']],
+  [{ signal: 'SIGHUP' }, ['1', '2', '1']],
+])('with the action %j, the changes 2 and 1 are applied as %j', async (onChange, expected) => {
+  const { applied, change } = supervise(onChange)
+  await change('2')
+  await change('1')
+  expect(applied).toEqual(expected)
+})
 
 test('a process tree remembers orphans, but not a later process with the same ID', () => {
   const row = (pid, parent, startTime = 'a') => ({ pid, parent, startTime })

@@ -44,6 +44,11 @@ export const transferCommands = [
         'Shell command that must accept the new file, $METASTORE_FILE, before each replacement',
       ),
       flag('--reload <command>', 'Shell command to run after each replacement'),
+      flag(
+        '--report <prefix>',
+        'With --watch, keep a leased key under this prefix that tells "metastore instances" which ' +
+          'revision has been written and reloaded',
+      ),
       flag('--json', 'With --output, print events as JSON; otherwise the same as --format json'),
       ...clientFlags,
     ],

@@ -11,8 +11,8 @@ import { awaitCleanup } from '../concurrency/index.js'
 import { type ClientConnection, ClientContext } from '../context.js'
 import { Registration } from '../coordination/registration.js'
 import { textValues, UnreadableValueError } from '../values.js'
-import { InstanceState, type Objection } from './instance-state.js'
 import { folderOf, type PrefixSnapshot } from './prefix-snapshot.js'
+import { type Objection, ReportTracker } from './report-tracker.js'
 
 /** A denied attempt can cost the cluster a lease. The reload after an outage cuts the wait short. */
 const backoff = { firstMs: 1000, maxMs: 30_000 }
@@ -43,7 +43,7 @@ export function objectionOf(
 }
 
 /**
- * Keeps an {@link InstanceState} in a leased key, which it writes in the background from the first
+ * Keeps an {@link ReportTracker} in a leased key, which it writes in the background from the first
  * verdict on. Only the constructor throws.
  */
 export class Reporter {
@@ -51,7 +51,7 @@ export class Reporter {
   readonly #clock: Clock
   readonly #key: string
   readonly #identity: InstanceReport
-  readonly #state = new InstanceState()
+  readonly #state = new ReportTracker()
   readonly #closed = new CancelSource()
   /** Ends the writer's current wait. */
   #news = new CancelSource()

@@ -56,6 +56,10 @@ export class ChildProgram implements Program {
     })
   }
 
+  get hasStarted(): boolean {
+    return this.#child?.pid !== undefined
+  }
+
   get hasOrphans(): boolean {
     const wasStopped = [...this.#sent].some(
       (signal) => stopRequests.includes(signal) || signal === this.#child?.signalCode,

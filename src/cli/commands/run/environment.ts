@@ -42,6 +42,16 @@ export function layersOf({ layers }: PrefixSnapshot, prefixes: readonly string[]
   })
 }
 
+/** Keys that cannot be variables. Its problems have whole keys. */
+export class VariableError extends Error {
+  readonly problems: readonly KeyProblem[]
+
+  constructor(problems: readonly KeyProblem[]) {
+    super(describeProblems(problems))
+    this.problems = problems
+  }
+}
+
 export interface EnvironmentOptions extends FlatOptions {
   readonly inherited: Readonly<Record<string, string | undefined>>
   /** Names that keys may set although they load code. */
@@ -74,7 +84,7 @@ export function buildEnvironment(
     if (reason !== undefined) problems.push({ keys: [key], reason })
     environment.set(name, text)
   }
-  if (problems.length > 0) throw new Error(describeProblems(problems))
+  if (problems.length > 0) throw new VariableError(problems)
   let bytes = 0
   for (const [name, text] of environment) bytes += sizeOf(name, text) + pointerBytes
   if (bytes <= maxEnvironmentBytes) return environment

@@ -2,7 +2,9 @@ import { constants } from 'node:os'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
-import { LivePrefixes } from '../../../client/index.js'
+import type { Objection } from '../../../client/config/report-tracker.js'
+import { objectionOf, type Reporter } from '../../../client/config/reporter.js'
+import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import {
   caseWarnings,
@@ -16,9 +18,10 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../client-flags.js'
 import { nameStyleOf } from '../name-style.js'
+import { reporterOf } from '../report-flag.js'
 import { ChildProgram, exitCodeOf } from './child-program.js'
-import { buildEnvironment, layersOf } from './environment.js'
-import { type OnChange, Supervisor } from './supervisor.js'
+import { buildEnvironment, layersOf, VariableError } from './environment.js'
+import { type Environment, type OnChange, Supervisor } from './supervisor.js'
 
 const defaultKillTimeoutMs = 10_000
 
@@ -56,6 +59,8 @@ export async function runProgram(
   const report = (message: string) => printProblem(process.stderr, message)
   const tooWide = emptyPrefixWarning(prefixes)
   if (tooWide !== undefined) report(`warning: ${tooWide}`)
+  let reporter: Reporter | undefined
+  const sources = new WeakMap<Environment, PrefixSnapshot>()
   const supervisor = new Supervisor({
     clock: systemClock,
     onChange,
@@ -63,6 +68,7 @@ export async function runProgram(
     killsAfterStop: flags['kill-timeout'] !== undefined,
     report,
     spawn: (environment) => new ChildProgram(operands, environment, report),
+    onApplied: (environment) => reporter?.run(sources.get(environment) as PrefixSnapshot),
   })
 
   let isStarted = false
@@ -83,6 +89,7 @@ export async function runProgram(
 
   return withStore(command, process, async (calls) => {
     let live: LivePrefixes | undefined
+    reporter = reporterOf(flags.report, calls, { prefixes }, process.stderr)
     try {
       live = await LivePrefixes.open({
         calls,
@@ -92,9 +99,15 @@ export async function runProgram(
         keepsLastKeys: true,
         cacheFile,
         signal: loading.signal,
-        accept: (snapshot) =>
-          supervisor.offer(buildEnvironment(layersOf(snapshot, prefixes), options)),
-        onRejected: (error) => {
+        onRead: (snapshot) => reporter?.read(snapshot),
+        accept: (snapshot) => {
+          const environment = buildEnvironment(layersOf(snapshot, prefixes), options)
+          sources.set(environment, snapshot)
+          supervisor.offer(environment)
+        },
+        onCurrent: (snapshot) => reporter?.accept(snapshot),
+        onRejected: (error, snapshot) => {
+          reporter?.reject(snapshot, objectionTo(error))
           supervisor.withdraw()
           onError(error)
         },
@@ -123,15 +136,23 @@ export async function runProgram(
       }
       isStarted = true
       const exited = supervisor.run()
-      if (onChange === 'none' && cacheFile === undefined) await live.close()
+      const followsChanges =
+        onChange !== 'none' || cacheFile !== undefined || reporter !== undefined
+      if (!followsChanges) await live.close()
       return await exited
     } catch (error) {
       if (interruption === undefined) throw error
       return exitCodeOf(interruption)
     } finally {
-      await live?.close()
+      await Promise.all([live?.close(), reporter?.close()])
     }
   })
+}
+
+function objectionTo(error: unknown): Objection {
+  const problem = error instanceof VariableError ? error.problems[0] : undefined
+  if (problem?.keys.length !== 1) return objectionOf(error)
+  return { key: Buffer.from(problem.keys[0] ?? ''), reason: problem.reason }
 }
 
 function parseOnChange(text: string): OnChange {

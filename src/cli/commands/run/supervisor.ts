@@ -7,6 +7,8 @@ export type Environment = ReadonlyMap<string, string>
 export interface Program {
   /** Resolves with the exit code, which is 128 plus the number of a fatal signal. */
   readonly exited: Promise<number>
+  /** False if it could not be executed. */
+  readonly hasStarted: boolean
   /** After the exit, whether it has left processes that {@link terminate} should stop. */
   readonly hasOrphans: boolean
   /** Passes on a signal that this process received, unless the program received it too. */
@@ -33,6 +35,8 @@ export interface SupervisorOptions {
   readonly killsAfterStop: boolean
   readonly spawn: (environment: Environment) => Program
   readonly report: (message: string) => void
+  /** The program was started with this offer, was signaled about it, or already has its variables. */
+  readonly onApplied?: (environment: Environment) => void
 }
 
 export const stopRequests: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
@@ -65,6 +69,7 @@ export class Supervisor {
     for (;;) {
       this.#applied = this.#wanted
       this.#program = this.#options.spawn(this.#applied)
+      if (this.#program.hasStarted) this.#options.onApplied?.(this.#applied)
       const code = await this.#program.exited
       const isRestart = this.#terminated !== undefined
       if (!isRestart && this.#program.hasOrphans) {
@@ -101,18 +106,20 @@ export class Supervisor {
   }
 
   #apply(): void {
-    const { onChange, report } = this.#options
+    const { onChange, report, onApplied } = this.#options
     const program = this.#program
     if (program === undefined) return
     this.#wanted = this.#offered
     // A restart that is under way picks up the change.
-    if (onChange === 'none' || this.#terminated !== undefined) return
+    if (this.#terminated !== undefined) return
     const names = changedNames(this.#applied, this.#wanted).join(', ')
-    if (names === '') return
+    if (names === '') onApplied?.(this.#wanted)
+    if (names === '' || onChange === 'none') return
     if (onChange !== 'restart') {
       report(`sending ${onChange.signal}: changed ${names}`)
       this.#applied = this.#wanted
       program.signal(onChange.signal)
+      onApplied?.(this.#applied)
     } else if (this.#stoppedBy !== undefined) {
       report(`not restarting after ${this.#stoppedBy}: changed ${names}`)
     } else {

@@ -35,6 +35,9 @@ export interface Keys {
   readonly revision: number
 }
 
+/** Its message quotes no value. */
+export class MissingKeysError extends Error {}
+
 /** Turns the keys that an `export` command selects into a file. */
 export class ExportContent {
   /** The prefixes, or with `--format raw` the key. */
@@ -119,7 +122,9 @@ export class ExportContent {
       empty.length === names.length ? empty : empty.filter((name) => this.#required.includes(name))
     if (absent.length > 0) {
       const list = absent.map((name) => quote(name)).join(', ')
-      throw new Error(this.isSingleKey ? `key ${list} not found` : `no keys start with ${list}`)
+      throw new MissingKeysError(
+        this.isSingleKey ? `key ${list} not found` : `no keys start with ${list}`,
+      )
     }
     const warnings = [
       emptyPrefixWarning(names),

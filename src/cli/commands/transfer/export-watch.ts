@@ -6,7 +6,13 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { isError } from '../../../base/realm.js'
 import { systemClock as clock } from '../../../base/time/clock.js'
-import { LivePrefixes, type PrefixEntry, type RemoteStore } from '../../../client/index.js'
+import type { Reporter } from '../../../client/config/reporter.js'
+import {
+  LivePrefixes,
+  type PrefixEntry,
+  type PrefixSnapshot,
+  type RemoteStore,
+} from '../../../client/index.js'
 import type { StoredEntry } from '../../../transfer/index.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
@@ -14,9 +20,11 @@ import { isGiven } from '../../parsing/flag.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withoutCredentials, withStore } from '../client-flags.js'
+import { reporterOf } from '../report-flag.js'
 import { entryOf, readPrefix } from '../stored-entries.js'
-import { ExportContent, type Keys } from './export-content.js'
+import { ExportContent, type Keys, MissingKeysError } from './export-content.js'
 import { type ExportSource, withExportSource } from './export-source.js'
+import { ExportVerdicts } from './export-verdicts.js'
 import { FileUpdater, type UpdateEvent } from './file-updater.js'
 import { OutputFile } from './output-file.js'
 import { ReloadMarker } from './reload-marker.js'
@@ -42,6 +50,8 @@ export async function routeExport(
   for (const name of (['at', 'from'] as const).filter((each) => isGiven(flags[each]))) {
     if (flags.watch) throw configurationError(`--watch cannot be used with --${name}`)
   }
+  if (flags.report !== undefined && !flags.watch)
+    throw configurationError('--report requires --watch')
   if (flags.from === '') throw configurationError('--from: must not be empty')
   if (flags.timeline !== undefined && flags.from === undefined) {
     throw configurationError('--timeline requires --from')
@@ -113,26 +123,35 @@ async function exportToFile(
   // Until this runs, a signal can end the process at once: there is no temporary file.
   const update = async (from: { keys: Keys } | { store: RemoteStore }) => {
     let keys: Keys | Error | undefined = 'keys' in from ? from.keys : undefined
+    const watched = { prefixes: command.operands, exact: source.isSingleKey }
+    const reporter =
+      'store' in from ? reporterOf(flags.report, from.store, watched, process.stderr) : undefined
+    const verdicts = reporter && new ExportVerdicts(reporter)
     const stop = stopSignal(process, ['SIGHUP', 'SIGQUIT'])
     const updater = new FileUpdater({
       file,
       clock,
       ...hooksOf(file, command, process, stop),
       marker: new ReloadMarker(file),
-      render: () => (isError(keys) ? Promise.reject(keys) : source.render(keys as Keys)),
+      render: () => {
+        verdicts?.rendering()
+        return isError(keys) ? Promise.reject(keys) : source.render(keys as Keys)
+      },
+      verdicts,
       significant: (content) => source.significant(content),
       onEvent: (event) => report(event, file.path, flags.json, process),
     })
     try {
       if ('keys' in from) return (await updater.update()) ? 0 : 1
-      await follow(from.store, source, stop, process, (latest) => {
+      await follow(from.store, source, stop, process, reporter, (latest, snapshot) => {
+        verdicts?.offer(snapshot)
         const isFirst = keys === undefined
         keys = latest
         if (isFirst) void updater.update()
         else updater.changed()
       })
     } finally {
-      await updater.close()
+      await Promise.all([reporter?.close(), updater.close()])
       await drained(process.stdout, stop)
     }
     if (!updater.needsReload) return 0
@@ -194,7 +213,8 @@ async function follow(
   source: ExportContent,
   stop: AbortSignal,
   { stderr }: CommandProcess,
-  onKeys: (keys: Keys | Error) => void,
+  reporter: Reporter | undefined,
+  onKeys: (keys: Keys | Error, snapshot: PrefixSnapshot) => void,
 ): Promise<void> {
   let isOut = false
   const setOut = (problem?: string) => {
@@ -210,9 +230,12 @@ async function follow(
         prefixes: source.prefixes.map((prefix) => fromByteString(prefix)),
         exact: source.isSingleKey,
         signal: stop,
-        accept: ({ layers, revision }) =>
-          onKeys({ layers: layers.map((layer) => layer.map(storedEntryOf)), revision }),
-        onRejected: (error) => onKeys(new Error(messageOf(error))),
+        onRead: (snapshot) => reporter?.read(snapshot),
+        accept: (snapshot) => {
+          const layers = snapshot.layers.map((layer) => layer.map(storedEntryOf))
+          onKeys({ layers, revision: snapshot.revision }, snapshot)
+        },
+        onRejected: (error, snapshot) => onKeys(new MissingKeysError(messageOf(error)), snapshot),
         onWarning: (message) => printProblem(stderr, `warning: ${message}`),
         onWaiting: (error) => setOut(messageOf(error)),
         onError: (error) => printProblem(stderr, messageOf(error)),

@@ -20,6 +20,15 @@ export type UpdateEvent =
   | { readonly state: 'updated' | 'unchanged' | 'reloaded'; readonly revision: number }
   | { readonly state: 'kept' | 'reload-failed'; readonly error: string; readonly output: string }
 
+export interface Verdicts {
+  /** The file holds the keys. */
+  written(): void
+  /** The file holds the keys, and no reload is due. */
+  inUse(): void
+  /** The keys cannot be rendered, or fail the check. A failure of the disk is no verdict. */
+  rejected(error: unknown): void
+}
+
 export interface UpdaterOptions {
   readonly file: Pick<OutputFile, 'read' | 'replace'>
   /** Throws if the current keys must not replace the file. */
@@ -32,6 +41,8 @@ export interface UpdaterOptions {
   readonly marker?: Pick<ReloadMarker, 'isSet' | 'set' | 'clear'>
   readonly clock: Clock
   readonly onEvent: (event: UpdateEvent) => void
+  /** Unlike the events, these follow every attempt. They are about the last call of `render`. */
+  readonly verdicts?: Verdicts | undefined
 }
 
 /** Runs one step at a time. Changes that arrive during a step are handled together after it. */
@@ -100,13 +111,14 @@ export class FileUpdater {
     // A retry must not pick up half of a burst.
     if (this.#needsWrite && !this.#isInBurst) await this.#write()
     await this.#reload()
+    if (this.#isCurrent && !this.needsReload) this.#options.verdicts?.inUse()
     if (this.#isClosed || !(this.#needsWrite || this.needsReload)) return
     const delayMs = backoffBoundMs(backoff, this.#retries++)
     this.#retry = this.#options.clock.schedule(delayMs, () => void this.#enqueue())
   }
 
   async #write(): Promise<void> {
-    const { file, render, check, reload, onEvent } = this.#options
+    const { file, render, check, reload, onEvent, verdicts } = this.#options
     const marker = reload && this.#options.marker
     const wasCurrent = this.#isCurrent
     this.#needsWrite = false
@@ -131,8 +143,10 @@ export class FileUpdater {
       }
       this.#isCurrent = true
       this.#reported.delete('kept')
+      verdicts?.written()
     } catch (error) {
       this.#report('kept', error, digest)
+      if (digest === undefined || error instanceof HookError) verdicts?.rejected(error)
       // Only other keys can fix a failure to render. A check can also fail for a reason outside
       // the file, such as a missing include, but usually the content is wrong, so it waits longer.
       if (digest !== undefined) this.#needsWrite = true

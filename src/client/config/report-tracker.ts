@@ -24,7 +24,7 @@ interface Cause {
  * Combines the snapshots that an instance reads with the verdicts on them, which may come later.
  * A verdict also holds for the following snapshots, as long as they have the same contents.
  */
-export class InstanceState {
+export class ReportTracker {
   #latest: PrefixSnapshot | undefined
   /** The last snapshot that passed, which may not be in use yet. */
   #accepted: PrefixSnapshot | undefined

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { InstanceState } from '../../src/client/config/instance-state.js'
+import { ReportTracker } from '../../src/client/config/report-tracker.js'
 
 /** An instance that runs with `a` and `b` at revision 1. Each `change` is the next revision. */
 function start() {
-  const state = new InstanceState()
+  const state = new ReportTracker()
   const keys = new Map()
   let revision = 0
   const read = (at = revision) => {
