@@ -1,6 +1,7 @@
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import type { MetastoreError } from '../base/errors/errors.js'
 import { type Event, EventType, type KeyValue } from '../wire/index.js'
+import { untilClosed } from './closing.js'
 import {
   defaultTtlSeconds,
   Ownership,
@@ -325,7 +326,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
 
   /**
    * Writes a key with its own lease, and writes it again whenever the lease was lost or the key was
-   * deleted. The key disappears when the registration is closed, or `ttlSeconds` after a crash.
+   * deleted. The key disappears when the registration or the client is closed, or `ttlSeconds` after a crash.
    */
   register(key: string, value: Input, options?: LeaseOptions): Promise<Registration<Input>> {
     return Registration.open(this.#context, key, value, options)
@@ -389,7 +390,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * leadership may be lost; once `work` has stopped, the client campaigns again. It also does so
    * after a temporary error, including one that `work` throws. If `work` returns or throws anything
    * else while it leads, the client resigns and the call settles in the same way. Closing the
-   * client aborts `work` and rejects the call.
+   * client aborts `work`, resigns if it stops within 2 s, and rejects the call.
    */
   async campaign<Result>(
     name: string,
@@ -408,9 +409,11 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
       })
       return new Leadership(ownership, values)
     }
-    const { clock, closed, processRef } = connection
+    const { clock, closing, processRef } = connection
     const { signal } = options
-    return processRef.during(campaign({ signal, onError, clock, closed, elect, work }))
+    const running = campaign({ signal, onError, clock, closed: closing?.signal, elect, work })
+    closing?.waitFor(running)
+    return processRef.during(running)
   }
 
   /** Returns the leader's value, or undefined if the election has no leader. */
@@ -451,7 +454,9 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   }
 
   /**
-   * Closes a client created by `connect` and cancels pending calls. An embedded server's client
+   * Closes a client created by `connect` and cancels pending calls. It first gives up its
+   * registrations, its places in queues, and each campaign once its work has stopped, which takes at
+   * most 2 s. Other locks, leaderships and leases stay until they expire. An embedded server's client
    * closes with the server. Idempotent.
    */
   close(): Promise<void> {
@@ -500,7 +505,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   ): Promise<Result> {
     checkOptions(options, 'ttlSeconds', 'signal')
     const { ttlSeconds = defaultTtlSeconds, signal } = options
-    const { calls, clock, processRef, timeoutMs } = this.#context.connection
+    const { calls, clock, closing, processRef, timeoutMs } = this.#context.connection
     const request = {
       name: this.#context.keys.encode(name, 'the name'),
       value,
@@ -514,8 +519,9 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
       timeoutMs: retry.onRetry === undefined ? timeoutMs : undefined,
     })
     const onRetry = retry.onRetry ?? ((error: MetastoreError) => observer.needsServer(error))
-    const waiter = { ...request, calls, clock, signal, wasReached, onRetry, observer }
-    return processRef.during(acquire(waiter).finally(() => observer.stop()))
+    const waiter = { ...request, calls, clock, wasReached, onRetry, observer }
+    const acquired = untilClosed(closing, signal, (signal) => acquire({ ...waiter, signal }))
+    return processRef.during(acquired.finally(() => observer.stop()))
   }
 
   async #previousOf({ prevKv }: Event): Promise<Entry<Value> | undefined> {

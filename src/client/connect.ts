@@ -1,10 +1,10 @@
-import { CancelSource } from '../base/cancel-signal.js'
 import { quote } from '../base/encoding/quoting.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { parseSocketUrl, type SocketUrl, serverNameOf } from '../base/socket-url.js'
 import { systemClock } from '../base/time/clock.js'
 import { ProcessRef, withProcessRef } from '../base/time/process-ref.js'
 import { type Client, textClient } from './client.js'
+import { Closing } from './closing.js'
 import type { Login } from './transport/channel.js'
 import { commonNameOf } from './transport/error-context.js'
 import { RemoteStore, type RemoteStoreOptions } from './transport/remote-store.js'
@@ -70,12 +70,17 @@ export function connectClient(
   options: StoreOptions,
 ): Client {
   const storeOptions = remoteStoreOptions(endpoints, options)
-  const store = new RemoteStore({ ...storeOptions, givesAdvice: true })
+  const closing = new Closing(systemClock)
+  const store = new RemoteStore({
+    ...storeOptions,
+    givesAdvice: true,
+    onRevoke: (revocation) => closing.waitFor(revocation),
+  })
   const processRef = new ProcessRef()
-  const closed = new CancelSource()
-  const close = async (): Promise<void> => {
-    store.close()
-    closed.abort(new MetastoreError('client-closed'))
+  const close = (): Promise<void> => {
+    store.allowOnlyRevocations()
+    const reason = new MetastoreError('client-closed')
+    return processRef.during(closing.close(reason, async () => store.close()))
   }
   return textClient({
     calls: withProcessRef(processRef, store),
@@ -84,7 +89,7 @@ export function connectClient(
     processRef,
     wasReached: () => store.wasReached,
     timeoutMs: storeOptions.timeoutMs,
-    closed,
+    closing,
     close,
   })
 }

@@ -5,6 +5,7 @@ import type { Clock } from '../base/time/clock.js'
 import type { ProcessRef } from '../base/time/process-ref.js'
 import { turnIfDue } from '../base/time/time-slice.js'
 import type { KeyValue } from '../wire/index.js'
+import type { Closing } from './closing.js'
 import type { StoreCalls } from './concurrency/index.js'
 import { KeyCodec } from './keys.js'
 import { callListener, warn } from './listeners.js'
@@ -46,8 +47,8 @@ export interface ClientConnection {
   readonly wasReached?: (() => boolean) | undefined
   /** The deadline of a request. Absent for an embedded server. */
   readonly timeoutMs?: number | undefined
-  /** Aborts when the client or its embedded server closes, with the error of pending calls. */
-  readonly closed?: CancelSignal | undefined
+  /** Tells the owners of leases that the client or its embedded server closes. */
+  readonly closing?: Closing | undefined
   /** Idempotent. */
   close(): Promise<void>
 }

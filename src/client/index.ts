@@ -7,6 +7,7 @@ export {
   textClient,
   type WatchOptions,
 } from './client.js'
+export { Closing } from './closing.js'
 export { callsAs, readPages, Watch } from './concurrency/index.js'
 export type { Config, ConfigChange, ConfigOptions } from './config/config.js'
 export { LivePrefixes } from './config/live-prefixes.js'

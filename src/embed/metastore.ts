@@ -4,12 +4,18 @@ import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { endpointOf } from '../base/address.js'
 import { program } from '../base/caller.js'
-import { CancelSource } from '../base/cancel-signal.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { isLoggerOption, type LoggerOption, toLogger } from '../base/logging/logger-adapter.js'
 import { systemClock } from '../base/time/clock.js'
 import { ProcessRef, withProcessRef } from '../base/time/process-ref.js'
-import { type Client, callsAs, localRpc, rpcWithProcessRef, textClient } from '../client/index.js'
+import {
+  type Client,
+  Closing,
+  callsAs,
+  localRpc,
+  rpcWithProcessRef,
+  textClient,
+} from '../client/index.js'
 import {
   deprecatedSettings,
   deprecationWarning,
@@ -292,7 +298,7 @@ export class Metastore implements AsyncDisposable {
   readonly client: Client
   /** In-process access to the same data through etcd's request API. */
   readonly store: EmbeddedStore
-  readonly #closed = new CancelSource()
+  readonly #closing = new Closing(systemClock)
   readonly #member: Member
   readonly #seedData: SeedData
   readonly #processRef: ProcessRef
@@ -318,13 +324,16 @@ export class Metastore implements AsyncDisposable {
     this.store = withProcessRef(processRef, { ...store, history })
     this.endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
     const close = async (): Promise<void> => {}
+    const calls = callsAs(program, member.programStore)
+    const leaseRevoke: typeof calls.leaseRevoke = (...args) =>
+      this.#closing.waitFor(calls.leaseRevoke(...args))
     this.client = textClient({
-      calls: withProcessRef(processRef, callsAs(program, member.programStore)),
+      calls: withProcessRef(processRef, { ...calls, leaseRevoke }),
       rpc: rpcWithProcessRef(processRef, localRpc(member.callStarter, this.endpoints)),
       clock: systemClock,
       wallTimeMs: clock && (() => clock.dateMs()),
       processRef,
-      closed: this.#closed,
+      closing: this.#closing,
       close,
     })
   }
@@ -435,13 +444,14 @@ export class Metastore implements AsyncDisposable {
   }
 
   /**
-   * Stops accepting connections, drains in-flight requests and releases all resources. Idempotent.
+   * Gives up the registrations, places in queues and campaigns of {@link client}. Then stops
+   * accepting connections, drains in-flight requests and releases all resources. Idempotent.
    */
   close(): Promise<void> {
     this.#leaveClock()
     this.unref()
-    this.#closed.abort(new MetastoreError('server-stopped'))
-    return this.#processRef.during(this.#member.close())
+    const reason = new MetastoreError('server-stopped')
+    return this.#processRef.during(this.#closing.close(reason, () => this.#member.close()))
   }
 
   /**
@@ -451,7 +461,7 @@ export class Metastore implements AsyncDisposable {
   kill(): Promise<void> {
     this.#leaveClock()
     this.unref()
-    this.#closed.abort(new MetastoreError('server-stopped'))
+    this.#closing.abort(new MetastoreError('server-stopped'))
     return this.#processRef.during(this.#member.kill())
   }
 

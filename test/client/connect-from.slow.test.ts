@@ -83,7 +83,9 @@ test('errors and warnings name variables, and nothing defaults to a local server
 })
 
 test('options take precedence over the variables, unless they are undefined', async () => {
-  await using server = await createMetastore({ auth: { users: { root: { password: 'secret', roles: ['root'] } } } })
+  await using server = await createMetastore({
+    auth: { users: { root: { password: 'secret', roles: ['root'] } } },
+  })
   const env = { ETCDCTL_ENDPOINTS: server.endpoints.join(), ETCDCTL_USER: 'root' }
   await using first = connectFrom({ ...env, ETCDCTL_PASSWORD: 'secret' }, { user: undefined })
   await first.put('a', '1')

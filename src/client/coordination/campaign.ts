@@ -31,7 +31,7 @@ interface Campaign<Result, Value> extends Pick<CampaignOptions, 'signal' | 'onEr
 
 /** Wins the election and runs the work, until the work finishes within one term. */
 export async function campaign<Result, Value>(options: Campaign<Result, Value>): Promise<Result> {
-  const { clock, elect, signal, onError } = options
+  const { clock, elect, signal, closed, onError } = options
   const retries = new Retries({ clock }, signal)
   for (;;) {
     let leadership: Leadership<Value> | undefined
@@ -43,6 +43,7 @@ export async function campaign<Result, Value>(options: Campaign<Result, Value>):
       const isClosed = leadership === undefined && hasCode(error, 'server-stopped')
       const mayPass = isTemporary(error) || hasCode(error, 'session-expired', 'not-elected')
       if (signal?.aborted || isClosed || !mayPass) throw error
+      if (closed?.aborted) throw closed.reason
       if (onError !== undefined && error instanceof MetastoreError) callListener(onError, error)
     } finally {
       // If this fails, the lease expires. The outcome of the work matters more.

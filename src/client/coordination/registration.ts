@@ -1,4 +1,4 @@
-import { CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
+import { type CancelSignal, CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { Mutex } from '../../base/mutex.js'
@@ -6,6 +6,7 @@ import { systemRandom } from '../../base/random.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { pause } from '../../base/time/clock.js'
 import { EventType, FilterType } from '../../wire/index.js'
+import { untilClosed } from '../closing.js'
 import { awaitCleanup, SingleStreamWatch } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
@@ -51,21 +52,24 @@ export class Registration<Value> implements AsyncDisposable {
     value: Value,
     options: LeaseOptions = {},
   ): Promise<Registration<Value>> {
-    const { calls, clock } = connection
+    const { calls, clock, closing } = connection
     const ttlSeconds = readTtlSeconds(options)
     const bytes = await encodeChecked(values, value)
     const settings = { calls, clock, key: keys.encode(key), name: key, ttlSeconds, values }
     const registration = new Registration<Value>(settings, bytes)
-    try {
-      const claim = await withLinkedSource(options.signal, (source) =>
-        registration.#key.claim(bytes, true, source),
-      )
-      void registration.#maintain(claim)
-      return registration
-    } catch (error) {
-      await awaitCleanup(clock, registration.close())
-      throw error
-    }
+    return untilClosed(closing, options.signal, async (signal) => {
+      try {
+        const claim = await withLinkedSource(signal, (source) =>
+          registration.#key.claim(bytes, true, source),
+        )
+        const maintained = registration.#maintain(claim, closing?.signal)
+        closing?.waitFor(maintained)
+        return registration
+      } catch (error) {
+        await awaitCleanup(clock, registration.close())
+        throw error
+      }
+    })
   }
 
   /** Whether the key holds this registration's value, as far as this client knows. */
@@ -116,8 +120,11 @@ export class Registration<Value> implements AsyncDisposable {
     })
   }
 
-  async #maintain(first: Claim): Promise<void> {
+  async #maintain(first: Claim, clientClosed: CancelSignal | undefined): Promise<void> {
     const { clock } = this.#options
+    const stop = (): void => this.#closed.abort(this.#named(clientClosed?.reason))
+    if (clientClosed?.aborted) stop()
+    clientClosed?.addEventListener('abort', stop)
     let claim: Claim | undefined = first
     let failures = 0
     const onMissing = (): void => {
@@ -143,6 +150,7 @@ export class Registration<Value> implements AsyncDisposable {
         await pause(clock, backoffMs(backoff, failures - 1, systemRandom), this.#closed)
       failures++
     }
+    clientClosed?.removeEventListener('abort', stop)
     await this.close().catch(() => {})
   }
 

@@ -54,6 +54,12 @@ export interface RemoteStoreOptions extends ChannelOptions {
   readonly endpoints: readonly string[]
   /** Returns the options for another endpoint, with the same credentials. */
   readonly optionsFor: (endpoint: string) => RemoteStoreOptions
+  /** Receives each lease revocation as it starts. */
+  readonly onRevoke?: (revocation: Promise<unknown>) => void
+}
+
+interface RequestOptions extends RpcOptions {
+  readonly isRevocation?: boolean
 }
 
 /** The two steps of each attempt at a request. */
@@ -74,7 +80,10 @@ export class RemoteStore implements StoreCalls, Rpc {
   readonly #channel: Channel
   readonly #credentials: Credentials
   readonly #closing = new CancelSource()
-  readonly #pending = new Set<CancelSource>()
+  readonly #closed = new CancelSource()
+  /** Each request, with whichever of the two signals above cancels it. */
+  readonly #pending = new Map<CancelSource, CancelSignal>()
+  readonly #onRevoke: RemoteStoreOptions['onRevoke']
   readonly #watches: WatchStream
   /** A stream delivers in order, so a backlog on the other one would hide the loss of a lock. */
   readonly #urgentWatches: WatchStream
@@ -83,6 +92,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   constructor(options: RemoteStoreOptions) {
     this.endpoints = options.endpoints
     this.#optionsFor = options.optionsFor
+    this.#onRevoke = options.onRevoke
     this.#clock = options.clock
     this.#timeoutMs = options.timeoutMs
     this.#credentials = credentialsOf(options)
@@ -146,7 +156,10 @@ export class RemoteStore implements StoreCalls, Rpc {
     request: Partial<LeaseRevokeRequest>,
     options?: CallOptions,
   ): Promise<LeaseRevokeResponse> {
-    return this.call(LeaseService.leaseRevoke, request, { ...options, repeatable: true })
+    const retried = { ...options, repeatable: true, isRevocation: true }
+    const revocation = this.#call(LeaseService.leaseRevoke, request, retried, writeCanceledError)
+    this.#onRevoke?.(revocation)
+    return revocation
   }
 
   /** Renews once. Unlike other requests, it does not wait for watches to be created. */
@@ -170,13 +183,19 @@ export class RemoteStore implements StoreCalls, Rpc {
 
   /** Fails pending requests with `client-closed` and stops all watches. Idempotent. */
   close(): void {
+    this.#closed.abort(new MetastoreError('client-closed'))
+    this.allowOnlyRevocations()
+    this.#channel.close()
+  }
+
+  /** Like {@link close}, but stays connected so that leases can still be revoked. */
+  allowOnlyRevocations(): void {
     const error = new MetastoreError('client-closed')
     this.#closing.abort(error)
-    for (const source of [...this.#pending]) source.abort(error)
+    for (const [source, end] of [...this.#pending]) if (end.aborted) source.abort(error)
     this.#watches.end(error)
     this.#urgentWatches.end(error)
     this.#keepAlives.close()
-    this.#channel.close()
   }
 
   #read<Request, Response>(
@@ -207,14 +226,15 @@ export class RemoteStore implements StoreCalls, Rpc {
   /** Aborts `source` when `signal` aborts or the store closes, until the result is called. */
   #link(
     source: CancelSource,
-    signal: CancelSignal | undefined,
+    { signal, isRevocation }: RequestOptions,
     errorOfAbort: (reason: unknown) => MetastoreError,
   ): () => void {
     const abort = (): void => source.abort(errorOfAbort(signal?.reason))
     if (signal?.aborted) abort()
-    if (this.#closing.aborted) source.abort(this.#closing.reason)
+    const end = isRevocation ? this.#closed : this.#closing
+    if (end.aborted) source.abort(end.reason)
     signal?.addEventListener('abort', abort)
-    this.#pending.add(source)
+    this.#pending.set(source, end)
     return () => {
       signal?.removeEventListener('abort', abort)
       this.#pending.delete(source)
@@ -224,7 +244,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   async #call<Request, Response>(
     method: Method<Request, Response>,
     init: Partial<Request>,
-    options: RpcOptions,
+    options: RequestOptions,
     errorOfAbort: (reason: unknown) => MetastoreError,
     beforeSend?: (link: Link) => void,
   ): Promise<Response> {
@@ -244,13 +264,13 @@ export class RemoteStore implements StoreCalls, Rpc {
   #send(
     attempt: Attempt,
     init: object,
-    options: RpcOptions,
+    options: RequestOptions,
     errorOfAbort: (reason: unknown) => MetastoreError,
   ): Promise<Buffer> {
     const timeoutMs = this.#timeoutMs + (options.waitMs ?? 0)
     const timeoutError = () => errorOfAbort(new MetastoreError('deadline-exceeded'))
     return withDeadline({ clock: this.#clock, timeoutMs, timeoutError }, async (source) => {
-      const unlink = this.#link(source, options.signal, errorOfAbort)
+      const unlink = this.#link(source, options, errorOfAbort)
       try {
         return await this.#retry(attempt, source, options)
       } catch (error) {

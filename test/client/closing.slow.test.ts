@@ -1,0 +1,160 @@
+import { once } from 'node:events'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { Closing } from '../../src/client/index.js'
+import { connect, MetastoreCluster } from '../../src/index.js'
+import { createMetastore } from '../support/embedded-server.js'
+import { FakeClock } from '../support/fake-clock.js'
+import { ways } from './client-fixture.js'
+
+/** No lease expires during a test, so a key that is gone was given up. */
+const long = { ttlSeconds: 600 }
+const outcome = (call) => call.catch(({ code }) => code)
+
+function gate() {
+  let open: (value?: unknown) => void
+  const opened = new Promise((resolve) => {
+    open = resolve
+  })
+  return { open, opened }
+}
+
+describe.each(ways)('closing a client (%s)', (way) => {
+  const closedCode = way === 'embedded' ? 'server-stopped' : 'client-closed'
+
+  /** `other` outlives `client`. Both are namespaces. */
+  async function setUp() {
+    const cluster = await MetastoreCluster.create(way === 'embedded' ? 3 : 1)
+    onTestFinished(() => cluster.close())
+    const leader = await cluster.leader()
+    const server = cluster.members.find((member) => member !== leader) ?? leader
+    const client = (way === 'embedded' ? server.client : connect(server.endpoints)).namespace('n/')
+    const other = leader.client.namespace('n/')
+    const values = async (prefix = '') => (await other.list(prefix)).map(({ value }) => value)
+    const close = () => (way === 'embedded' ? server : client).close()
+    return { cluster, server, client, other, values, close }
+  }
+
+  test('gives up registrations and places in queues, and keeps what may be in use', async () => {
+    const { client, other, values, close } = await setUp()
+    await other.elect('busy', 'other', long)
+    const registration = await client.register('web/1', 'registered', long)
+    await client.register('web/2', 'displaced', long)
+    await other.put('web/2', 'foreign')
+    await client.put('plain', 'leased', { lease: await client.lease(long) })
+    await client.elect('held', 'elected', long)
+    await client.lock('job', long)
+    const released = await client.elect('released', 'resigned', long)
+    const calls = [
+      client.lock('busy', long),
+      client.elect('busy', 'waiter', long),
+      client.campaign('busy', 'candidate', () => {}, long),
+    ].map(outcome)
+    await expect.poll(() => values('busy/')).toHaveLength(4)
+    calls.push(outcome(client.register('web/3', 'opening', long)))
+    void released.resign()
+    await close()
+    expect(await values()).toEqual(['other', 'elected', '', 'leased', 'foreign'])
+    expect(await Promise.all(calls)).toEqual(Array(4).fill(closedCode))
+    expect(registration.error).toMatchObject({ code: closedCode })
+    expect(await outcome(client.tryLock('late'))).toBe(closedCode)
+  })
+
+  test('completes a release that has begun', async () => {
+    const { client, values, close } = await setUp()
+    void (await client.lock('job', long)).release()
+    await close()
+    expect(await values()).toEqual([])
+  })
+
+  test('hands leadership on once the work has stopped, and no earlier', async () => {
+    const { client, other, close } = await setUp()
+    const [started, aborted, stopping] = [gate(), gate(), gate()]
+    const work = async (signal) => {
+      started.open()
+      await once(signal, 'abort')
+      aborted.open()
+      await stopping.opened
+    }
+    const onError = vi.fn()
+    const campaign = outcome(client.campaign('boss', 'first', work, { ...long, onError }))
+    await started.opened
+    const next = other.elect('boss', 'second', long)
+    await expect.poll(() => other.list('boss/')).toHaveLength(2)
+    const closed = close()
+    await aborted.opened
+    expect(await other.leader('boss')).toBe('first')
+    stopping.open()
+    await closed
+    expect(await other.leader('boss')).toBe('second')
+    expect(await campaign).toBe(closedCode)
+    expect(onError).not.toHaveBeenCalled()
+    await next
+  })
+
+  test('from a campaign callback resolves, and keeps the leadership of that running work', async () => {
+    const { client, values, close } = await setUp()
+    await client.register('web/1', 'registered', long)
+    const work = () => close().then(values)
+    let seen: string[]
+    const campaign = client.campaign('boss', 'first', async () => (seen = await work()), long)
+    expect(await outcome(campaign)).toBe(closedCode)
+    expect(seen).toEqual(['first'])
+  })
+
+  test('after an awaited campaign lets its work write while it stops', async () => {
+    const { client, values, close } = await setUp()
+    const [stop, started] = [new AbortController(), gate()]
+    const work = async (signal, ifHeld) => {
+      started.open()
+      await once(signal, 'abort')
+      await client.put('last', 'written', { ifHeld })
+    }
+    const campaign = client.campaign('boss', 'first', work, { ...long, signal: stop.signal })
+    await started.opened
+    stop.abort()
+    await campaign
+    await close()
+    expect(await values()).toEqual(['written'])
+  })
+})
+
+test('a killed server gives up nothing', async () => {
+  await using cluster = await MetastoreCluster.create()
+  const leader = await cluster.leader()
+  const server = cluster.members.find((member) => member !== leader)
+  await server.client.register('web/1', 'up', long)
+  await cluster.kill(server.name)
+  expect(await leader.client.get('web/1')).toBe('up')
+})
+
+test('a client with a password gives up its registration', async () => {
+  await using server = await createMetastore({ auth: { users: { root: { password: 'p' } } } })
+  const client = connect(server.endpoints, { user: 'root', password: 'p' })
+  await client.register('web/1', 'up', long)
+  await client.close()
+  expect(await server.client.list('')).toEqual([])
+})
+
+test('close() resolves in an outage, and accepts no request meanwhile', async () => {
+  const server = await createMetastore()
+  const client = connect(server.endpoints, { timeoutMs: 600_000 })
+  const registration = await client.register('web/1', 'up', long)
+  await server.kill()
+  const closed = client.close()
+  expect(await outcome(client.get('a'))).toBe('client-closed')
+  await closed
+  await registration.close()
+})
+
+test('the wait for pending work is limited to 2 s, and happens once', async () => {
+  const clock = new FakeClock()
+  const closing = new Closing(clock)
+  const disconnect = vi.fn(async () => {})
+  closing.waitFor(new Promise(() => {}))
+  void closing.close(new Error('closed'), disconnect)
+  await clock.advance(1999)
+  expect(disconnect).not.toHaveBeenCalled()
+  await clock.advance(1)
+  await closing.close(new Error('closed'), disconnect)
+  expect(disconnect).toHaveBeenCalledOnce()
+})
