@@ -28,6 +28,7 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   export: async () => (await import('./commands/transfer/export-watch.js')).routeExport,
   import: async () => (await import('./commands/transfer/import-command.js')).runImport,
   run: async () => (await import('./commands/run/run-command.js')).runProgram,
+  instances: async () => (await import('./commands/instances/instances-command.js')).runInstances,
   init: async () => (await import('./commands/setup/init-command.js')).runInit,
   'cert member': async () => (await cert()).issueMember,
   'cert client': async () => (await cert()).issueClient,

@@ -124,6 +124,24 @@ const mirror = {
   ],
 } as const satisfies CommandDefinition
 
+const instances = {
+  name: 'instances',
+  summary: 'Show which instances of a service run with the current settings',
+  details:
+    'Lists the instances that report under a prefix as current, behind or rejecting, and prints ' +
+    'the command that undoes a rejected change. Changes nothing.',
+  operands: [['<prefix>', 'Prefix that the instances report under', 'not-empty']],
+  flags: [
+    flag(
+      '--wait',
+      'Wait until there are instances and all are current; exit with code 1 as soon as one rejects',
+    ),
+    flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 1m)'),
+    resultJsonFlag,
+    ...clientFlags,
+  ],
+} as const satisfies CommandDefinition
+
 const status = {
   name: 'status',
   summary: 'Show the status of every member, and any problems',
@@ -205,7 +223,7 @@ export const commandSections = [
   {
     title: 'Config',
     summary: 'Use keys as files or environment variables',
-    commands: [...transferCommands, runDefinition],
+    commands: [...transferCommands, runDefinition, instances],
   },
   {
     title: 'Setup',

@@ -1,0 +1,45 @@
+// Compares an instance's report with the stored settings. Also runs in the browser.
+
+import type { InstanceReport, PrefixMark, SettingsState } from './instance-report.js'
+
+/** `unknown` means that the reader may not read one of the instance's prefixes. */
+export type InstanceState = 'current' | 'behind' | 'rejecting' | 'unknown'
+
+/** One of an instance's prefixes, as it is stored now. */
+export interface StoredPrefix {
+  readonly mark: PrefixMark
+  /** Only leased keys have changed since this revision, which is not before the reader's first read. */
+  readonly settledAt: number
+}
+
+/**
+ * Leased keys can change faster than instances report. So for them, it is enough that an instance
+ * has reached the reader's first read.
+ * @param writtenAt the revision at which the report was stored
+ * @param stored one per prefix of the report, read at the same revision as the report
+ */
+export function judgeInstance(
+  { running, rejected }: InstanceReport,
+  writtenAt: number,
+  stored: readonly (StoredPrefix | undefined)[],
+): InstanceState {
+  if (!stored.every((each) => each !== undefined)) return 'unknown'
+  // The rejection of an earlier state is about to be withdrawn or renewed.
+  if (rejected && stored.every(({ mark }, at) => hasMark(rejected, at, mark))) return 'rejecting'
+  if (running === undefined) return 'behind'
+  // A revision that the cluster had not reached yet is from before a restore.
+  const hasReached = (revision: number) =>
+    running.revision >= revision && running.revision < writtenAt
+  const isCurrent = stored.every(
+    ({ mark, settledAt }, at) => hasMark(running, at, mark) || hasReached(settledAt),
+  )
+  return isCurrent ? 'current' : 'behind'
+}
+
+export function isSameMark(a: PrefixMark, b: PrefixMark | undefined): boolean {
+  return a.keys === b?.keys && a.modRevision === b.modRevision
+}
+
+function hasMark({ marks }: SettingsState, index: number, mark: PrefixMark): boolean {
+  return isSameMark(mark, marks[index])
+}
