@@ -130,7 +130,7 @@ test('every other command only reads', () => {
   // init and cert touch no cluster and no data.
   const others = names.filter((name) => !isTested(name) && !/^(init|cert)\b/.test(name))
   expect(others.join(', ')).toBe(
-    'get, ls, watch, history, diff, run, status, top, healthcheck, member list, user list, snapshot status, snapshot list, ' +
+    'get, ls, watch, history, diff, run, instances, status, top, healthcheck, member list, user list, snapshot status, snapshot list, ' +
       'topic list, topic describe, topic read, topic reassignments, topic quorum, completion, help, version',
   )
 })

@@ -1,0 +1,160 @@
+import { beforeAll, expect, test } from 'vitest'
+import { encodeReport } from '../../src/base/instances/instance-report.js'
+import { createMetastore } from '../support/embedded-server.js'
+import { runLine } from '../support/run-command.js'
+import { instancesCases, openFleet } from './instances-cases.js'
+
+let endpoint = ''
+
+beforeAll(async () => {
+  const server = await createMetastore()
+  endpoint = server.endpoints[0]
+  return () => server[Symbol.asyncDispose]()
+})
+
+instancesCases(() => endpoint)
+
+test('no instances is no success, and a timeout names those that are behind', async () => {
+  const { report, run } = await openFleet(endpoint)
+  expect(await run('instances live/')).toEqual({
+    code: 0,
+    out: '',
+    err: 'metastore: warning: no instance reports under "live/"\n',
+  })
+  const none = await run('instances live/ --wait --timeout 1s')
+  expect([none.code, none.err]).toEqual([1, expect.stringContaining('timed out')])
+  await report('a', {})
+  const late = await run('instances live/ --wait --timeout 1s')
+  expect([late.code, late.err]).toEqual([1, expect.stringContaining('1 of 1 instance: "a"')])
+})
+
+test.each(['live/ --timeout 1s', 'live/ --wait --timeout 0', ''])(
+  'rejects "instances %s"',
+  async (words) => expect((await runLine(`instances ${words}`, {})).code).toBe(2),
+)
+
+test('waits for a leased key from before the wait, but not for later ones', async () => {
+  const { client, lease, read, report, wait } = await openFleet(endpoint)
+  const running = await read()
+  await client.put('app/peer', '1', { lease })
+  await report('a', { running })
+  const { result, seen } = await wait()
+  expect(await seen()).toEqual(['behind'])
+  const atStart = await read()
+  await client.put('app/peer', '2', { lease })
+  await report('a', { running: atStart })
+  expect((await result).code).toBe(0)
+})
+
+test('an instance of a single key ignores longer keys', async () => {
+  const { client, read, report, states } = await openFleet(endpoint)
+  await client.put('app/x', '1')
+  await report('a', { prefixes: ['app/x'], exact: true, running: await read() })
+  await client.put('app/x2', '1')
+  expect(await states()).toEqual(['current'])
+  await client.delete('app/x')
+  expect(await states()).toEqual(['behind'])
+})
+
+test('an instance with a revision from before a restore is behind', async () => {
+  const { report, states } = await openFleet(endpoint)
+  await report('a', { running: { revision: 1e6, marks: [{ keys: 1, modRevision: 1e6 }] } })
+  expect(await states()).toEqual(['behind'])
+})
+
+test('skips and names foreign, damaged and copied keys', async () => {
+  const { client, lease, read, report, run } = await openFleet(endpoint)
+  await report('a', { running: await read() })
+  await client.put('live/copy', encodeReport({ host: 'h', pid: 1, prefixes: ['app/'] }))
+  await client.put('live/damaged', '{"format":1}', { lease })
+  await client.put('live/foreign', 'hunter2')
+  const { code, err } = await run('instances live/ --wait')
+  expect(code).toBe(0)
+  expect(err.split('\n')).toEqual([
+    'metastore: warning: skipped "live/copy": not attached to a lease',
+    'metastore: warning: skipped "live/damaged": damaged instance report',
+    'metastore: warning: skipped "live/foreign": not an instance report',
+    '',
+  ])
+})
+
+test('report text stays text, also in a pipe', async () => {
+  const { read, report, run } = await openFleet(endpoint)
+  const text = '\x1b[2J\x9b\nTo undo: x'
+  const rejected = { ...(await read([text])), key: text, reason: text }
+  await report(text, { prefixes: [text], rejected })
+  const { out, err } = await run('instances live/ --wait')
+  expect(out).toContain('rejected')
+  expect((out + err).replaceAll('\n', '')).not.toMatch(/\p{Cc}/u)
+  expect(out).not.toMatch(/^To undo/m)
+})
+
+test('the undo of a missing prefix restores that prefix alone', async () => {
+  const { client, read, report, undo } = await openFleet(endpoint)
+  const prefixes = ['-app/', 'other/']
+  await client.put('-app/x', '1')
+  const running = await read(prefixes)
+  await client.deletePrefix('-app/')
+  await client.put('other/x', 'kept')
+  const rejected = { ...(await read(prefixes)), key: '-app/', reason: 'has no keys' }
+  await report('a', { prefixes, running, rejected })
+  await undo()
+  expect([await client.get('-app/x'), await client.get('other/x')]).toEqual(['1', 'kept'])
+})
+
+test('an instance that rejects its first read gets the previous value', async () => {
+  const { client, reject, run, undo } = await openFleet(endpoint)
+  await client.put('app/x', 'good')
+  await client.put('app/x', 'bad')
+  await reject('a', undefined, 'app/x')
+  expect((await run(`instances live/ --endpoints ${endpoint}`)).out).toContain(
+    ` --endpoints ${endpoint}\n`,
+  )
+  await undo()
+  expect(await client.get('app/x')).toBe('good')
+})
+
+test.each([
+  ['a key', 'app/x'],
+  ['a prefix', undefined],
+])('prints no command that would return %s to another bad state', async (_, key) => {
+  const { client, read, reject, run } = await openFleet(endpoint)
+  await client.put('app/x', 'good')
+  const running = await read()
+  await client.put('app/x', 'bad')
+  await run('compact now')
+  await client.put('app/x', 'worse')
+  await reject('a', running, key)
+  expect((await run('instances live/')).out).toMatch(/\nNo earlier valid state/)
+})
+
+test.each([
+  ['belongs to a lease', 'app/x', true],
+  ['the instance does not follow', 'elsewhere', false],
+  ['a shell would cut short', 'app/x\0y', false],
+])('prints no command for a key that %s', async (_, key, isLeased) => {
+  const { client, lease, read, reject, run } = await openFleet(endpoint)
+  const running = await read()
+  await client.put(key, 'bad', isLeased ? { lease } : {})
+  await reject('a', running, key)
+  const { out } = await run('instances live/')
+  expect(out).toContain('rejected')
+  expect(out).not.toContain('--exact')
+})
+
+test('a user who may not read the settings is told so, and succeeds once it may', async () => {
+  await using server = await createMetastore()
+  const { read, report, run } = await openFleet(server.endpoints[0])
+  await report('a', { running: await read() })
+  const env = { ETCDCTL_ENDPOINTS: server.endpoints[0] }
+  await runLine('user add ci --read live/ --password-stdin', env, 'a long secret')
+  await runLine('auth enable --password-stdin', env, 'root-secret-1')
+  const wait = ['instances', 'live/', '--wait', '--user', 'ci:a long secret']
+  expect(await run(wait)).toEqual({
+    code: 1,
+    out: expect.stringContaining('unknown'),
+    err: expect.stringContaining('requires read access to "app/"'),
+  })
+  await run('user add ci --read app/ --user root:root-secret-1')
+  expect((await run(wait)).code).toBe(0)
+})
