@@ -36,6 +36,9 @@ export async function openFleet(endpoint: string) {
     run,
     read,
     report,
+    async compact() {
+      expect((await run(`compact ${(await read()).revision}`)).code).toBe(0)
+    },
     reject: async (host, running, key) =>
       report(host, { running, rejected: { ...(await read()), key, reason: 'is wrong' } }),
     list: async () => JSON.parse((await run('instances live --json')).out),
@@ -111,13 +114,13 @@ export function instancesCases(endpoint: () => string): void {
   })
 
   test('a deletion counts, also after a compaction', async () => {
-    const { client, read, report, run, states } = await openFleet(endpoint())
+    const { client, read, report, compact, states } = await openFleet(endpoint())
     await client.put('app/old', '1')
     await client.put('app/new', '1')
     await report('a', { running: await read() })
     await client.delete('app/old')
     await report('b', { running: await read() })
-    await run('compact now')
+    await compact()
     expect(await states()).toEqual(['behind', 'current'])
   })
 
@@ -165,12 +168,12 @@ export function instancesCases(endpoint: () => string): void {
     ['an added key', 'app/x', undefined, 'bad'],
     ['a deleted key', 'app/x', 'good\n', undefined],
   ])('the printed command undoes %s, and spares its neighbors', async (_, key, good, bad) => {
-    const { client, read, reject, run, undo } = await openFleet(endpoint())
+    const { client, read, reject, compact, undo } = await openFleet(endpoint())
     if (good !== undefined) await client.put(key, good)
     const running = await read()
     await client.put('elsewhere', '1')
     await client.put('elsewhere', '2')
-    await run('compact now')
+    await compact()
     await client.put(key, 'bad at first')
     await (bad === undefined ? client.delete(key) : client.put(key, bad))
     await client.put(`${key}2`, 'kept')

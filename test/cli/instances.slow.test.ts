@@ -118,11 +118,11 @@ test.each([
   ['a key', 'app/x'],
   ['a prefix', undefined],
 ])('prints no command that would return %s to another bad state', async (_, key) => {
-  const { client, read, reject, run } = await openFleet(endpoint)
+  const { client, read, reject, compact, run } = await openFleet(endpoint)
   await client.put('app/x', 'good')
   const running = await read()
   await client.put('app/x', 'bad')
-  await run('compact now')
+  await compact()
   await client.put('app/x', 'worse')
   await reject('a', running, key)
   expect((await run('instances live/')).out).toMatch(/\nNo earlier valid state/)
