@@ -247,6 +247,15 @@ describe('the benchmark', () => {
   )
 
   test(
+    'measures the wait for instances',
+    async () => {
+      const { markdown, failures } = await smallBench('memory', 'wait, 10 instances', 0)
+      expect([failures, figures(markdown)]).toEqual([[], [expect.stringMatching(/^[\d,.]+$/)]])
+    },
+    longTestMs,
+  )
+
+  test(
     'alternates between servers for each row',
     async () => {
       const told: string[] = []

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { encodeReport, stateOf } from '../../src/base/instances/instance-report.js'
+import { systemClock } from '../../src/base/time/clock.js'
 import { Surveyor } from '../../src/cli/commands/instances/survey.js'
 import { connect } from '../../src/client.js'
 import { entryPoint } from '../support/member-process.js'
@@ -37,7 +38,7 @@ export async function openFleet(endpoint: string) {
     read,
     report,
     async compact() {
-      expect((await run(`compact ${(await read()).revision}`)).code).toBe(0)
+      expect((await run(`compact ${(await read()).revision} --yes`)).code).toBe(0)
     },
     reject: async (host, running, key) =>
       report(host, { running, rejected: { ...(await read()), key, reason: 'is wrong' } }),
@@ -48,15 +49,17 @@ export async function openFleet(endpoint: string) {
     /** `seen` resolves once the command has judged all writes so far. */
     async wait() {
       const spy = vi.spyOn(Surveyor.prototype, 'survey')
-      onTestFinished(() => spy.mockRestore())
-      const result = run('instances live/ --wait')
+      const timers = vi.spyOn(systemClock, 'schedule')
+      onTestFinished(() => void vi.restoreAllMocks())
+      const result = run('instances live/ --wait --timeout 7m')
+      const timeOut = () => timers.mock.calls.findLast(([delayMs]) => delayMs === 420_000)?.[1]()
       const seen = async () => {
         const { revision } = await read()
         await waitFor('a survey', () => spy.mock.lastCall?.[0] === revision)
         return spy.mock.results.at(-1)?.value.instances.map(({ state }) => state)
       }
       await seen()
-      return { result, seen }
+      return { result, seen, timeOut }
     },
 
     /** Passes the printed command through a shell, and confirms a rollback as a person would. */

@@ -1,7 +1,9 @@
+import * as v from 'valibot'
 import { beforeAll, expect, test } from 'vitest'
 import { encodeReport } from '../../src/base/instances/instance-report.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { runLine } from '../support/run-command.js'
+import { waitFor } from '../support/wait-for.js'
 import { instancesCases, openFleet } from './instances-cases.js'
 
 let endpoint = ''
@@ -15,17 +17,22 @@ beforeAll(async () => {
 instancesCases(() => endpoint)
 
 test('no instances is no success, and a timeout names those that are behind', async () => {
-  const { report, run } = await openFleet(endpoint)
+  const { report, run, wait } = await openFleet(endpoint)
   expect(await run('instances live/')).toEqual({
     code: 0,
     out: '',
     err: 'metastore: warning: no instance reports under "live/"\n',
   })
-  const none = await run('instances live/ --wait --timeout 1s')
-  expect([none.code, none.err]).toEqual([1, expect.stringContaining('timed out')])
+  const none = await wait()
+  none.timeOut()
+  expect(await none.result).toMatchObject({ code: 1, err: expect.stringContaining('timed out') })
   await report('a', {})
-  const late = await run('instances live/ --wait --timeout 1s')
-  expect([late.code, late.err]).toEqual([1, expect.stringContaining('1 of 1 instance: "a"')])
+  const late = await wait()
+  late.timeOut()
+  expect(await late.result).toMatchObject({
+    code: 1,
+    err: 'metastore: timed out waiting for 1 of 1 instance: "a" (pid 7)\n',
+  })
 })
 
 test.each(['live/ --timeout 1s', 'live/ --wait --timeout 0', ''])(
@@ -157,4 +164,46 @@ test('a user who may not read the settings is told so, and succeeds once it may'
   })
   await run('user add ci --read app/ --user root:root-secret-1')
   expect((await run(wait)).code).toBe(0)
+})
+
+test('a service that rejects a change is current again after the printed command', async () => {
+  const { client, run, states, undo } = await openFleet(endpoint)
+  await client.put('app/zip', '1')
+  const schema = v.object({ zip: v.pipe(v.number(), v.maxValue(9)), more: v.optional(v.number()) })
+  await using config = await client.config('app', schema, { report: 'live', onError: () => {} })
+  expect((await run('instances live --wait')).code).toBe(0)
+  await client.put('app/zip', '99999')
+  await client.put('app/more', '2')
+  await undo()
+  expect((await run('instances live --wait')).code).toBe(0)
+  expect(config.value).toEqual({ zip: 1, more: 2 })
+  await config.close()
+  await waitFor('the report to go', async () => (await states()).length === 0)
+})
+
+test('the wait outlasts an outage, and starts over on a cluster with lower revisions', async () => {
+  const first = await createMetastore()
+  const [address] = first.endpoints
+  const old = await openFleet(address)
+  for (const value of '12345') await old.client.put('app/x', value)
+  await old.report('old', {})
+  const { result } = await old.wait()
+  await old.client.close()
+  await first[Symbol.asyncDispose]()
+  await using _second = await createMetastore({ port: Number(address.split(':').at(-1)) })
+  const { read, report } = await openFleet(address)
+  await report('new', { running: await read() })
+  expect(await result).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('"old" (pid 7) disappeared'),
+  })
+})
+
+test('too many prefixes are an error, and a longer prefix selects fewer', async () => {
+  const { report, run } = await openFleet(endpoint)
+  for (const team of 'abcdef') {
+    await report(`${team}/1`, { prefixes: Array.from({ length: 100 }, (_, at) => `${team}${at}/`) })
+  }
+  expect((await run('instances live')).err).toContain('the limit is 500')
+  expect((await run('instances live/a')).out).toContain('behind')
 })

@@ -4,6 +4,7 @@ import { withCpuTime } from '../cpu-time.js'
 import type { Group } from '../group.js'
 import { type RunTime, repeated, type Step } from '../measurement.js'
 import { type EmptyServer, openEmptyServer } from './empty-server.js'
+import { instancesSteps } from './instances-rows.js'
 
 const builtClient = new URL('../../../dist/client.js', import.meta.url).href
 const prefix = 'service/'
@@ -18,7 +19,11 @@ const steps: readonly Step<EmptyServer>[] = [10, 1000].map((count) => ({
   measure: async (server, time) => [await measureFanOut(server, count, time)],
 }))
 
-export const configGroup: Group<EmptyServer> = { lifetime: 'group', open: openEmptyServer, steps }
+export const configGroup: Group<EmptyServer> = {
+  lifetime: 'group',
+  open: openEmptyServer,
+  steps: [...steps, ...instancesSteps],
+}
 
 async function measureFanOut({ port, pids }: EmptyServer, count: number, time: RunTime) {
   const endpoint = `127.0.0.1:${port}`

@@ -1,9 +1,16 @@
-import { type CancelSignal, withLinkedSource } from '../../../base/cancel-signal.js'
+import {
+  type CancelSignal,
+  type CancelSource,
+  withLinkedSource,
+} from '../../../base/cancel-signal.js'
+import { keyAfter } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
-import { systemClock } from '../../../base/time/clock.js'
-import { LivePrefixes, type PrefixSnapshot, type RemoteStore } from '../../../client/index.js'
+import { systemClock as clock } from '../../../base/time/clock.js'
+import { PrefixesSession } from '../../../client/config/prefixes-session.js'
+import type { RemoteStore } from '../../../client/index.js'
+import { isOutage, keepReloading } from '../../../client/live/reloads.js'
 import { rangeOf } from '../../parsing/request-flags.js'
-import { readReports, type Survey, Surveyor } from './survey.js'
+import { readReports, type Scope, type Survey, Surveyor } from './survey.js'
 
 /** The distinct prefixes of all instances together. Each takes a watch. */
 const maxPrefixes = 500
@@ -15,74 +22,97 @@ export interface FollowOptions {
   readonly signal: CancelSignal
   /** Returns whether to stop. */
   onSurvey(survey: Survey): boolean
-  /** If present, outages are waited out. Without an error, the connection was lost. */
-  readonly onOutage?: ((error?: unknown) => void) | undefined
+  /** If present, outages are waited out. */
+  readonly onOutage?: ((error: unknown) => void) | undefined
 }
+
+type Scopes = ReadonlyMap<string, Scope>
 
 /**
  * Follows the reports together with the prefixes that they name, so that both are compared at one
- * revision. Resolves once `onSurvey` returns true.
- * @throws if `signal` aborts, or on an error that waiting would not fix
+ * revision. Resolves once `onSurvey` returns true or `signal` aborts.
+ * @throws on an error that waiting would not fix
  */
-export async function followInstances(options: FollowOptions): Promise<void> {
-  let named: readonly string[] | undefined = []
-  while (named !== undefined) named = await followPrefixes(named, options)
-}
-
-/** Resolves with the prefixes that the reports name, as soon as one of them is not in `named`. */
-async function followPrefixes(
-  named: readonly string[],
-  { store, prefix, signal, onSurvey, onOutage }: FollowOptions,
-): Promise<readonly string[] | undefined> {
-  if (named.length > maxPrefixes) {
-    throw new Error(
-      `the instances follow ${named.length} different prefixes, and the limit is ${maxPrefixes}; select fewer instances with a longer prefix`,
-    )
-  }
-  const denials = await Promise.all(named.map((each) => isDenied(store, each, signal)))
-  const readable = named.filter((_, index) => !denials[index])
-  const known = new Set(named)
-  let surveyor = new Surveyor()
-  return withLinkedSource(signal, (source) => {
-    const outcome = new Promise<readonly string[] | undefined>((resolve, reject) => {
-      const finish = (next?: readonly string[]): void => {
-        resolve(next)
-        source.abort(undefined)
+export function followInstances(options: FollowOptions): Promise<void> {
+  const { signal, onSurvey, onOutage } = options
+  let scopes: Scopes = new Map()
+  return withLinkedSource(signal, (closed) => {
+    const deliver = (survey: Survey): void => {
+      if (onSurvey(survey)) closed.abort(undefined)
+    }
+    const runSession = async (session: CancelSource): Promise<unknown> => {
+      for (;;) {
+        const end = await withLinkedSource(session, (source) =>
+          followScopes(scopes, source, options, deliver),
+        )
+        if ('error' in end) {
+          if (!closed.aborted) onOutage?.(end.error)
+          return end.error
+        }
+        scopes = end.scopes
       }
-      const onCurrent = ({ revision, layers }: PrefixSnapshot): void => {
-        const reports = readReports(layers[0] ?? [])
-        const needed = [...new Set(reports.found.flatMap(({ report }) => report.prefixes))]
-        const settings = new Map(readable.map((each, index) => [each, layers[index + 1] ?? []]))
-        if (needed.some((each) => !known.has(each))) finish(needed)
-        else if (onSurvey(surveyor.survey(revision, reports, settings))) finish()
-      }
-      LivePrefixes.open({
-        calls: store,
-        clock: systemClock,
-        prefixes: [prefix, ...readable].map((each) => Buffer.from(each)),
-        signal: source,
-        accept: () => {},
-        onCurrent,
-        // The cluster was replaced by one without any of the keys.
-        onRejected: () => finish([]),
-        onWarning: () => {},
-        ...(onOutage && { onWaiting: onOutage }),
-        onError: reject,
-        onSync: (inSync) => {
-          if (inSync || source.aborted) return
-          surveyor = new Surveyor()
-          onOutage?.()
-        },
-        onClose: reject,
-      }).catch(reject)
+    }
+    return keepReloading({
+      clock,
+      closed,
+      runSession,
+      // Every reload fails the command for the same reasons as the first load.
+      hasLoaded: () => false,
+      outlasts: async (error) =>
+        onOutage !== undefined && isOutage(error) && !hasCode(error, 'tls-failed'),
+      onInterrupted: () => {},
+      onError: () => {},
     })
-    return outcome.finally(() => source.abort(undefined))
   })
 }
 
+/** Runs until it fails, or until the reports name a prefix that is not among `scopes`. */
+async function followScopes(
+  scopes: Scopes,
+  source: CancelSource,
+  { store, prefix }: FollowOptions,
+  deliver: (survey: Survey) => void,
+): Promise<{ readonly scopes: Scopes } | { readonly error: unknown }> {
+  if (scopes.size > maxPrefixes) {
+    throw new Error(
+      `the instances follow ${scopes.size} different prefixes, and the limit is ${maxPrefixes}; select fewer instances with a longer prefix`,
+    )
+  }
+  const all = [...scopes].map(([id, scope]) => ({ id, range: rangeOfScope(scope) }))
+  const denials = await Promise.all(all.map(({ range }) => isDenied(store, range, source)))
+  const readable = all.filter((_, index) => !denials[index])
+  const surveyor = new Surveyor()
+  let needed: Scopes | undefined
+  const error = await new PrefixesSession({
+    calls: store,
+    clock,
+    source,
+    ranges: [rangeOf(prefix), ...readable.map(({ range }) => range)],
+    setInSync: () => {},
+    deliver: async ({ revision, layers: [entries = [], ...layers] }) => {
+      const reports = readReports(entries)
+      if ([...reports.scopes.keys()].every((id) => scopes.has(id))) {
+        const settings = new Map(readable.map(({ id }, index) => [id, layers[index] ?? []]))
+        deliver(surveyor.survey(revision, reports, settings))
+      } else {
+        needed = reports.scopes
+        source.abort(undefined)
+      }
+    },
+  }).run()
+  return needed === undefined ? { error } : { scopes: needed }
+}
+
+type Range = ReturnType<typeof rangeOf>
+
+function rangeOfScope({ prefix, exact }: Scope): Range {
+  const key = Buffer.from(prefix)
+  return exact ? { key, rangeEnd: keyAfter(key) } : rangeOf(prefix)
+}
+
 /** Any other failure is left to the load that follows. */
-function isDenied(store: RemoteStore, prefix: string, signal: CancelSignal): Promise<boolean> {
-  return store.range({ ...rangeOf(prefix), countOnly: true }, { signal }).then(
+function isDenied(store: RemoteStore, range: Range, signal: CancelSignal): Promise<boolean> {
+  return store.range({ ...range, countOnly: true }, { signal }).then(
     () => false,
     (error: unknown) => hasCode(error, 'permission-denied'),
   )

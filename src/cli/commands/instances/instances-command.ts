@@ -1,6 +1,7 @@
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
+import { folderOf } from '../../../client/config/prefix-snapshot.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { counted, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
@@ -29,9 +30,7 @@ export function runInstances(
   process: CommandProcess,
 ): Promise<number> {
   const { flags, operands } = command
-  const [operand = ''] = operands
-  // As for the reports, `shop/prod` does not take in `shop/production/`.
-  const prefix = /[\p{L}\p{M}\p{N}]$/u.test(operand) ? `${operand}/` : operand
+  const prefix = folderOf(operands[0] ?? '')
   const timeoutMs = new ClientFlags<'timeout'>(flags, {}).duration('timeout')
   if (timeoutMs !== undefined && !flags.wait) throw configurationError('--timeout: requires --wait')
   return withStore(command, process, async (store) => {
@@ -58,8 +57,8 @@ async function observe(store: RemoteStore, prefix: string, timeoutMs?: number): 
   const missing = new Map<string, Instance>()
   let last: Survey | undefined
   let outage: string | undefined
-  const onOutage = (error?: unknown): void => {
-    outage = error === undefined ? 'the connection was lost' : messageOf(error)
+  const onOutage = (error: unknown): void => {
+    outage = messageOf(error)
   }
   try {
     await followInstances({
@@ -75,8 +74,6 @@ async function observe(store: RemoteStore, prefix: string, timeoutMs?: number): 
         return !isWaiting || isDecided(survey)
       },
     })
-  } catch (error) {
-    if (!timedOut.aborted) throw error
   } finally {
     timer?.cancel()
   }
@@ -118,7 +115,9 @@ async function rejectionsOf({ instances }: Survey, options: UndoOptions): Promis
   for (const instance of instances.filter(({ state }) => state === 'rejecting')) {
     const { rejected, prefixes } = instance.report
     const id = JSON.stringify(rejected?.key ?? prefixes)
-    groups.set(id, [...(groups.get(id) ?? []), instance])
+    const group = groups.get(id) ?? []
+    group.push(instance)
+    groups.set(id, group)
   }
   const rejections: Rejected[] = []
   for (const group of groups.values()) {

@@ -29,7 +29,15 @@ export interface Survey {
   readonly skipped: Reports['skipped']
 }
 
+/** A prefix that an instance follows, or with `exact` one key. */
+export interface Scope {
+  readonly prefix: string
+  readonly exact: boolean
+}
+
 export interface Reports {
+  /** What the reports name, by ID. */
+  readonly scopes: ReadonlyMap<string, Scope>
   readonly found: readonly { key: string; report: InstanceReport; writtenAt: number }[]
   readonly skipped: readonly { key: string; problem: string }[]
 }
@@ -47,7 +55,16 @@ export function readReports(entries: readonly PrefixEntry[]): Reports {
     if ('problem' in parsed) skipped.push({ key, problem: parsed.problem })
     else found.push({ key, report: parsed.report, writtenAt: entry.modRevision })
   }
-  return { found, skipped }
+  const scopes = found.flatMap(({ report }) => scopesOf(report))
+  return { found, skipped, scopes: new Map(scopes.map((scope) => [idOf(scope), scope])) }
+}
+
+function scopesOf({ prefixes, exact = false }: InstanceReport): Scope[] {
+  return prefixes.map((prefix) => ({ prefix, exact }))
+}
+
+function idOf({ prefix, exact }: Scope): string {
+  return `${exact ? 'key' : 'prefix'} ${prefix}`
 }
 
 function parseEntry({ value, isLeased }: PrefixEntry): ParsedReport {
@@ -64,27 +81,22 @@ interface Observed extends StoredPrefix {
 export class Surveyor {
   #previous = new Map<string, Observed>()
 
-  /** `settings` has the keys under each prefix that may be read. */
+  /** `settings` has the keys of each scope that may be read, by ID. */
   survey(
     revision: number,
     { found, skipped }: Reports,
     settings: ReadonlyMap<string, readonly PrefixEntry[]>,
   ): Survey {
     const observed = new Map<string, Observed>()
-    const observe = (prefix: string, exact = false): Observed | undefined => {
-      const id = `${exact}:${prefix}`
-      const layer = settings.get(prefix)
-      if (layer === undefined || observed.has(id)) return observed.get(id)
-      const entries = exact ? layer.filter(({ key }) => key.equals(Buffer.from(prefix))) : layer
+    for (const [id, entries] of settings) {
       const unleased = markOf(entries.filter(({ isLeased }) => !isLeased))
       const before = this.#previous.get(id)
       const settledAt =
         before && isSameMark(unleased, before.unleased) ? before.settledAt : revision
       observed.set(id, { mark: markOf(entries), unleased, settledAt })
-      return observed.get(id)
     }
     const instances = found.map(({ key, report, writtenAt }) => {
-      const stored = report.prefixes.map((prefix) => observe(prefix, report.exact))
+      const stored = scopesOf(report).map((scope) => observed.get(idOf(scope)))
       return { key, report, state: judgeInstance(report, writtenAt, stored) }
     })
     this.#previous = observed
