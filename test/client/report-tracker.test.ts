@@ -60,6 +60,24 @@ test('a revision of another history is not reported', () => {
   expect(state.summary.running).toBeUndefined()
 })
 
+test.each([true, false])(
+  'the same contents give a revision to an instance that had none (from the cache: %s)',
+  (fromCache) => {
+    const state = new ReportTracker()
+    const at = (revision) => ({
+      revision,
+      fromCache: false,
+      layers: [[{ key: Buffer.from('a'), value: Buffer.from('1'), modRevision: revision }]],
+    })
+    const first = { ...at(9), fromCache }
+    if (!fromCache) state.read(first)
+    state.run(first)
+    expect(state.summary.running?.revision).toBe(fromCache ? undefined : 9)
+    state.read(at(5))
+    expect(state.summary.running.revision).toBe(5)
+  },
+)
+
 test('the cause outlasts other changes and a second bad value, and then moves on', () => {
   const { reject } = start()
   expect(reject({ a: 'x' }, 'a')).toEqual(['a', 'bad (since revision 2)'])

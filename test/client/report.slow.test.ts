@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vite
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { connectStore, type RemoteStore, textClient } from '../../src/client/index.js'
+import { connect } from '../../src/client.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -42,7 +43,7 @@ async function setUp(values = { 'shop/zip': 'AB1' }) {
   const faults = {}
   const calls = { watch: (listener) => store.watch(listener) }
   for (const name of ['range', 'txn', 'leaseGrant', 'leaseKeepAlive', 'leaseRevoke']) {
-    calls[name] = (...args) => (faults[name] ?? faults.all)?.() ?? store[name](...args)
+    calls[name] = (...args) => (faults[name] ?? faults.all)?.(...args) ?? store[name](...args)
   }
   const faulty = textClient({ calls, clock, processRef: new ProcessRef() }).namespace(namespace)
   const client = served.client.namespace(namespace)
@@ -128,7 +129,7 @@ test('a rejected start reports no revision with a cache, and nothing without one
 })
 
 test('after a start from the cache, the report appears when the outage ends', async () => {
-  const { client, faulty, faults, clock, cacheFile } = await setUp()
+  const { client, faulty, faults, clock, cacheFile, warnings } = await setUp()
   await (await client.config('shop/', Shop, { cacheFile })).close()
   faults.all = failing('unreachable')
   await using config = await faulty.config('shop/', Shop, { ...options, cacheFile })
@@ -136,6 +137,18 @@ test('after a start from the cache, the report appears when the outage ends', as
   faults.all = undefined
   await clock.advance(200)
   await reportOf(client, (report) => report.running)
+  expect(warnings).not.toHaveBeenCalled()
+})
+
+test('an instance that runs from its cache and may not read is reported without a revision', async () => {
+  const { client, faulty, faults, clock, cacheFile } = await setUp()
+  await (await client.config('shop/', Shop, { cacheFile })).close()
+  faults.all = failing('unreachable')
+  await using _ = await faulty.config('shop/', Shop, { ...options, cacheFile })
+  faults.all = undefined
+  faults.range = ({ key }) => (key.includes('shop/') ? failing('permission-denied')() : undefined)
+  await clock.advance(200)
+  expect((await reportOf(client)).running).toBeUndefined()
 })
 
 test('a denied report is one warning, stops nothing, and is retried', async () => {
@@ -188,6 +201,15 @@ test('a report is not written again while nothing changes, but returns after its
   await client.deletePrefix('instances/')
   await waitFor('the write', () => clock.advance(100).then(() => faults.txn.mock.calls.length > 0))
   expect(await reportOf(client)).toEqual(report)
+})
+
+test('closing the client deletes the report, without a warning', async () => {
+  const { client, namespace, warnings } = await setUp()
+  const other = connect(served.server.endpoints)
+  await other.namespace(namespace).config('shop/', Shop, options)
+  await reportOf(client)
+  await other.close()
+  expect([await client.list('instances/'), warnings.mock.calls]).toEqual([[], []])
 })
 
 test('aborting the signal deletes the report', async () => {

@@ -111,7 +111,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       required: required.map((each) => context.keys.encode(each)),
       nameOf: (key) => context.keys.decode(key),
       accept: (snapshot) => config.#stage(snapshot),
-      onRead: (snapshot) => reporter?.read(snapshot),
+      reporter,
       onCurrent: (snapshot) => {
         config.#publish(snapshot.revision)
         reporter?.accept(snapshot)

@@ -22,6 +22,7 @@ import {
   type PrefixSnapshot,
 } from './prefix-snapshot.js'
 import { PrefixesSession } from './prefixes-session.js'
+import type { Reporter } from './reporter.js'
 import { SnapshotCache } from './snapshot-cache.js'
 
 /** How long the first load may take before the cache is used. */
@@ -45,8 +46,8 @@ export interface LivePrefixesOptions {
   readonly signal?: CancelSignal | undefined
   /** Returns a stored key as the user spells it. */
   nameOf?(key: Buffer): string
-  /** Receives each snapshot from the cluster, ahead of the callbacks below. */
-  onRead?(snapshot: PrefixSnapshot): void
+  /** Hears of each snapshot from the cluster, ahead of the callbacks below, and of denied reads. */
+  readonly reporter?: Pick<Reporter, 'read' | 'responded'> | undefined
   /**
    * Receives each snapshot that differs from the one before, never concurrently. It throws to
    * reject the snapshot, which then is not cached.
@@ -151,10 +152,13 @@ export class LivePrefixes {
   }
 
   #follow(): Promise<void> {
-    const { clock, onError, onWaiting } = this.#options
+    const { clock, onError, onWaiting, reporter } = this.#options
     return keepReloading({
       clock,
-      onError,
+      onError: (error) => {
+        if (!isOutage(error)) reporter?.responded()
+        onError(error)
+      },
       closed: this.#closed,
       runSession: (source, onInSync) => this.#runSession(source, onInSync),
       hasLoaded: () => this.#accepted !== undefined,
@@ -214,7 +218,7 @@ export class LivePrefixes {
     const previous = this.#accepted ?? (this.#hasTriedCache ? undefined : await this.#cached)
     const rejected = this.#rejected
     if (this.#closed.aborted) return
-    this.#options.onRead?.(snapshot)
+    this.#options.reporter?.read(snapshot)
     if (rejected?.isLoss === isLoss && hasSameContents(snapshot, rejected.snapshot)) return
     const isNew = this.#accepted === undefined || !hasSameContents(snapshot, this.#accepted)
     try {

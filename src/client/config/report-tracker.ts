@@ -36,14 +36,17 @@ export class ReportTracker {
   /** Takes each snapshot from the cluster, before any verdict on it. */
   read(snapshot: PrefixSnapshot): void {
     const previous = this.#latest
-    if (this.#running && !mayFollow(snapshot, this.#running)) this.#running = undefined
     // A reload finds the same keys at a later revision, which is no news.
     if (previous && mayFollow(snapshot, previous) && hasSameMarks(snapshot, previous)) return
     this.#latest = snapshot
     this.#noteChanges(snapshot, previous ?? this.#accepted)
-    if (previous === undefined || !hasSameContents(snapshot, previous)) return
-    if (this.#running === previous) this.#running = snapshot
-    if (this.#rejected?.snapshot === previous) this.#rejected.snapshot = snapshot
+    // Before the first read, a verdict is about the cache.
+    const carriesOver = (judged: PrefixSnapshot): boolean =>
+      judged === (previous ?? judged) && hasSameContents(snapshot, judged)
+    const [running, rejected] = [this.#running, this.#rejected]
+    if (rejected && carriesOver(rejected.snapshot)) rejected.snapshot = snapshot
+    if (running && carriesOver(running)) this.#running = snapshot
+    else if (running && !mayFollow(snapshot, running)) this.#running = undefined
   }
 
   accept(snapshot: PrefixSnapshot): void {
@@ -54,8 +57,7 @@ export class ReportTracker {
   /** Call once the service uses an accepted snapshot. */
   run(snapshot: PrefixSnapshot): void {
     const newest = this.#newest(snapshot)
-    const isKnown = !newest.fromCache && mayFollow(this.#latest ?? newest, newest)
-    this.#running = isKnown ? newest : undefined
+    this.#running = mayFollow(this.#latest ?? newest, newest) ? newest : undefined
   }
 
   reject(snapshot: PrefixSnapshot, { key, reason }: Objection): void {
@@ -67,7 +69,7 @@ export class ReportTracker {
   }
 
   get summary(): Pick<InstanceReport, 'running' | 'rejected'> {
-    const running = this.#running && stateOf(this.#running)
+    const running = this.#running?.fromCache === false ? stateOf(this.#running) : undefined
     if (this.#rejected === undefined) return { running }
     const { snapshot, reason, cause } = this.#rejected
     const key = cause.key === undefined ? undefined : Buffer.from(cause.key, 'latin1').toString()

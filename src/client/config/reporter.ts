@@ -55,6 +55,9 @@ export class Reporter {
   readonly #closed = new CancelSource()
   /** Ends the writer's current wait. */
   #news = new CancelSource()
+  /** Until then, a write would only keep a process alive that has started from its cache. */
+  #hasResponse = false
+  #hasVerdict = false
   #registration: Registration<string> | undefined
   #writing: Promise<void> | undefined
   #closing: Promise<void> | undefined
@@ -82,6 +85,12 @@ export class Reporter {
   /** Takes each snapshot from the cluster, before any verdict on it. */
   read(snapshot: PrefixSnapshot): void {
     this.#state.read(snapshot)
+    this.responded()
+  }
+
+  /** The cluster has responded, if only with an error. */
+  responded(): void {
+    this.#hasResponse = true
     this.#wake()
   }
 
@@ -116,11 +125,12 @@ export class Reporter {
   }
 
   #publish(): void {
-    this.#writing ??= this.#keepWriting()
+    this.#hasVerdict = true
     this.#wake()
   }
 
   #wake(): void {
+    if (this.#hasResponse && this.#hasVerdict) this.#writing ??= this.#keepWriting()
     this.#news.abort(undefined)
   }
 
@@ -141,7 +151,8 @@ export class Reporter {
         if (this.#closed.aborted || hasCode(error, 'client-closed')) return
         // The write may have been applied.
         written = undefined
-        if (failures++ === 0) {
+        // An embedded server that stops is no failure.
+        if (failures++ === 0 && !hasCode(error, 'server-stopped')) {
           this.#options.onWarning(
             `cannot write the report under ${quote(this.#options.under)}, retrying: ${messageOf(error)}`,
           )

@@ -99,7 +99,7 @@ export async function runProgram(
         keepsLastKeys: true,
         cacheFile,
         signal: loading.signal,
-        onRead: (snapshot) => reporter?.read(snapshot),
+        reporter,
         accept: (snapshot) => {
           const environment = buildEnvironment(layersOf(snapshot, prefixes), options)
           sources.set(environment, snapshot)

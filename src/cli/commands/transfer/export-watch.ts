@@ -230,7 +230,7 @@ async function follow(
         prefixes: source.prefixes.map((prefix) => fromByteString(prefix)),
         exact: source.isSingleKey,
         signal: stop,
-        onRead: (snapshot) => reporter?.read(snapshot),
+        reporter,
         accept: (snapshot) => {
           const layers = snapshot.layers.map((layer) => layer.map(storedEntryOf))
           onKeys({ layers, revision: snapshot.revision }, snapshot)
