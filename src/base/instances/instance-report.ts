@@ -6,7 +6,7 @@ import { abridge } from '../encoding/quoting.js'
 import { currentFormat, newerFormatProblem } from '../formats.js'
 
 /** `length` counts UTF-16 code units. A longer host name or reason is shortened. */
-export const reportLimits = { length: 32_768, prefixes: 100, hostBytes: 255, reasonBytes: 1024 }
+const reportLimits = { length: 32_768, prefixes: 100, hostBytes: 255, reasonBytes: 1024 }
 
 /**
  * Identifies the contents of one prefix without its history: a put raises `modRevision`, and a

@@ -24,11 +24,7 @@ async function measureWait({ port }: EmptyServer, count: number): Promise<Measur
   const endpoint = `127.0.0.1:${port}`
   const report = `deploy/instances-${count}/`
   const { connect }: typeof import('../../../src/client.js') = await import(builtClient)
-  const wait = () =>
-    promisify(execFile)(process.execPath, [
-      entryPoint,
-      ...['instances', report, '--wait', '--endpoints', endpoint],
-    ])
+  const command = [entryPoint, 'instances', report, '--wait', '--endpoints', endpoint]
   await using writer = connect(endpoint)
   await writer.put('deploy/settings/version', '1')
 
@@ -51,7 +47,7 @@ async function measureWait({ port }: EmptyServer, count: number): Promise<Measur
     while ((await writer.range(report, { limit: 1 })).count < count) await pause(100)
     released = pause(headStartMs)
     await writer.put('deploy/settings/version', '2')
-    await wait()
+    await promisify(execFile)(process.execPath, command)
     return { figure: performance.now() - lastUpdateMs }
   } finally {
     await Promise.all(clients.map((client) => client.close()))
