@@ -127,22 +127,22 @@ test('a killed server gives up nothing', async () => {
   expect(await leader.client.get('web/1')).toBe('up')
 })
 
-test('a client with a password gives up its registration', async () => {
+test('a client with a password gives up its registration, and sends nothing else', async () => {
   await using server = await createMetastore({ auth: { users: { root: { password: 'p' } } } })
   const client = connect(server.endpoints, { user: 'root', password: 'p' })
   await client.register('web/1', 'up', long)
-  await client.close()
+  const closed = client.close()
+  expect(await outcome(client.put('late', ''))).toBe('client-closed')
+  await closed
   expect(await server.client.list('')).toEqual([])
 })
 
-test('close() resolves in an outage, and accepts no request meanwhile', async () => {
+test('close() resolves in an outage', async () => {
   const server = await createMetastore()
   const client = connect(server.endpoints, { timeoutMs: 600_000 })
   const registration = await client.register('web/1', 'up', long)
   await server.kill()
-  const closed = client.close()
-  expect(await outcome(client.get('a'))).toBe('client-closed')
-  await closed
+  await client.close()
   await registration.close()
 })
 
