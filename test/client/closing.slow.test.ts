@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import * as v from 'valibot'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Closing } from '../../src/client/index.js'
 import { connect, MetastoreCluster } from '../../src/index.js'
@@ -40,6 +41,8 @@ describe.each(ways)('closing a client (%s)', (way) => {
     const registration = await client.register('web/1', 'registered', long)
     await client.register('web/2', 'displaced', long)
     await other.put('web/2', 'foreign')
+    await client.config('settings/', v.object({}), { report: 'instances/' })
+    await expect.poll(() => values('instances/')).toHaveLength(1)
     await client.put('plain', 'leased', { lease: await client.lease(long) })
     await client.elect('held', 'elected', long)
     await client.lock('job', long)
