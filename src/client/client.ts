@@ -409,9 +409,9 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
       })
       return new Leadership(ownership, values)
     }
-    const { clock, closing, processRef } = connection
+    const { clock, closed, closing, processRef } = connection
     const { signal } = options
-    const running = campaign({ signal, onError, clock, closed: closing?.signal, elect, work })
+    const running = campaign({ signal, onError, clock, closed, elect, work })
     closing?.waitFor(running)
     return processRef.during(running)
   }

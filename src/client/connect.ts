@@ -89,6 +89,7 @@ export function connectClient(
     processRef,
     wasReached: () => store.wasReached,
     timeoutMs: storeOptions.timeoutMs,
+    closed: closing.signal,
     closing,
     close,
   })

@@ -47,7 +47,9 @@ export interface ClientConnection {
   readonly wasReached?: (() => boolean) | undefined
   /** The deadline of a request. Absent for an embedded server. */
   readonly timeoutMs?: number | undefined
-  /** Tells the owners of leases that the client or its embedded server closes. */
+  /** Aborts when the client or its embedded server closes, with the error of pending calls. */
+  readonly closed?: CancelSignal | undefined
+  /** Keeps a closing client connected while the owners of leases give them up. */
   readonly closing?: Closing | undefined
   /** Idempotent. */
   close(): Promise<void>

@@ -333,6 +333,7 @@ export class Metastore implements AsyncDisposable {
       clock: systemClock,
       wallTimeMs: clock && (() => clock.dateMs()),
       processRef,
+      closed: this.#closing.signal,
       closing: this.#closing,
       close,
     })

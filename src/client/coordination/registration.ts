@@ -52,7 +52,7 @@ export class Registration<Value> implements AsyncDisposable {
     value: Value,
     options: LeaseOptions = {},
   ): Promise<Registration<Value>> {
-    const { calls, clock, closing } = connection
+    const { calls, clock, closed, closing } = connection
     const ttlSeconds = readTtlSeconds(options)
     const bytes = await encodeChecked(values, value)
     const settings = { calls, clock, key: keys.encode(key), name: key, ttlSeconds, values }
@@ -62,7 +62,7 @@ export class Registration<Value> implements AsyncDisposable {
         const claim = await withLinkedSource(signal, (source) =>
           registration.#key.claim(bytes, true, source),
         )
-        const maintained = registration.#maintain(claim, closing?.signal)
+        const maintained = registration.#maintain(claim, closed)
         closing?.waitFor(maintained)
         return registration
       } catch (error) {
