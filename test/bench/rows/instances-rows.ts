@@ -1,19 +1,20 @@
 import { execFile } from 'node:child_process'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { Client } from '../../../src/client.js'
+import { encodeReport } from '../../../src/base/instances/instance-report.js'
+import { connect } from '../../../src/client.js'
 import { entryPoint } from '../../support/member-process.js'
 import type { Measurement, Step } from '../measurement.js'
 import type { EmptyServer } from './empty-server.js'
 
-const builtClient = new URL('../../../dist/client.js', import.meta.url).href
-const opensAtOnce = 50
+const settings = 'deploy/settings/'
+const writesAtOnce = 100
 /** Lets the command start and load the reports. If it takes longer, the result only gets worse. */
 const headStartMs = 2000
 
 /**
- * The time from the moment that the last instance has the new settings, before it writes its report,
- * until the command has exited. All instances update at once.
+ * The time from the last report's update until the command has exited. The reports are written
+ * directly and in one burst, so that no instances compete with the command for the CPU.
  */
 export const instancesSteps: readonly Step<EmptyServer>[] = [10, 1000].map((count) => ({
   rows: [{ name: `instances --wait, ${count.toLocaleString('en-US')} instances`, unit: 'ms' }],
@@ -22,34 +23,30 @@ export const instancesSteps: readonly Step<EmptyServer>[] = [10, 1000].map((coun
 
 async function measureWait({ port }: EmptyServer, count: number): Promise<Measurement> {
   const endpoint = `127.0.0.1:${port}`
-  const report = `deploy/instances-${count}/`
-  const { connect }: typeof import('../../../src/client.js') = await import(builtClient)
-  const command = [entryPoint, 'instances', report, '--wait', '--endpoints', endpoint]
-  await using writer = connect(endpoint)
-  await writer.put('deploy/settings/version', '1')
-
-  let released = Promise.resolve()
-  let lastUpdateMs = 0
-  const validate = (value: unknown) => released.then(() => ({ value }))
-  const schema = { '~standard': { version: 1, vendor: 'bench', validate } } as const
-  const start = async (client: Client): Promise<void> => {
-    const config = await client.config('deploy/settings/', schema, { report })
-    config.on('change', () => {
-      lastUpdateMs = performance.now()
-    })
-  }
-
-  const clients = Array.from({ length: count }, () => connect(endpoint))
-  try {
-    for (let first = 0; first < count; first += opensAtOnce) {
-      await Promise.all(clients.slice(first, first + opensAtOnce).map(start))
+  const prefix = `deploy/instances-${count}/`
+  await using client = connect(endpoint)
+  const lease = await client.lease({ ttlSeconds: 60 })
+  const reportAll = async (revision: number): Promise<void> => {
+    const running = { revision, marks: [{ keys: 1, modRevision: revision }] }
+    let next = 0
+    const write = async (): Promise<void> => {
+      for (let pid = next++; pid < count; pid = next++) {
+        const report = encodeReport({ host: 'bench', pid, prefixes: [settings], running })
+        await client.put(`${prefix}${pid}`, report, { lease })
+      }
     }
-    while ((await writer.range(report, { limit: 1 })).count < count) await pause(100)
-    released = pause(headStartMs)
-    await writer.put('deploy/settings/version', '2')
-    await promisify(execFile)(process.execPath, command)
-    return { figure: performance.now() - lastUpdateMs }
-  } finally {
-    await Promise.all(clients.map((client) => client.close()))
+    await Promise.all(Array.from({ length: writesAtOnce }, write))
   }
+
+  await reportAll(await client.put(`${settings}version`, '1'))
+  const revision = await client.put(`${settings}version`, '2')
+  const command = [entryPoint, 'instances', prefix, '--wait', '--endpoints', endpoint]
+  const [exitedMs, updatedMs] = await Promise.all([
+    promisify(execFile)(process.execPath, command).then(() => performance.now()),
+    pause(headStartMs)
+      .then(() => reportAll(revision))
+      .then(() => performance.now()),
+  ])
+  await lease.revoke()
+  return { figure: Math.max(0, exitedMs - updatedMs) }
 }
