@@ -31,7 +31,7 @@ export const runDefinition = {
     flag('--cache-file <path>', 'Save the keys here, and start from them during an outage'),
     flag(
       '--report <prefix>',
-      'Keep a leased key under this prefix that tells "metastore instances" which revision the program ' +
+      'Keep a leased key under this prefix that tells the instances command which revision the program ' +
         'runs with. A change counts once the program has been restarted or signaled',
     ),
     flag('--typed', 'Remove the JSON quotes of strings stored by import --typed'),

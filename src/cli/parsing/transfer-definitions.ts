@@ -46,7 +46,7 @@ export const transferCommands = [
       flag('--reload <command>', 'Shell command to run after each replacement'),
       flag(
         '--report <prefix>',
-        'With --watch, keep a leased key under this prefix that tells "metastore instances" which ' +
+        'With --watch, keep a leased key under this prefix that tells the instances command which ' +
           'revision has been written and reloaded',
       ),
       flag('--json', 'With --output, print events as JSON; otherwise the same as --format json'),
