@@ -135,6 +135,10 @@ async function checkService(reader: Reader): Promise<void> {
   const key = btoa('shop-secrets/key')
   expect(await send(host, '/v3/kv/put', tls, { key })).toEqual(denied)
   expect(await send(host, '/v3/kv/range', tls, { key })).toEqual(denied)
+  for (const readOnly of ['shop/settings/key', 'shop/secrets/key'].map((name) => btoa(name))) {
+    expect(await send(host, '/v3/kv/range', tls, { key: readOnly })).toMatchObject({ status: 200 })
+    expect(await send(host, '/v3/kv/put', tls, { key: readOnly })).toEqual(denied)
+  }
   expect(await send(host, '/v3/auth/user/list', tls, {})).toEqual(denied)
   await expect(send(host, '/v3/kv/range', { ca: tls.ca }, { key })).rejects.toThrow()
 }
@@ -157,10 +161,10 @@ async function checkRenewal(reader: Reader): Promise<void> {
   await using client = connect(endpoints, { tls: serviceFiles(reader) })
   // Only the first loop keeps its connection, and only its client retries.
   const requests = [
-    () => client.put('shop/load', 'value'),
+    () => client.put('shop/state/load', 'value'),
     ...hosts.map((host) => async () => {
       const response = await send(host, '/v3/kv/put', serviceTls(reader), {
-        key: btoa('shop/load'),
+        key: btoa('shop/state/load'),
       })
       expect(response).toMatchObject({ status: 200 })
     }),
@@ -196,9 +200,9 @@ async function checkReplacement(reader: Reader): Promise<void> {
   const after = voters((await reader.follow('Replace a member')).split('no problems').at(-1) ?? '')
   expect(after).toHaveLength(3)
   expect(after.filter((row) => !before.includes(row))).toEqual([expect.stringMatching(/^c /)])
-  const ownCopy = { key: btoa('shop/port'), serializable: true }
+  const ownCopy = { key: btoa('shop/state/greeting'), serializable: true }
   const { body } = await send(reader.hosts[2], '/v3/kv/range', serviceTls(reader), ownCopy)
-  expect(body).toContain(btoa('8080'))
+  expect(body).toContain(btoa('hello'))
 }
 
 async function checkWebUi(reader: Reader): Promise<void> {

@@ -1,0 +1,16 @@
+#!/bin/sh
+# Imports settings.yaml in one revision, and waits until every instance runs with it.
+# Pass --no-wait the first time, when no instance is running yet.
+set -eu
+
+case "$*" in
+  '' | --no-wait) ;;
+  *) echo 'usage: npm run deploy [-- --no-wait]' >&2; exit 2 ;;
+esac
+
+metastore import settings.yaml --prefix shop/settings/ --typed --prune \
+  --schema settings.schema.json --reason "${REASON:-deploy}"
+
+if [ "$*" != --no-wait ]; then
+  metastore instances shop/instances/ --wait --timeout 60s
+fi

@@ -1,0 +1,34 @@
+import { createHmac } from 'node:crypto'
+import type { RequestListener } from 'node:http'
+import type { Config } from 'metastore-server/client'
+import type { Secrets, Settings } from './settings.js'
+
+const listPriceCents = 10_000
+
+/** Reading `value` makes no request, so every response uses the current settings. */
+export function routes(settings: Config<Settings>, secrets: Config<Secrets>): RequestListener {
+  function quote() {
+    const { currency, discountPercent } = settings.value
+    const cents = Math.round((listPriceCents * (100 - discountPercent)) / 100)
+    const hmac = createHmac('sha256', secrets.value.signingKey)
+    return { cents, currency, signature: hmac.update(`${cents} ${currency}`).digest('hex') }
+  }
+
+  // Always 200: the last good settings still serve, and a failing check would take every
+  // instance out of the load balancer at once.
+  function health() {
+    return {
+      revision: settings.revision,
+      inSync: settings.inSync && secrets.inSync,
+      rejectedKey: (settings.error ?? secrets.error)?.key,
+    }
+  }
+
+  return (request, response) => {
+    const send = (status: number, body: object) =>
+      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body))
+    if (request.url === '/quote') send(200, quote())
+    else if (request.url === '/health') send(200, health())
+    else send(404, { error: 'not found' })
+  }
+}

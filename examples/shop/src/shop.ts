@@ -1,0 +1,56 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import type { Client } from 'metastore-server/client'
+import { sendInvoices, stayRegistered } from './background.js'
+import { keysOf } from './keys.js'
+import type { Log } from './log.js'
+import { routes } from './routes.js'
+import { type Environment, Secrets, Settings } from './settings.js'
+
+export interface ShopOptions {
+  environment: Environment
+  /** The address to listen on, which callers must be able to reach. */
+  host: string
+  port: number
+  /** Keeps the last good settings and secrets, for a start during an outage. */
+  cacheDirectory?: string
+  log: Log
+  /** Aborting shuts the service down. */
+  signal: AbortSignal
+  onListening(url: string): void
+}
+
+/** Runs the service until `signal` aborts. Rejects if it cannot start, or a background task fails. */
+export async function runShop(client: Client, options: ShopOptions): Promise<void> {
+  const { environment, host, port, cacheDirectory, log } = options
+  const keys = keysOf(environment)
+  const cacheFile = (name: string) => cacheDirectory && join(cacheDirectory, `${name}.cache`)
+
+  await using settings = await client.config(keys.settings, Settings, {
+    report: keys.instances,
+    cacheFile: cacheFile('settings'),
+    onError: (error) => log('settings not updated', { error: String(error) }),
+  })
+  settings.on('change', ({ revision }) => log('settings changed', { revision }))
+
+  // Secrets are not reported, so that a deploy can wait without permission to read them.
+  await using secrets = await client.config(keys.secrets, Secrets, {
+    cacheFile: cacheFile('secrets'),
+    onError: (error) => log('secrets not updated', { error: String(error) }),
+  })
+
+  await using server = createServer(routes(settings, secrets)).listen(port, host)
+  await once(server, 'listening')
+  const url = `http://${host}:${(server.address() as AddressInfo).port}`
+  options.onListening(url)
+
+  // The tasks stop first, so the instance resigns and deregisters before its server closes.
+  const failure = new AbortController()
+  const signal = AbortSignal.any([options.signal, failure.signal])
+  const instance = { client, keys, settings, url, log, signal }
+  const fail = (error: unknown) => signal.aborted || failure.abort(error)
+  await Promise.all([stayRegistered(instance).catch(fail), sendInvoices(instance).catch(fail)])
+  failure.signal.throwIfAborted()
+}
