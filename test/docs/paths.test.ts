@@ -13,6 +13,9 @@ const elsewhere = ['THIRD-PARTY.md', 'dist/ui/licenses.md', 'google/protobuf/des
 const existing = [
   ...readdirSync(projectRoot),
   ...folders.flatMap((folder) => listFiles(folder, () => true)),
+  // The example's own folder can have a node_modules, which links back to the project.
+  'examples/shop/README.md',
+  ...['src', 'scripts'].flatMap((folder) => listFiles(`examples/shop/${folder}`, () => true)),
   ...elsewhere,
 ]
   .map((path) => `/${path}/`)
