@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { connectFrom } from '../../src/client/index.js'
+import { connectFrom } from '../../src/client/settings/connect-from.js'
 import { type Instance, installShop, members, type Shop } from './shop-example.js'
 
 let shop: Shop
@@ -154,8 +154,9 @@ describe('in production', () => {
     expect(output).toContain(discountKey)
     expect(await prices()).toEqual([9000, 9000])
 
-    const [undo] = /metastore (rollback|undo) .*/.exec(output)
-    await succeeds(shop.as('shop-deploy', `${undo}\n${wait}`))
+    const [, undo] = /^To undo: (.*)/m.exec(output)
+    // On a terminal, it asks for confirmation instead.
+    await succeeds(shop.as('shop-deploy', `${undo} --yes\n${wait}`))
     expect(await prices()).toEqual([9000, 9000])
     await expectJobRuns()
   })
