@@ -108,3 +108,17 @@ test.each([
   const { code, err } = await launch(line.replace('FILE', file)).ended
   expect([code > 0, err]).toEqual([true, expect.stringContaining(message)])
 })
+
+test('instances --wait follows the reports of run and export', async () => {
+  const { client, launch, file } = await start()
+  launch('run --prefix web/ --report instances/ --on-change restart', ...service)
+  launch('export web/ --format env --watch --report instances/ --output', file)
+  await expect.poll(() => client.list('instances/')).toHaveLength(2)
+  const waited = () => launch('instances instances/ --wait').ended
+  await client.put('web/host', 'a')
+  await client.delete('web/port')
+  expect(await waited()).toMatchObject({ code: 0 })
+  expect(readFileSync(file, 'utf8')).toBe('HOST=a\n')
+  await client.put('web/ld/preload', 'x')
+  expect(await waited()).toEqual({ code: 1, err: expect.stringContaining('rejected by 1 of 2') })
+})
