@@ -54,6 +54,11 @@ export function linkToKey(key: Bytes, page = 'keys'): string {
   return `#/${page}/${escaped}`
 }
 
+/** Returns the link to one revision in Changes. */
+export function linkToRevision(revision: string | number): string {
+  return linkToKey(String(revision), 'changes')
+}
+
 function unescapeBytes(text: string): Bytes {
   return bytesOf(text).replace(/%([\da-f]{2})/gi, (_, digits) =>
     String.fromCharCode(Number.parseInt(digits, 16)),
