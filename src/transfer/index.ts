@@ -27,4 +27,11 @@ export { type FirstKeys, importWarnings } from './import-warnings.js'
 export { mergeFlat, mergeNested } from './layered-entries.js'
 export { neighborWarning } from './neighbors.js'
 export { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
+export {
+  planUndo,
+  type RevisedKey,
+  type RevisionContents,
+  UndoError,
+  type UndoPlan,
+} from './undo-plan.js'
 export { fromText, toText } from './utf8.js'

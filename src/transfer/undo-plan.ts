@@ -1,0 +1,81 @@
+// Plans the undo of one revision, as `git revert` does for a commit.
+
+import {
+  type Change,
+  fitsOneRevision,
+  type ImportPlan,
+  type TransactionLimits,
+} from './import-plan.js'
+import type { ByteString, StoredEntry } from './stored-entry.js'
+
+/** A key that a revision wrote or deleted. An entry is undefined while the key does not exist. */
+export interface RevisedKey {
+  readonly key: ByteString
+  readonly before: StoredEntry | undefined
+  readonly after: StoredEntry | undefined
+  readonly current: StoredEntry | undefined
+}
+
+/**
+ * The response of `History.Revision` (`metastore/history/revision`, with `{ revision }`). That
+ * request fails for a revision that is compacted, in the future, too large or partly unreadable.
+ */
+export interface RevisionContents {
+  /** In key order. */
+  readonly keys: readonly RevisedKey[]
+  readonly hasTopicMetadata: boolean
+}
+
+/** Write it with one `Keys.Import` request. `unchanged` counts keys that are already undone. */
+export interface UndoPlan extends ImportPlan {
+  /** Those of `changes` that overwrite a later change. The user must confirm them. */
+  readonly conflicts: readonly Change[]
+}
+
+/** The revision cannot be undone. */
+export class UndoError extends Error {}
+
+/**
+ * Compares values, so a key that has changed and changed back is no conflict. Like a rollback,
+ * it skips a key that is leased, here before the revision, after it or now.
+ * @param limits those of `Keys.Import`
+ * @throws UndoError
+ */
+export function planUndo(
+  revision: number,
+  { keys, hasTopicMetadata }: RevisionContents,
+  limits: TransactionLimits,
+): UndoPlan {
+  if (hasTopicMetadata) {
+    throw new UndoError(
+      `revision ${revision} changed topic metadata, which only the topic commands can change`,
+    )
+  }
+  const changes: Change[] = []
+  const conflicts: Change[] = []
+  const skipped: ByteString[] = []
+  const unchangedEntries: StoredEntry[] = []
+  let unchanged = 0
+  for (const { key, before, after, current } of keys) {
+    if (before?.isLeased || after?.isLeased || current?.isLeased) {
+      skipped.push(key)
+    } else if (before?.value === after?.value) {
+      // The revision wrote the value that the key already had, so any later change stays.
+    } else if (current?.value === before?.value) {
+      unchanged++
+      if (current !== undefined) unchangedEntries.push(current)
+    } else {
+      const change = { key, before: current, after: before?.value }
+      changes.push(change)
+      if (current?.value !== after?.value) conflicts.push(change)
+    }
+  }
+  if (!fitsOneRevision(changes, undefined, limits)) {
+    throw new UndoError(
+      `revision ${revision} is too large to undo: one write holds up to ${limits.maxOperations} ` +
+        `changes and ${limits.maxBytes} bytes; roll back its prefix to revision ${revision - 1} instead`,
+    )
+  }
+  const batches = changes.length > 0 ? [changes] : []
+  return { changes, conflicts, skipped, unchanged, unchangedEntries, batches, warning: undefined }
+}
