@@ -22,6 +22,7 @@ const checkedByHandler: Readonly<Record<string, readonly string[]>> = {
     'History.List',
     'History.Info',
     'History.Diff',
+    'History.Revision',
     'Keys.List',
     'Keys.Page',
     'Keys.Changes',

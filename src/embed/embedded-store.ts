@@ -70,7 +70,15 @@ type FieldInit<Value> = Value extends Uint8Array
 export interface EmbeddedStore
   extends Omit<
     Store,
-    'auth' | 'cluster' | 'gate' | 'health' | 'imports' | 'leased' | 'prefixSizes' | 'revisionReader'
+    | 'auth'
+    | 'cluster'
+    | 'gate'
+    | 'health'
+    | 'imports'
+    | 'leased'
+    | 'prefixSizes'
+    | 'revisionContents'
+    | 'revisionReader'
   > {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**

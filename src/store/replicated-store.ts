@@ -39,6 +39,7 @@ import {
   RangeRequest,
   RangeResponse,
   type ResponseHeader,
+  type RevisionResponse,
   type SnapshotResponse,
   TxnRequest,
   type TxnResponse,
@@ -57,6 +58,7 @@ import {
   checkTxn,
   onlySerializableReads,
 } from './kv/request-checks.js'
+import { readRevisionContents } from './kv/revision-contents.js'
 import { PinningReader } from './kv/revision-reader.js'
 import type { LeaseService } from './lease/lease-service.js'
 import { readLeased } from './lease/leased-keys.js'
@@ -206,6 +208,10 @@ export class ReplicatedStore implements Store {
 
   changes(init: Partial<ChangesRequest>, options: CallerOptions): Promise<ChangesResponse> {
     return this.#changes.read(init, options)
+  }
+
+  revisionContents(revision: number, options: CallerOptions): Promise<RevisionResponse> {
+    return readRevisionContents(this.#parts, revision, options)
   }
 
   leased(limit: number, options: CallerOptions): Promise<LeasedResponse> {

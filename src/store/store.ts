@@ -64,6 +64,7 @@ import type {
   ResolveTimeRequest,
   ResolveTimeResponse,
   ResponseHeader,
+  RevisionResponse,
   RollbackRequest,
   RollbackResponse,
   SnapshotResponse,
@@ -329,6 +330,13 @@ export interface Store {
    * bounded part of the history and returns where to continue.
    */
   changes(request: Partial<ChangesRequest>, options: CallerOptions): Promise<ChangesResponse>
+  /**
+   * Returns the keys that one revision changed, as they were before it, after it and now.
+   * @throws MetastoreError `permission-denied` unless the caller can read all of them; `compacted`,
+   * `future-revision`, `invalid-revision`, `rollback-too-large`
+   * @internal
+   */
+  revisionContents(revision: number, options: CallerOptions): Promise<RevisionResponse>
   /**
    * Lists up to `limit` leases with their keys, and up to `limit` lock and election names. Omits
    * anything that the caller cannot read.

@@ -161,6 +161,7 @@ const table: MethodTable = {
     Info: read('by-keys', ['metastore/history/info'], { embedded: 'history.info' }),
     Resolve: read('by-keys', ['metastore/history/resolve'], { embedded: 'history.resolve' }),
     Diff: read('by-keys', ['metastore/history/diff'], { embedded: 'history.diff' }),
+    Revision: read('by-keys', ['metastore/history/revision']),
     Rollback: write('by-keys', ['metastore/history/rollback'], { embedded: 'history.rollback' }),
   },
   'metastore.v1.Keys': {

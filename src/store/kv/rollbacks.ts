@@ -58,7 +58,7 @@ export async function rollback(
   return RollbackResponse.create({ ...response, skippedKeys: [] })
 }
 
-function checkRevision(field: string, revision: number, minimum: number): void {
+export function checkRevision(field: string, revision: number, minimum: number): void {
   if (revision >= minimum) return
   const message = `invalid revision: ${field} must be at least ${minimum}, but is ${revision}`
   throw new MetastoreError('invalid-revision', message)

@@ -24,6 +24,12 @@ export type { PinnedHistory } from './reads/pinned-history.js'
 export type { Children } from './reads/prefix-children.js'
 export { measurePrefix } from './reads/prefix-sizes.js'
 export type { RangePiece, RangePieces, RangeResult } from './reads/range.js'
+export {
+  readRevisedKeys,
+  requireUndoable,
+  revisionLimits,
+  revisionTooLarge,
+} from './reads/revised-keys.js'
 export { Rejection } from './rejection.js'
 export {
   clusterVersion,

@@ -61,6 +61,7 @@ const treatments: Readonly<Record<keyof Store, Treatment>> = {
   imports: 'internal',
   leased: 'internal',
   prefixSizes: 'internal',
+  revisionContents: 'internal',
   revisionReader: 'internal',
 }
 

@@ -8,6 +8,8 @@ import {
   ListHistoryResponse,
   ResolveTimeRequest,
   ResolveTimeResponse,
+  RevisionRequest,
+  RevisionResponse,
   RollbackRequest,
   RollbackResponse,
 } from '../index.js'
@@ -40,6 +42,13 @@ export const diffMethod = {
   response: DiffResponse,
 } as const
 
+export const revisionMethod = {
+  path: '/metastore.v1.History/Revision',
+  kind: 'unary',
+  request: RevisionRequest,
+  response: RevisionResponse,
+} as const
+
 export const rollbackMethod = {
   path: '/metastore.v1.History/Rollback',
   kind: 'unary',
@@ -52,5 +61,6 @@ export const HistoryService = {
   info: infoMethod,
   resolve: resolveMethod,
   diff: diffMethod,
+  revision: revisionMethod,
   rollback: rollbackMethod,
 } as const

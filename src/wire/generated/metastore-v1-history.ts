@@ -748,6 +748,176 @@ function writeKeyDiff(message: KeyDiff, writer: Writer): void {
   if (message.before !== undefined) writer.bytes(10, message.before.encoded)
 }
 
+export interface RevisionRequest {
+  revision: number
+}
+
+export const RevisionRequest: MessageCodec<RevisionRequest> = {
+  name: 'metastore.v1.RevisionRequest',
+  create: (init = {}) => ({
+    revision: init.revision ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeRevisionRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readRevisionRequest(new Reader(bytes)),
+  read: readRevisionRequest,
+  write: writeRevisionRequest,
+}
+
+function readRevisionRequest(reader: Reader): RevisionRequest {
+  let revision = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        revision = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    revision,
+  }
+}
+
+function writeRevisionRequest(message: RevisionRequest, writer: Writer): void {
+  if (message.revision !== 0) writer.int64(8, message.revision)
+}
+
+export interface RevisionResponse {
+  header: ResponseHeader | undefined
+  changes: readonly RevisedKey[]
+  hasTopicMetadata: boolean
+}
+
+export const RevisionResponse: MessageCodec<RevisionResponse> = {
+  name: 'metastore.v1.RevisionResponse',
+  create: (init = {}) => ({
+    header: init.header,
+    changes: init.changes ?? [],
+    hasTopicMetadata: init.hasTopicMetadata ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeRevisionResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readRevisionResponse(new Reader(bytes)),
+  read: readRevisionResponse,
+  write: writeRevisionResponse,
+}
+
+function readRevisionResponse(reader: Reader): RevisionResponse {
+  let header: ResponseHeader | undefined
+  const changes: RevisedKey[] = []
+  let hasTopicMetadata = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(header)
+        header = ResponseHeader.read(reader)
+        reader.leave(outer)
+        break
+      }
+      case 18: {
+        const outer = reader.enter()
+        changes.push(readRevisedKey(reader))
+        reader.leave(outer)
+        break
+      }
+      case 24:
+        hasTopicMetadata = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    header,
+    changes,
+    hasTopicMetadata,
+  }
+}
+
+function writeRevisionResponse(message: RevisionResponse, writer: Writer): void {
+  if (message.hasTopicMetadata) writer.bool(24, message.hasTopicMetadata)
+  for (let index = message.changes.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeRevisedKey(message.changes[index] as RevisedKey, writer)
+    writer.message(18, mark)
+  }
+  if (message.header !== undefined) {
+    const mark = writer.mark()
+    ResponseHeader.write(message.header, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface RevisedKey {
+  before: KeyValue | undefined
+  after: KeyValue | undefined
+  current: KeyValue | undefined
+}
+
+export const RevisedKey: MessageCodec<RevisedKey> = {
+  name: 'metastore.v1.RevisedKey',
+  create: (init = {}) => ({
+    before: init.before,
+    after: init.after,
+    current: init.current,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeRevisedKey(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readRevisedKey(new Reader(bytes)),
+  read: readRevisedKey,
+  write: writeRevisedKey,
+}
+
+function readRevisedKey(reader: Reader): RevisedKey {
+  let before: KeyValue | undefined
+  let after: KeyValue | undefined
+  let current: KeyValue | undefined
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        reader.once(before)
+        before = KeyValue.decode(reader.bytes())
+        break
+      case 18:
+        reader.once(after)
+        after = KeyValue.decode(reader.bytes())
+        break
+      case 26:
+        reader.once(current)
+        current = KeyValue.decode(reader.bytes())
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    before,
+    after,
+    current,
+  }
+}
+
+function writeRevisedKey(message: RevisedKey, writer: Writer): void {
+  if (message.current !== undefined) writer.bytes(26, message.current.encoded)
+  if (message.after !== undefined) writer.bytes(18, message.after.encoded)
+  if (message.before !== undefined) writer.bytes(10, message.before.encoded)
+}
+
 export interface RollbackRequest {
   key: Buffer
   rangeEnd: Buffer

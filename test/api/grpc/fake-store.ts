@@ -35,6 +35,7 @@ import {
   RangeResponse,
   ResolveTimeResponse,
   ResponseHeader,
+  RevisionResponse,
   RollbackResponse,
   SnapshotResponse,
   TxnResponse,
@@ -177,6 +178,15 @@ export class FakeStore implements Store {
 
   changes(request: object, options?: CallOptions): Promise<ChangesResponse> {
     return this.#answer('changes', request, options, ChangesResponse.create({ header }))
+  }
+
+  revisionContents(revision: number, options?: CallOptions): Promise<RevisionResponse> {
+    return this.#answer(
+      'revisionContents',
+      { revision },
+      options,
+      RevisionResponse.create({ header }),
+    )
   }
 
   leased(limit: number, options?: CallOptions): Promise<LeasedResponse> {

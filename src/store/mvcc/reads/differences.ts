@@ -38,9 +38,7 @@ export class Comparison {
     const { start, end } =
       rangeEnd.length === 0 ? { start: key, end: keyAfter(key) } : spanOf(key, rangeEnd)
     const span = { start: after?.length ? later(start, keyAfter(after)) : start, end }
-    // Members agree on this owner, but not on the other. See PrefixReservation.
-    const hasUserPrefix = reader.get(prefixOwnerRow)?.toString() === 'users'
-    this.#spans = hasUserPrefix ? [span] : withoutReserved(span)
+    this.#spans = reservesPrefix(reader) ? withoutReserved(span) : [span]
   }
 
   /** Whether the scan limits of a page have been reached. */
@@ -120,6 +118,12 @@ export class Comparison {
       this.#bytes - this.#pausedAtBytes >= bytesPerTurn
     )
   }
+}
+
+/** Whether keys under `__metastore/` are topic metadata. */
+export function reservesPrefix(reader: KeyReader): boolean {
+  // Members agree on this owner, but not on the other. See PrefixReservation.
+  return reader.get(prefixOwnerRow)?.toString() !== 'users'
 }
 
 export function isLeased(keyValue: KeyValue | undefined): boolean {
