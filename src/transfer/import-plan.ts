@@ -72,7 +72,7 @@ export function planImport(
   const changes: Change[] = []
   const unchangedEntries: StoredEntry[] = []
   const add = (change: Change, line?: number): void => {
-    const bytes = sizeOf(change) + requestOverheadBytes
+    const bytes = transactionBytes([change])
     if (bytes > limits.maxBytes) {
       throw new ImportError(
         `${quoteKey(change.key)} needs a request of ${bytes} bytes, over the limit of ${limits.maxBytes}`,
@@ -139,10 +139,20 @@ export function fitsOneRevision(
 ): boolean {
   if (changes.length > maxOperations) return false
   // The guard has the prefix twice; the rest is slack for the estimate of its size.
-  let bytes = 2 * (requestOverheadBytes + (prefix?.length ?? 0))
-  for (const { key, after = '' } of changes)
-    bytes += importOverheadBytes + key.length + after.length
-  return bytes <= maxBytes
+  return importBytes(changes) + requestOverheadBytes + 2 * (prefix?.length ?? 0) <= maxBytes
+}
+
+/** Upper bound for the size of a `Keys.Import` request without further guards. */
+export function importBytes(changes: readonly Change[]): number {
+  return changes.reduce(
+    (sum, { key, after = '' }) => sum + importOverheadBytes + key.length + after.length,
+    requestOverheadBytes,
+  )
+}
+
+/** Upper bound for the size of a transaction that guards each key that it changes. */
+export function transactionBytes(changes: readonly Change[]): number {
+  return changes.reduce((sum, change) => sum + sizeOf(change), requestOverheadBytes)
 }
 
 function describeSpared(folders: readonly ByteString[]): string {

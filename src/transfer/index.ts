@@ -23,7 +23,14 @@ export {
   pruningPrefix,
   type TransactionLimits,
 } from './import-plan.js'
-export { type FirstKeys, importWarnings } from './import-warnings.js'
+export { firstKeysOf, readAtomicity, readCurrent } from './import-reading.js'
+export { importWarnings } from './import-warnings.js'
+export {
+  type ApplyOptions,
+  applyPlan,
+  prepareAtomicWrite,
+  WriteConflict,
+} from './import-writing.js'
 export { mergeFlat, mergeNested } from './layered-entries.js'
 export { neighborWarning } from './neighbors.js'
 export { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
@@ -34,4 +41,14 @@ export {
   UndoError,
   type UndoPlan,
 } from './undo-plan.js'
+
+  type FailureKind,
+  type Guard,
+  type KeyRead,
+  type PrefixRead,
+  readKeys,
+  type StoredPage,
+  type TransferStore,
+} from './transfer-store.js'
+
 export { fromText, toText } from './utf8.js'

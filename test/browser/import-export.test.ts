@@ -109,7 +109,7 @@ test('an import names a bad line, previews, detects conflicts and prunes', async
 
   await put('app/old', 'edited')
   await dialog.getByRole('button', { name: 'Apply 3 changes' }).click()
-  await dialog.getByText('a key changed after the preview. Applied 0 of 3 changes.').waitFor()
+  await dialog.getByText('app/old changed after the preview. Applied 0 of 3 changes.').waitFor()
   expect(await stored('app')).toEqual({ port: '80', same: 'x', old: 'edited' })
   await dialog.getByRole('button', { name: 'Apply 3 changes' }).click()
   await page.getByText('Imported 3 changes.').waitFor()

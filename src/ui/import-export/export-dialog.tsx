@@ -4,7 +4,7 @@ import { type Bytes, bytesOf, shown, textOf } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
-import { exportPrefix } from './transfer-store.js'
+import { exportPrefix } from './export-request.js'
 
 export interface ExportDialogProps {
   readonly folder: Bytes

@@ -7,7 +7,7 @@ import { useSettled, useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
 import { ReasonField, useReason } from '../history/reason.js'
 import { describePreview, ImportPreview } from './import-preview.js'
-import { type ImportRequest, type Preview, previewImport, runImport } from './import-steps.js'
+import { type ImportRequest, type Preview, previewImport, runImport } from './import-request.js'
 
 interface Fields {
   readonly file: File | undefined

@@ -1,7 +1,7 @@
 import { shown } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import { DiffView } from '../diff/diff-view.js'
-import type { Preview } from './import-steps.js'
+import type { Preview } from './import-request.js'
 
 export function describePreview({ changes, unchanged, skipped, prefix }: Preview): string {
   const added = changes.filter(({ before }) => before === undefined).length
@@ -18,9 +18,9 @@ export function describePreview({ changes, unchanged, skipped, prefix }: Preview
 
 /** The warnings and the diff of an import. */
 export function ImportPreview({ preview }: { readonly preview: Preview }) {
-  const { changes, batches } = preview
+  const { changes, batches, isAtomic } = preview
   const warnings = preview.warnings.map((warning) => `Warning: ${warning}.`)
-  if (batches.length > 1) {
+  if (!isAtomic) {
     warnings.unshift(
       `This import takes ${formatCount(batches.length)} transactions, so it is not atomic. Clients can see it partly applied, and a failure leaves it that way.`,
     )

@@ -8,7 +8,7 @@ import {
   concernsImport,
   defaultTransactionLimits,
   type FileEntry,
-  fitsOneRevision,
+  firstKeysOf,
   formatNames,
   fromText,
   ImportError,
@@ -20,9 +20,12 @@ import {
   planImport,
   plannedKeys,
   pruningPrefix,
+  readAtomicity,
+  readCurrent,
   readImportFile,
   type StoredEntry,
   type TransactionLimits,
+  type TransferStore,
 } from '../../../transfer/index.js'
 import {
   ChangeCount,
@@ -38,8 +41,8 @@ import { reasonOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../client-flags.js'
-import { firstKeysOf, readKeys, readPrefix, type TransferStore } from '../stored-entries.js'
-import { applyImport, limitAdvice, readAtomicLimits } from './apply-import.js'
+import { type RangeStore, readPrefix, transferStoreOf } from '../stored-entries.js'
+import { applyImport, limitAdvice } from './apply-import.js'
 import { type CheckedEntry, schemaProblems } from './schema-check.js'
 
 const formats = Object.keys(formatNames).join('|')
@@ -155,16 +158,12 @@ class ImportRun {
     const { prune, 'prune-neighbors': pruneNeighbors } = this.#flags
     // Pruning and validation depend on the whole prefix.
     const prefix = prune ? pruningPrefix(file) : schema && (file.prefix ?? '')
-    const keys = file.entries.map(({ key }) => key)
-    const pages = prefix === undefined ? readKeys(store, keys, limits) : readPrefix(store, prefix)
-    const current: StoredEntry[] = []
-    let [revision, pageCount] = [0, 0]
-    for await (const page of pages) {
-      for (const entry of page.entries) current.push(entry)
-      revision = page.revision
-      const read = prefix === undefined ? ++pageCount * limits.maxOperations : current.length
-      this.progress.show(`comparing: ${counted(Math.min(read, keys.length), 'key')}`)
-    }
+    const transfer = transferStoreOf(store)
+    const { entries: current, revision } = await readCurrent(transfer, file, {
+      prefix,
+      limits,
+      onProgress: (count) => this.progress.show(`comparing: ${counted(count, 'key')}`),
+    })
     const plan = planImport(file, current, { prune, pruneNeighbors, limits })
     if (plan.warning) this.#warn(`${plan.warning}; add --prune-neighbors to delete them`)
     if (plan.skipped.length > 0) this.#warn(`skipped ${counted(plan.skipped.length, 'leased key')}`)
@@ -175,11 +174,11 @@ class ImportRun {
       prefix: file.prefix,
       typed: this.#flags.typed,
       limits,
-      firstKeys: prefix === undefined ? firstKeysOf(store) : undefined,
+      firstKeys: prefix === undefined ? firstKeysOf(transfer) : undefined,
       hints: { typed: 'add --typed', prune: 'add --prune' },
     })
     for (const warning of warnings) this.#warn(`warning: ${warning}`)
-    const atomicLimits = await this.#atomicLimits(store, plan, prefix)
+    const atomicLimits = await this.#atomicLimits(transfer, plan, prefix)
     let written: number | undefined
     if (!this.#flags['dry-run'] && changes.length > 0) {
       written = await applyImport(store, plan, {
@@ -199,13 +198,14 @@ class ImportRun {
 
   /** Returns the limits of `Keys.Import` if the plan needs it and fits. Warns if it does not fit. */
   async #atomicLimits(
-    store: RemoteStore,
-    { changes, batches }: ImportPlan,
+    store: TransferStore,
+    plan: ImportPlan,
     prefix: string | undefined,
   ): Promise<TransactionLimits | undefined> {
-    if (batches.length <= 1) return undefined
-    const atomic = await readAtomicLimits(store)
-    if (atomic && fitsOneRevision(changes, prefix, atomic)) return atomic
+    const atomicity = await readAtomicity(store, plan, prefix)
+    if (atomicity.isAtomic) return atomicity.atomicLimits
+    const { changes, batches } = plan
+    const atomic = atomicity.exceeded
     const { maxOperations, maxBytes } = this.#limits
     this.#warn(
       `this import is not atomic: ${counted(changes.length, 'change')} need ${batches.length} transactions ` +
@@ -312,7 +312,7 @@ function keptEntries(current: readonly StoredEntry[], plan: ImportPlan): StoredE
 /** Catches the concurrent changes that the transactions had no room to guard against. */
 async function validateWritten(
   schema: ValidateFunction,
-  store: TransferStore,
+  store: RangeStore,
   plan: ImportPlan,
   prefix: string,
   revision: number,

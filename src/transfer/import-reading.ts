@@ -1,0 +1,60 @@
+import type { ImportFile } from './import-file.js'
+import { fitsOneRevision, type ImportPlan, type TransactionLimits } from './import-plan.js'
+import type { FirstKeys } from './import-warnings.js'
+import type { ByteString, StoredEntry } from './stored-entry.js'
+import { readKeys, type StoredPage, type TransferStore } from './transfer-store.js'
+
+interface ReadOptions {
+  /** Without it only the file's keys are read, which needs no permission for the whole folder. */
+  readonly prefix: ByteString | undefined
+  readonly limits: TransactionLimits
+  readonly onProgress?: (comparedKeys: number) => void
+}
+
+/** Reads the entries that a file is compared with. */
+export async function readCurrent(
+  store: TransferStore,
+  file: ImportFile,
+  { prefix, limits, onProgress }: ReadOptions,
+): Promise<StoredPage> {
+  const keys = file.entries.map(({ key }) => key)
+  const pages = prefix === undefined ? readKeys(store, keys, limits) : store.readPrefix(prefix)
+  const entries: StoredEntry[] = []
+  let [revision, pageCount] = [0, 0]
+  for await (const page of pages) {
+    for (const entry of page.entries) entries.push(entry)
+    revision = page.revision
+    const read = prefix === undefined ? ++pageCount * limits.maxOperations : entries.length
+    onProgress?.(Math.min(read, keys.length))
+  }
+  return { entries, revision }
+}
+
+export function firstKeysOf(store: TransferStore): FirstKeys {
+  return async (ranges) => {
+    try {
+      return (await store.read(ranges)).entries.map(({ key }) => key)
+    } catch (error) {
+      if (['denied', 'too-large'].includes(store.kindOf(error))) return undefined
+      throw error
+    }
+  }
+}
+
+export type Atomicity =
+  /** `atomicLimits` is set if the plan needs a `Keys.Import` request. */
+  | { readonly isAtomic: true; readonly atomicLimits?: TransactionLimits }
+  | { readonly isAtomic: false; readonly exceeded: TransactionLimits | undefined }
+
+/** Finds out whether one revision holds a plan, together with a guard for `prefix`. */
+export async function readAtomicity(
+  store: TransferStore,
+  { changes, batches }: ImportPlan,
+  prefix: ByteString | undefined,
+): Promise<Atomicity> {
+  if (batches.length <= 1) return { isAtomic: true }
+  const limits = await store.readAtomicLimits()
+  return limits && fitsOneRevision(changes, prefix, limits)
+    ? { isAtomic: true, atomicLimits: limits }
+    : { isAtomic: false, exceeded: limits }
+}

@@ -1,0 +1,65 @@
+import type { Change, TransactionLimits } from './import-plan.js'
+import type { ByteString, StoredEntry } from './stored-entry.js'
+
+export interface StoredPage {
+  readonly entries: readonly StoredEntry[]
+  readonly revision: number
+}
+
+/** A prefix, and the revision at which it was read. */
+export interface PrefixRead {
+  readonly prefix: ByteString
+  readonly revision: number
+}
+
+/** A key that must have this mod revision (0 if it must not exist), or a prefix without later puts. */
+export type Guard = Pick<StoredEntry, 'key' | 'modRevision'> | PrefixRead
+
+/** Selects one key. With `rangeEnd`, it selects the first key of the range, without its value. */
+export interface KeyRead {
+  readonly key: ByteString
+  readonly rangeEnd?: ByteString
+}
+
+/** After any failure but `unknown` and `no-space`, the request has changed nothing. */
+export type FailureKind = 'denied' | 'too-large' | 'rejected' | 'no-space' | 'unknown'
+
+/**
+ * The requests of an import or an undo, which the command line sends with gRPC and the web UI as
+ * JSON. Writes return their revision, or undefined if a guard failed and nothing was changed.
+ */
+export interface TransferStore {
+  /** Yields at least one page, all at the latest revision. */
+  readPrefix(prefix: ByteString): AsyncIterable<StoredPage>
+  /** Reads in one transaction. */
+  read(reads: readonly KeyRead[]): Promise<StoredPage>
+  /** The limits of `Keys.Import`. Undefined for etcd, and for a release that does not offer it. */
+  readAtomicLimits(): Promise<TransactionLimits | undefined>
+  /** Sends a transaction with only these guards. A probe cannot succeed, so it may be retried. */
+  transact(
+    changes: readonly Change[],
+    guards: readonly Guard[],
+    options?: { readonly isProbe: boolean },
+  ): Promise<number | undefined>
+  /** Sends `Keys.Import`, which also guards every key that it changes. */
+  import(changes: readonly Change[], guards: readonly Guard[]): Promise<number | undefined>
+  kindOf(error: unknown): FailureKind
+}
+
+/** Yields those of the keys that exist, without reading what lies between them. */
+export async function* readKeys(
+  store: Pick<TransferStore, 'read'>,
+  keys: readonly ByteString[],
+  { maxOperations, maxBytes }: TransactionLimits,
+): AsyncGenerator<StoredPage, void> {
+  for (let next = 0; next < keys.length; ) {
+    const reads: KeyRead[] = []
+    for (let bytes = 0; next < keys.length && reads.length < maxOperations; next++) {
+      const key = keys[next] ?? ''
+      bytes += key.length
+      if (reads.length > 0 && bytes > maxBytes / 2) break
+      reads.push({ key })
+    }
+    yield await store.read(reads)
+  }
+}

@@ -1,0 +1,157 @@
+import { type PageSource, pagesOf } from '../../base/paging.js'
+import {
+  type Change,
+  type FailureKind,
+  type Guard,
+  importLimits,
+  isTransferred,
+  type KeyRead,
+  type StoredEntry,
+  type StoredPage,
+  type TransactionLimits,
+  type TransferStore,
+} from '../../transfer/index.js'
+import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
+import { formatBytes, formatCount } from '../base/format.js'
+import type { KeyValue, RangeResponse } from '../base/messages.js'
+import { CallError, type Server } from '../base/server.js'
+
+const invalidArgument = 3
+const notFound = 5
+const resourceExhausted = 8
+const maxPageKeys = 2048
+
+/** The other gRPC status codes with which the server rejects a write before applying it. */
+const rejectionCodes = new Set([notFound, 9, 16])
+
+interface TxnResponse {
+  readonly header: RangeResponse['header']
+  readonly succeeded?: boolean
+  readonly responses?: readonly { readonly response_range: RangeResponse }[]
+}
+
+/** @param signal Cancels only reads, so that the outcome of a write is known. */
+export function transferStoreOf(server: Server, signal?: AbortSignal): TransferStore {
+  const write = async (path: string, request: object) => {
+    const { succeeded, header } = await server.call<TxnResponse>(path, request)
+    return succeeded ? Number(header.revision) : undefined
+  }
+  return {
+    readPrefix: (prefix) => scanPrefix(server, prefix, signal),
+    async read(reads) {
+      const request = { success: reads.map(readOf) }
+      const { responses = [], header } = await server.call<TxnResponse>('kv/txn', request, signal)
+      const kvs = responses.flatMap(({ response_range }) => response_range.kvs ?? [])
+      return { entries: kvs.map(entryOf), revision: Number(header.revision) }
+    },
+    readAtomicLimits: () => readAtomicLimits(server, signal),
+    transact: (changes, guards) =>
+      write('kv/txn', { compare: guards.map(compareOf), success: changes.map(operationOf) }),
+    import: (changes, guards) =>
+      write('metastore/keys/import', {
+        changes: changes.map(keyChangeOf),
+        guards: guards.map(compareOf),
+      }),
+    kindOf,
+  }
+}
+
+/** Yields at least one page, all at one revision. The limits apply because callers keep them all. */
+async function* scanPrefix(
+  server: Server,
+  prefix: Bytes,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<StoredPage> {
+  let totalBytes = 0
+  const sizeOf = ({ key, value }: StoredEntry): number => key.length + value.length
+  const source: PageSource<StoredEntry> = {
+    async read({ key, rangeEnd, ...rest }) {
+      const request = { ...rest, key: toBase64(key), range_end: toBase64(rangeEnd) }
+      const response = await server.call<RangeResponse>('kv/range', request, signal)
+      const kvs = (response.kvs ?? []).map(entryOf)
+      const count = Number(response.count ?? 0)
+      totalBytes += kvs.reduce((sum, entry) => sum + sizeOf(entry), 0)
+      if (count > importLimits.keys || totalBytes > importLimits.bytes) {
+        const limits = `${formatCount(importLimits.keys)} keys or ${formatBytes(importLimits.bytes)}`
+        throw new Error(`the folder exceeds ${limits}; use the command line`)
+      }
+      return {
+        kvs,
+        count,
+        more: response.more === true,
+        revision: Number(response.header.revision),
+      }
+    },
+    keyOf: ({ key }) => key,
+    sizeOf,
+    isOverload: (error) => error instanceof CallError && error.code === resourceExhausted,
+  }
+  const { key, range_end } = prefixRange(prefix)
+  const range = { key: fromBase64(key), rangeEnd: fromBase64(range_end) }
+  for await (const { kvs, revision } of pagesOf(source, range, { pageSize: maxPageKeys })) {
+    yield { entries: kvs.filter(({ key }) => isTransferred(key, prefix)), revision }
+  }
+}
+
+async function readAtomicLimits(
+  server: Server,
+  signal: AbortSignal | undefined,
+): Promise<TransactionLimits | undefined> {
+  const limits = await server
+    .call<Record<string, string>>('metastore/keys/import-limits', {}, signal)
+    .catch((error): Record<string, string> => {
+      // A load balancer may have chosen an older member, whose 404 need not be JSON.
+      if (error instanceof CallError && (error.code === notFound || /HTTP 404/.test(error.message)))
+        return {}
+      throw error
+    })
+  const maxOperations = Number(limits.max_operations ?? 0)
+  return maxOperations > 0 ? { maxOperations, maxBytes: Number(limits.max_bytes) } : undefined
+}
+
+function readOf({ key, rangeEnd }: KeyRead): object {
+  const first = rangeEnd && { range_end: toBase64(rangeEnd), limit: 1, keys_only: true }
+  return { request_range: { key: toBase64(key), ...first } }
+}
+
+function compareOf(guard: Guard): object {
+  const condition =
+    'prefix' in guard
+      ? { ...prefixRange(guard.prefix), result: 'LESS', mod_revision: guard.revision + 1 }
+      : { key: toBase64(guard.key), result: 'EQUAL', mod_revision: guard.modRevision }
+  return { target: 'MOD', ...condition }
+}
+
+function keyChangeOf({ key, before, after }: Change): object {
+  return {
+    key: toBase64(key),
+    mod_revision: before?.modRevision,
+    ...(after === undefined
+      ? { is_deletion: true }
+      : { value: toBase64(after), ignore_lease: before?.isLeased || undefined }),
+  }
+}
+
+function kindOf(error: unknown): FailureKind {
+  if (!(error instanceof CallError)) return 'unknown'
+  if (error.isForbidden) return 'denied'
+  // The status does not tell a request over a limit from other invalid ones.
+  if (error.code === invalidArgument) return 'too-large'
+  return rejectionCodes.has(error.code) ? 'rejected' : 'unknown'
+}
+
+function operationOf({ key, before, after }: Change): object {
+  if (after === undefined) return { request_delete_range: { key: toBase64(key) } }
+  return {
+    request_put: { key: toBase64(key), value: toBase64(after), ignore_lease: before?.isLeased },
+  }
+}
+
+function entryOf({ key, value, mod_revision, lease = '0' }: KeyValue): StoredEntry {
+  return {
+    key: fromBase64(key),
+    value: fromBase64(value),
+    modRevision: Number(mod_revision),
+    isLeased: lease !== '0',
+  }
+}
