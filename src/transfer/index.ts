@@ -35,13 +35,6 @@ export { mergeFlat, mergeNested } from './layered-entries.js'
 export { neighborWarning } from './neighbors.js'
 export { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
 export {
-  planUndo,
-  type RevisedKey,
-  type RevisionContents,
-  UndoError,
-  type UndoPlan,
-} from './undo-plan.js'
-
   type FailureKind,
   type Guard,
   type KeyRead,
@@ -50,5 +43,11 @@ export {
   type StoredPage,
   type TransferStore,
 } from './transfer-store.js'
-
+export {
+  planUndo,
+  type RevisedKey,
+  type RevisionContents,
+  UndoError,
+  type UndoPlan,
+} from './undo-plan.js'
 export { fromText, toText } from './utf8.js'
