@@ -87,10 +87,11 @@ test('the cause outlasts other changes and a second bad value, and then moves on
 })
 
 test('a deletion that was hidden behind another cause keeps its revision', () => {
-  const { reject } = start()
+  const { reject, state } = start()
   reject({ a: 'x' }, 'a')
   reject({ b: undefined }, 'a')
   expect(reject({ a: '1' }, 'b')).toEqual(['b', 'bad (since revision 3)'])
+  expect(state.summary.rejected).toMatchObject({ revision: 4, cause: 3 })
 })
 
 test('a key that has become required yields to the change that made it so', () => {

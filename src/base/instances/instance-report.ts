@@ -34,6 +34,8 @@ export interface Rejection extends SettingsState {
   /** The stored key, including any namespace. Absent if no single key is at fault. */
   readonly key?: string | undefined
   readonly reason: string
+  /** The revision of the change at fault. For a deletion during an outage, it may be a later one. */
+  readonly cause?: number | undefined
 }
 
 export interface InstanceReport {
@@ -110,6 +112,7 @@ function normalized(report: InstanceReport): InstanceReport {
       ...state(rejected),
       key: rejected.key,
       reason: abridge(rejected.reason, reportLimits.reasonBytes),
+      cause: rejected.cause,
     },
   }
 }
@@ -135,6 +138,7 @@ function isRejection(json: unknown, prefixCount: number): boolean {
   return (
     isState(json, prefixCount) &&
     typeof json.reason === 'string' &&
+    (json.cause === undefined || isCount(json.cause)) &&
     (json.key === undefined || typeof json.key === 'string')
   )
 }

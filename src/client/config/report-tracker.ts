@@ -73,7 +73,7 @@ export class ReportTracker {
     if (this.#rejected === undefined) return { running }
     const { snapshot, reason, cause } = this.#rejected
     const key = cause.key === undefined ? undefined : Buffer.from(cause.key, 'latin1').toString()
-    return { running, rejected: { ...stateOf(snapshot), key, reason } }
+    return { running, rejected: { ...stateOf(snapshot), key, reason, cause: cause.revision } }
   }
 
   #newest(snapshot: PrefixSnapshot): PrefixSnapshot {
