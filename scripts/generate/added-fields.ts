@@ -23,6 +23,7 @@ const addedFields: Record<string, readonly string[]> = {
   ForwardedRequest: ['user'],
   GetClusterStatusResponse: ['problems'],
   Introduction: ['bootstrapId', 'expectsData', 'lastWriteMs', 'restoredHash', 'revision'],
+  ListHistoryRequest: ['skipLeased'],
   MemberStatus: ['archive', 'hasMemoryAlarm', 'historySeconds', 'links', 'problems', 'version'],
   Partition: ['impaired', 'isOffline', 'isUnderReplicated'],
   PeerAcknowledgement: ['protocolVersion'],

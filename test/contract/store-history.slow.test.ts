@@ -67,6 +67,39 @@ test.each(storeKindsOfReads)('lists what a compaction has left: %s', async (kind
   await fixture.dispose()
 })
 
+test('skips the changes of leased keys if asked', async () => {
+  const fixture = await StoreFixture.create('memory')
+  const { store } = fixture
+  const put = (key: string, lease = 0n) => store.put({ key: bytes(key), lease })
+  await store.leaseGrant({ id: 7n, ttl: 600 })
+  await put('setting')
+  await put('lock', 7n)
+  await put('lock', 7n)
+  await store.txn({ success: [deleteOp('lock'), deleteOp('setting')] })
+  await put('mixed')
+  await put('mixed', 7n)
+  await put('mixed')
+  await put('lock', 7n)
+  await put('lock', 7n)
+  await store.leaseRevoke({ id: 7n })
+  const all = { key: bytes('a'), rangeEnd: bytes('z') }
+  const listed = async (filter: Partial<ListHistoryRequest>) =>
+    (await listAll(store, { ...filter, keysOnly: true, skipLeased: true })).map(
+      (it) => `${it.revision} ${it.key}`,
+    )
+  const mixed = ['8 mixed', '7 mixed', '6 mixed']
+  expect(await listAll(store, all)).toHaveLength(11)
+  expect(await listed(all)).toEqual([...mixed, '5 setting', '2 setting'])
+  expect(await listed({ ...all, deletionsOnly: true })).toEqual(['5 setting'])
+  expect(await listed({ key: bytes('mixed') })).toEqual(mixed)
+  expect(await listed({ key: bytes('setting') })).toEqual(['5 setting', '2 setting'])
+  expect(await listed({ key: bytes('lock') })).toEqual([])
+  await store.compact({ revision: 10, physical: true })
+  expect(await listed(all)).toEqual(['8 mixed'])
+  expect(await listed({ key: bytes('lock') })).toEqual([])
+  await fixture.dispose()
+})
+
 test('the first page has the changes of a prefix, however many others follow', async () => {
   const fixture = await StoreFixture.create('memory')
   const { store } = fixture

@@ -10,6 +10,7 @@ import {
 import type { StoreContext } from '../context.js'
 import {
   deletionEvent,
+  isLeasedChange,
   KeySet,
   keysOf,
   permissionsForRange,
@@ -161,7 +162,7 @@ export class HistoryList {
 
   /** Looks up the latest change of a key between two revisions in the key index. */
   async #lastOfKey(first: number, last: number): Promise<Slice> {
-    const { key, keysOnly, deletionsOnly } = this.#request
+    const { key, keysOnly, deletionsOnly, skipLeased } = this.#request
     const { state } = this.#parts
     const { caller, signal } = this.#options
     if (signal?.aborted) throw readCanceledError(signal.reason)
@@ -171,14 +172,30 @@ export class HistoryList {
     const changedAt = state.keyValues.lastChange(key, revision)
     const revisions = new Map<number, Revision>()
     if (changedAt < first || changedAt > last) return { first, revisions, stoppedAt: 0 }
-    const request = RangeRequest.create({ key, revision, keysOnly })
+    // A keys-only range omits the lease.
+    const request = RangeRequest.create({ key, revision, keysOnly: keysOnly && !skipLeased })
     const [put] = (await state.readsOf(caller).range(request)).keyValues
     const event = put === undefined ? deletionEvent(key, changedAt) : new Event(EventType.PUT, put)
-    if ((put === undefined || !deletionsOnly) && this.#isRetained(event)) {
+    const isWanted = (put === undefined || !deletionsOnly) && !(await this.#isSkipped(event))
+    if (isWanted && this.#isRetained(event)) {
       const info = this.#infoOf(changedAt, key)
-      if (this.#matches(info)) revisions.set(changedAt, { info, events: [event] })
+      if (this.#matches(info)) revisions.set(changedAt, { info, events: [this.#listed(event)] })
     }
     return { first: changedAt <= compactedRevision ? first : changedAt, revisions, stoppedAt: 0 }
+  }
+
+  async #isSkipped(event: Event): Promise<boolean> {
+    if (!this.#request.skipLeased) return false
+    const { state } = this.#parts
+    const { key, modRevision } = event.kv
+    if (modRevision <= state.keyValues.compactedRevision) return isLeasedChange(event, undefined)
+    const request = RangeRequest.create({ key, revision: modRevision - 1 })
+    const [previous] = (await state.readsOf(this.#options.caller).range(request)).keyValues
+    return isLeasedChange(event, previous)
+  }
+
+  #listed(event: Event): Event {
+    return this.#request.keysOnly ? new Event(event.type, event.kv.withoutValue()) : event
   }
 
   async #scan(first: number, last: number, fromSub: number): Promise<Slice> {
@@ -211,7 +228,7 @@ export class HistoryList {
       if (!this.#matches(current.info)) return true
       current.isTruncated = isAtLimit(kept)
       if (current.isTruncated) return false
-      const listed = request.keysOnly ? new Event(event.type, event.kv.withoutValue()) : event
+      const listed = this.#listed(event)
       revisions.set(modRevision, current)
       current.events.push(listed)
       kept.count++
@@ -223,7 +240,7 @@ export class HistoryList {
     const range = { keys, fromSub, toRevision: last, includesCompacted: isResumable, visit }
     for (let fromRevision = first; fromRevision <= last; ) {
       keyValues.auth.require(caller, ...permissionsForRange(request))
-      await keyValues.scan({ ...range, fromRevision })
+      await keyValues.scan({ ...range, fromRevision, skipsLeased: request.skipLeased })
       // A scan stops early when it truncates a revision.
       if (!current?.isTruncated || current.info.revision < fromRevision) break
       fromRevision = Math.max(current.info.revision + 1, keyValues.compactedRevision)

@@ -110,6 +110,7 @@ export interface ListHistoryRequest {
   keysOnly: boolean
   deletionsOnly: boolean
   resumeAt: number
+  skipLeased?: boolean | undefined
 }
 
 export const ListHistoryRequest: MessageCodec<ListHistoryRequest> = {
@@ -127,6 +128,7 @@ export const ListHistoryRequest: MessageCodec<ListHistoryRequest> = {
     keysOnly: init.keysOnly ?? false,
     deletionsOnly: init.deletionsOnly ?? false,
     resumeAt: init.resumeAt ?? 0,
+    skipLeased: init.skipLeased,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -151,6 +153,7 @@ function readListHistoryRequest(reader: Reader): ListHistoryRequest {
   let keysOnly = false
   let deletionsOnly = false
   let resumeAt = 0
+  let skipLeased: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -190,6 +193,9 @@ function readListHistoryRequest(reader: Reader): ListHistoryRequest {
       case 96:
         resumeAt = reader.int64()
         break
+      case 104:
+        skipLeased = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -207,10 +213,12 @@ function readListHistoryRequest(reader: Reader): ListHistoryRequest {
     keysOnly,
     deletionsOnly,
     resumeAt,
+    skipLeased,
   }
 }
 
 function writeListHistoryRequest(message: ListHistoryRequest, writer: Writer): void {
+  if (message.skipLeased !== undefined) writer.bool(104, message.skipLeased)
   if (message.resumeAt !== 0) writer.int64(96, message.resumeAt)
   if (message.deletionsOnly) writer.bool(88, message.deletionsOnly)
   if (message.keysOnly) writer.bool(80, message.keysOnly)

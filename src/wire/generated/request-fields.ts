@@ -177,6 +177,7 @@ export const listHistoryRequestFields: MessageFields<ListHistoryRequest> = {
     keysOnly: { type: 'bool' },
     deletionsOnly: { type: 'bool' },
     resumeAt: { type: 'int64' },
+    skipLeased: { type: 'bool', oneof: 'skipLeased' },
   },
 }
 

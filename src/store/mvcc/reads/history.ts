@@ -4,8 +4,9 @@ import { Event, EventType, KeyValue } from '../../../wire/index.js'
 import type { KeySet } from '../key-set.js'
 import { isTombstone } from '../rows/rows.js'
 import type { CommittedReader } from './committed-reader.js'
+import { isLeased } from './differences.js'
 import { type Change, readKeyChanges } from './key-changes.js'
-import { readKey } from './key-reader.js'
+import { bytesPerTurn, readKey } from './key-reader.js'
 
 /** Events to read before yielding. Takes about 1 ms, including previous values. */
 const eventsPerTurn = 256
@@ -100,6 +101,8 @@ export interface HistoryScan {
   readonly toRevision: number
   /** Also visits the compacted changes that are still stored, instead of failing. */
   readonly includesCompacted?: boolean
+  /** Treats the events for which {@link isLeasedChange} holds as unwanted. */
+  readonly skipsLeased?: boolean | undefined
   /** Also gets the unwanted events that had to be read, so that it can limit the work. */
   readonly visit: (event: Event, sub: number, isWanted: boolean) => boolean
 }
@@ -112,17 +115,48 @@ export interface HistoryScan {
 export async function scanHistory(
   reader: CommittedReader,
   compactedRevision: number,
-  { keys, fromRevision, fromSub = 0, toRevision, includesCompacted, visit }: HistoryScan,
+  scan: HistoryScan,
 ): Promise<void> {
+  const {
+    keys,
+    fromRevision,
+    fromSub = 0,
+    toRevision,
+    includesCompacted,
+    skipsLeased,
+    visit,
+  } = scan
   if (fromRevision < compactedRevision && !includesCompacted) throw new MetastoreError('compacted')
   let count = 0
+  let previousBytes = 0
+  const isSkipped = (event: Event): boolean => {
+    if (!skipsLeased || (event.type === EventType.PUT && !isLeased(event.kv))) return false
+    const { key, modRevision } = event.kv
+    const previous =
+      modRevision > compactedRevision ? readKey(reader, key, modRevision - 1) : undefined
+    previousBytes += previous?.encoded.length ?? 0
+    return isLeasedChange(event, previous)
+  }
   const range = { fromRevision, fromSub, toRevision, compactedRevision }
   for await (const changes of readKeyChanges(reader, range, keys)) {
     for (const { main, sub, keyValue, isWanted } of changes) {
-      if (!visit(eventOf(keyValue, main, undefined), sub, isWanted)) return
-      if (++count % eventsPerTurn === 0) await reader.pause?.()
+      const event = eventOf(keyValue, main, undefined)
+      if (!visit(event, sub, isWanted && !isSkipped(event))) return
+      if (++count % eventsPerTurn === 0 || previousBytes >= bytesPerTurn) {
+        previousBytes = 0
+        await reader.pause?.()
+      }
     }
   }
+}
+
+/**
+ * Whether the key is leased on each side of the event on which it exists. `previous` is undefined
+ * if the key was created, or if its previous version is compacted.
+ */
+export function isLeasedChange({ type, kv }: Event, previous: KeyValue | undefined): boolean {
+  if (type === EventType.DELETE) return isLeased(previous)
+  return isLeased(kv) && (previous === undefined || isLeased(previous))
 }
 
 /** Gathers whole revisions until there are enough rows. */
