@@ -65,7 +65,13 @@ test.each([
   ['stauts', '"stauts": unknown command (did you mean status?)'],
   ['set k v', '"set": unknown command (did you mean put?)'],
   ['launch', '"launch": unknown command (expected one of get, put, '],
-  ['serve', '"serve": unknown command (omit it to run the server)'],
+  ['serve get k', 'serve: unexpected argument "get"'],
+  ['serve --name a get k', '"get": a command must be the first argument'],
+  ['serve --endpoints e', '--endpoints: unknown flag for the server'],
+  ['--name a serve', '"serve": a command must be the first argument'],
+  ['--enable-pprof serve', '"serve": a command must be the first argument'],
+  ['server', '"server": unknown command (did you mean serve?)'],
+  ['start', '"start": unknown command (did you mean serve?)'],
   ['completion', 'completion: missing shell name (bash or zsh)'],
   ['completion fish', 'completion: the shell must be bash or zsh, not "fish"'],
   ['help wacth', '"wacth": unknown command (did you mean watch?)'],
@@ -99,6 +105,9 @@ test.each([
   ['help serve', '--help'],
   ['help topic create', 'topic create --help'],
   ['version', '--version'],
+  ['-v', '--version'],
+  ['serve --help', '--help'],
+  ['serve -name serve -force --port 4000', '--name serve -force --port 4000'],
   ['--debug true', '--debug=true'],
   ['--port 4000', '--listen-client-urls http://localhost:4000'],
 ])('%s is the same as %s', (one, other) => {
@@ -114,6 +123,18 @@ test('help lists every command on one screen', () => {
     lines.filter((line) => line.startsWith(' ')).flatMap((line) => line.trim().split(', ')),
   ).toEqual(names)
 })
+
+test('--help starts with that screen, and lists the commands only there', () => {
+  const [screen, all] = ['help', '--help'].map((word) => invoke({ words: [word] }).text)
+  expect(all.slice(0, screen.length)).toBe(screen)
+  expect(all.slice(screen.length)).toMatch(/^\n\nThe server .*\n\nMember:\n {2}--name /)
+  expect(all).not.toContain('Commands:')
+})
+
+test.each(['serve', 'serve -v', '-v --name a', '--name a -v', '--name -v', '-v=2', '-vv'])(
+  '%s runs the server',
+  (line) => expect(invoke({ words: line.split(' ') }).kind).toBe('serve'),
+)
 
 test("a group's help has each meaning of a flag", () => {
   expect(invoke({ words: ['topic', '--help'] }).text).toMatch(

@@ -25,7 +25,7 @@ test('finds servers, including sandboxed ones, but not those of other containers
   add('5', ['node', script], 'mnt:[2]')
   symlinkSync(folder.path, join(proc, '5/root'))
   mkdirSync(join(proc, '6'))
-  add('7', ['node', script], 'mnt:[3]')
+  add('7', ['node', script, 'serve'], 'mnt:[3]')
   symlinkSync('/', join(proc, '7/root'))
 
   expect(findMemberProcesses(link, proc)).toEqual([

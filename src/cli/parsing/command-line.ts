@@ -19,7 +19,7 @@ import {
 } from './etcdctl-syntax.js'
 import { valueOfFlag } from './flag.js'
 import { fromGoSyntax } from './go-flags.js'
-import { groupFlag, overview, serverHelpFooter, serverTopic } from './help.js'
+import { groupFlag, mainHelp, overview, serverCommand } from './help.js'
 import { serverFlags } from './server-flags.js'
 import { commandSections, definitionsOf, type Subcommand, subcommands } from './subcommands.js'
 
@@ -41,7 +41,7 @@ export interface InvocationSources extends Omit<ConfigurationSources, 'flags'> {
 export function commandTree(firstWord?: string): Command {
   const root = newCommand('metastore')
     .usage('[flags]')
-    .description('Run one member of an etcd-compatible cluster.')
+    .description('The server runs one member of an etcd-compatible cluster, and takes these flags.')
     .helpOption(false)
     .enablePositionalOptions()
   for (const option of serverFlags) root.addOption(option)
@@ -52,7 +52,11 @@ export function commandTree(firstWord?: string): Command {
       'Short for --listen-client-urls http://localhost:<number>',
     ).helpGroup('General:'),
   )
-  root.addOption(new Option('--version', 'Print the version and exit').helpGroup('General:'))
+  root.addOption(
+    new Option('--version', 'Print the version and exit; also -v, as the only argument').helpGroup(
+      'General:',
+    ),
+  )
   root.addOption(new Option('-h, --help', 'Print this help and exit').helpGroup('General:'))
   for (const definition of subcommands) {
     const isNeeded = firstWord === undefined || firstWord === definition.name
@@ -104,7 +108,11 @@ function subcommandOf(definition: CommandDefinition, isNeeded = true): Command {
  */
 export function readInvocation(sources: InvocationSources): Invocation {
   const { environment, readFile } = sources
-  const words = fromEtcdctlSyntax(sources.words)
+  // Among the server's flags, -v is an obsolete etcd flag that has no effect.
+  if (sources.words.length === 1 && sources.words[0] === '-v') {
+    return { kind: 'print', text: versionText() }
+  }
+  const words = withoutServerCommand(fromEtcdctlSyntax(sources.words))
   const [first = '-'] = words
   // Checked first, because the flags of a misspelled command are unknown too.
   if (!first.startsWith('-') && definitionsOf([first]).length === 0) {
@@ -122,7 +130,7 @@ export function readInvocation(sources: InvocationSources): Invocation {
     }
     if (first !== 'help') return invocation
     if (command.args.length === 0) return { kind: 'print', text: overview(commandSections) }
-    const topic = command.args[0] === serverTopic ? [] : command.args
+    const topic = command.args[0] === serverCommand ? [] : command.args
     return readInvocation({ environment, readFile, words: [...topic, '--help'] })
   }
   const stray = root.args[0] ?? swallowedCommand(root)
@@ -131,7 +139,7 @@ export function readInvocation(sources: InvocationSources): Invocation {
   }
   if (stray !== undefined) throw strayError(stray, environment)
   const flags = givenFlagsOf(root)
-  if (flags.has('help')) return { kind: 'print', text: root.helpInformation() + serverHelpFooter }
+  if (flags.has('help')) return { kind: 'print', text: mainHelp(commandSections, root) }
   if (flags.has('version')) return { kind: 'print', text: versionText() }
   return {
     kind: 'serve',
@@ -139,28 +147,33 @@ export function readInvocation(sources: InvocationSources): Invocation {
   }
 }
 
+function withoutServerCommand(words: readonly string[]): readonly string[] {
+  const [first, second = '-'] = words
+  if (first !== serverCommand) return words
+  if (second.startsWith('-')) return words.slice(1)
+  throw configurationError(`${serverCommand}: unexpected argument ${quote(second)}`)
+}
+
+function isCommand(word: string): boolean {
+  return word === serverCommand || definitionsOf([word]).length > 0
+}
+
 /** Returns a command that a boolean flag took as its value, which must not start a server. */
 function swallowedCommand(root: Command): string | undefined {
   return root.options
     .filter(({ optional }) => optional)
     .map((option) => String(root.getOptionValue(option.attributeName())))
-    .find((word) => etcdctlAdvice(word) !== undefined || definitionsOf([word]).length > 0)
+    .find((word) => etcdctlAdvice(word) !== undefined || isCommand(word))
 }
 
 function strayError(word: string, environment: InvocationSources['environment']): Error {
-  if (definitionsOf([word]).length > 0) return misplacedError(word)
-  if (word === serverTopic) {
-    return configurationError(`${quote(word)}: unknown command (omit it to run the server)`)
-  }
+  if (isCommand(word)) return misplacedError(word)
   // Without `--`, npm consumes the flag names and passes on only their values.
   const problem =
     environment.npm_lifecycle_event === 'start'
       ? 'unexpected argument (with npm start, put -- before the flags)'
       : (etcdctlAdvice(word) ??
-        unknownCommand(
-          word,
-          subcommands.map(({ name }) => name),
-        ))
+        unknownCommand(word, [...subcommands.map(({ name }) => name), serverCommand]))
   return configurationError(`${quote(word)}: ${problem}`)
 }
 
@@ -176,6 +189,7 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   history: ['log', 'blame'],
   rollback: ['revert', 'undo'],
   status: ['health'],
+  serve: ['start'],
   list: ['ls'],
   delete: ['del', 'rm'],
   remove: ['delete', 'del', 'rm'],

@@ -3,7 +3,7 @@ import { quote } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { clientFlags } from './command-definition.js'
 import { choicesOf } from './flag.js'
-import { serverTopic } from './help.js'
+import { serverCommand } from './help.js'
 import { serverFlags } from './server-flags.js'
 
 /** Stands for file names in a list of candidates. */
@@ -32,7 +32,7 @@ const findCandidates = `_metastore_candidates() {
     elif [[ " $names " != *" $word "* ]]; then
       has_operand=1 names=
     elif [[ -z $at && $word == help ]]; then
-      is_help=1 names="$names ${serverTopic}"
+      is_help=1 names="$names ${serverCommand}"
     else
       at=$at/$word
       _metastore_command "$at"

@@ -1,11 +1,11 @@
-import { Option } from 'commander'
+import { type Command, Option } from 'commander'
 import type { CommandDefinition } from './command-definition.js'
 
-/** `help serve` describes the server, which has no command of its own. */
-export const serverTopic = 'serve'
+/** Names the server, which is the root of the command tree and also runs without this word. */
+export const serverCommand = 'serve'
 
-/** Follows the server's flags and the commands in `--help`. */
-export const serverHelpFooter = `
+/** Follows the server's flags in `--help`. */
+const serverHelpFooter = `
 Every setting is also an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
 over variables. With --config-file (YAML, with flag names as keys), both are ignored, unless the
 file has flags-override-file: true.
@@ -34,16 +34,25 @@ interface Section {
 /** Returns the output of `metastore help`, which must fit in 24 lines of 80 columns. */
 export function overview(sections: readonly Section[]): string {
   return [
-    'Usage: metastore <command> [flags]',
+    'Usage: metastore [flags]',
+    'or:    metastore <command> [flags]',
     '',
     ...sections.flatMap(({ title, summary, commands }) => [
       `${title}: ${summary}`,
       `  ${commands.map(({ name }) => name).join(', ')}`,
     ]),
     '',
-    'Without a command, metastore runs the server: metastore --data-dir ./data',
-    `For flags, run "metastore help <command>" or "metastore help ${serverTopic}".`,
+    `Without a command, or with "${serverCommand}", it runs the server: metastore --port 4000`,
+    `For flags, run "metastore help <command>" or "metastore help ${serverCommand}".`,
   ].join('\n')
+}
+
+/** Returns the output of `metastore --help`: the overview, then the server's flags. */
+export function mainHelp(sections: readonly Section[], root: Command): string {
+  const help = Object.assign(root.createHelp(), { visibleCommands: () => [] })
+  // The overview replaces the first paragraph, which is the usage.
+  const [, ...server] = help.formatHelp(root, help).split('\n\n')
+  return [overview(sections), ...server].join('\n\n') + serverHelpFooter
 }
 
 /** Returns a group's version of a flag, which has each meaning that its commands give the flag. */

@@ -10,7 +10,15 @@ export interface Exception {
 }
 
 /** The tests of each release that must fail against the current build. */
-export const exceptions: Readonly<Record<string, readonly Exception[]>> = {}
+export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
+  '5ce3919': [
+    {
+      file: 'cli/command-line.test.ts',
+      test: 'rejects serve',
+      reason: '`serve` was an unknown command, and has been added.',
+    },
+  ],
+}
 
 /** Private source files that are gone, but with which a release's tests make their fixtures. */
 export const fixtureSources: Readonly<Record<string, readonly string[]>> = {}
