@@ -166,3 +166,64 @@ test('a self-signed server needs --insecure-skip-tls-verify', async () => {
     await run('get a --insecure-skip-tls-verify=false --dial-timeout 1ms', { env: skipping }),
   ).toEqual([1, '', expect.stringMatching(/self.signed/)])
 })
+
+const advice = (key: string) =>
+  `metastore: "${key}" was read as one key; add --prefix for the keys that start with it\n`
+
+test('get and del suggest --prefix for a folder', async () => {
+  await server.client.put('shop/a', '1')
+  const notFound = 'metastore: key "shop/" not found\n'
+  expect(await run('get shop/')).toEqual([3, '', notFound + advice('shop/')])
+  expect(await printed('get shop/ --prefix')).toBe('shop/a\n1\n')
+  const preview = expect.stringContaining('would delete 0 keys')
+  expect(await run('del shop/ --dry-run')).toEqual([0, preview, advice('shop/')])
+  expect(await run('del shop/')).toEqual([0, '0\n', advice('shop/')])
+  expect(await printed('del shop/ --prefix')).toBe('1\n')
+  expect(await printed('del shop/ --prefix')).toBe('0\n')
+})
+
+test('watch suggests --prefix for a folder, and keeps watching the key', async () => {
+  const revision = await server.client.put('stall/a', '1')
+  const key = start(`watch stall/ --rev ${revision}`)
+  const folder = start(`watch stall/ --rev ${revision} --prefix`)
+  await waitFor('the advice', () => key.errors() !== '')
+  await server.client.put('stall/', '2')
+  for (const watch of [key, folder]) {
+    await waitFor('the change', () => watch.output().includes('2'))
+    watch.process.emit('SIGINT')
+    expect(await watch.code).toBe(0)
+  }
+  expect([`${key.output()}`, key.errors()]).toEqual(['PUT\nstall/\n2\n', advice('stall/')])
+  expect([`${folder.output()}`, folder.errors()]).toEqual(['PUT\nstall/a\n1\nPUT\nstall/\n2\n', ''])
+})
+
+test('an existing key that ends with a slash gets no advice', async () => {
+  const revision = await server.client.put('marker/', '1')
+  const watch = start(`watch marker/ --rev ${revision}`)
+  await waitFor('the change', () => watch.output().length > 0)
+  expect(await printed('get marker/')).toBe('1')
+  await printed('del marker/ --dry-run')
+  watch.process.emit('SIGINT')
+  expect([await watch.code, watch.errors()]).toEqual([0, ''])
+  expect(await printed('del marker/')).toBe('1\n')
+})
+
+test('the advice needs no permission beyond the key', async () => {
+  const auth = {
+    bcryptCost: 4,
+    users: { root: { password: 'pw' }, ann: { password: 'pw', roles: ['one'] } },
+    roles: { one: { read: ['shop/'], write: ['shop/'] } },
+  }
+  await using secured = await createMetastore({ auth })
+  const env = { ETCDCTL_ENDPOINTS: secured.endpoints.join(), ETCDCTL_USER: 'ann:pw' }
+  expect(await run('del shop/', { env })).toEqual([0, '0\n', advice('shop/')])
+  const denied = expect.stringMatching(/^metastore: .*permission denied.*\n$/)
+  expect(await run('watch other/', { env })).toEqual([1, '', denied])
+})
+
+test('export accepts --prefix', async () => {
+  await server.client.put('saved/a', '1')
+  for (const line of ['export saved/ --prefix', 'export --prefix saved/']) {
+    expect(await printed(`${line} --format env`)).toBe(await printed('export saved/ --format env'))
+  }
+})

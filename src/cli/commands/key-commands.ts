@@ -9,6 +9,7 @@ import { counted, drained, printLine, printProblem } from '../output/printing.js
 import {
   countOf,
   pointOf,
+  prefixAdvice,
   rangeOf,
   reasonOf,
   revisionOf,
@@ -17,6 +18,8 @@ import {
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { stopSignal, withStore } from './client-flags.js'
+
+type KeyCommand = Subcommand<'get' | 'del' | 'watch'>
 
 /** Lets a script tell a missing key from a failure. */
 const notFoundExitCode = 3
@@ -43,6 +46,7 @@ export async function runGet(command: Subcommand<'get'>, process: CommandProcess
   const [found] = kvs
   if (found === undefined) {
     printProblem(process.stderr, `key ${quote(request.key.toString())} not found`)
+    suggestPrefix(command, process)
     return notFoundExitCode
   }
   const output = new KeyOutput(process.stdout)
@@ -93,12 +97,14 @@ export async function runDelete(
   if (flags['dry-run']) {
     const request = { ...selection, countOnly: true }
     const { count } = await withStore(command, process, (store) => store.range(request))
+    if (count === 0) suggestPrefix(command, process)
     const action = `delete ${counted(count, 'key')}`
     return printPreview({ action, fields: { deleted: count } }, command, process)
   }
   const { deleted, header } = await withStore(command, process, (store) =>
     store.deleteRange(selection, { reason }),
   )
+  if (deleted === 0) suggestPrefix(command, process)
   const json = JSON.stringify({ deleted, revision: header?.revision })
   printLine(process.stdout, flags.json ? json : String(deleted))
   await drained(process.stdout)
@@ -112,6 +118,13 @@ export function runWatch(command: Subcommand<'watch'>, process: CommandProcess):
   return withStore(command, process, async (store) => {
     const signal = stopSignal(process)
     const watch = new Watch(store, request, { signal })
+    if (namesFolder(command)) {
+      // This read needs the same permission as the watch, which neither waits for it nor fails with it.
+      store.range({ key: request.key, countOnly: true }, { signal }).then(
+        ({ count }) => count === 0 && suggestPrefix(command, process),
+        () => {},
+      )
+    }
     for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
       for (const event of events) {
         const { kv } = event
@@ -124,6 +137,16 @@ export function runWatch(command: Subcommand<'watch'>, process: CommandProcess):
       await drained(process.stdout, signal)
     }
   })
+}
+
+/** Decided by the name alone: a search for longer keys could be denied, and reach the audit log. */
+function namesFolder({ operands: [key = ''], flags }: KeyCommand): boolean {
+  return key.endsWith('/') && !flags.prefix
+}
+
+/** Call it when the command's key does not exist. */
+function suggestPrefix(command: KeyCommand, { stderr }: CommandProcess): void {
+  if (namesFolder(command)) printProblem(stderr, prefixAdvice(command.operands[0] ?? ''))
 }
 
 /** Prints page by page, so memory does not grow with the prefix. */

@@ -25,6 +25,11 @@ export function selectionOf({
   return { key: Buffer.from(key) }
 }
 
+/** For a key that was probably meant as a prefix. */
+export function prefixAdvice(key: string): string {
+  return `${quote(key)} was read as one key; add --prefix for the keys that start with it`
+}
+
 export function rangeOf(prefix: string): Required<Selection> {
   return prefixRange(toByteString(Buffer.from(prefix)))
 }

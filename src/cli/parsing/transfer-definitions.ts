@@ -3,6 +3,7 @@ import {
   type CommandDefinition,
   clientFlags,
   dryRunFlag,
+  ignoredPrefixFlag,
   maskSecretsFlag,
   namesFlag,
   reasonFlag,
@@ -22,6 +23,7 @@ export const transferCommands = [
       'They can merge several prefixes, of which later ones win.',
     operands: [['<prefix...>', 'Key prefix; "" selects all keys. With --format raw, one key']],
     flags: [
+      ignoredPrefixFlag,
       atFlag,
       flag('--from <url>', 'Read a continuous backup, in a directory or S3, instead of a cluster'),
       flag('--timeline <id>', 'With --from, the timeline to read, as snapshot list prints it'),
