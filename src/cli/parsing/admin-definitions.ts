@@ -58,7 +58,10 @@ const user = {
     {
       name: 'add',
       summary: 'Create a user, or give an existing one more access',
-      details: 'The permissions are kept in a role named user:<name>.',
+      details:
+        'The permissions are kept in a role named user:<name>. In place of a prefix, ' +
+        '__metastore/topics/<topic> selects exactly that topic. A consumer with a name also needs ' +
+        '--write __consumers/<topic>/ for its offsets.',
       operands: [userName],
       flags: [
         repeatable(flag('--read <prefix>', 'Allow reading and watching this prefix; repeatable')),
@@ -69,7 +72,10 @@ const user = {
           'Set no password: the user logs in with a certificate that has its name',
         ),
         passwordStdinFlag,
-        flag('--force', 'Allow a prefix that does not end with "/"'),
+        flag(
+          '--force',
+          'Allow a prefix that does not end with "/", and treat a topic\'s key as one',
+        ),
         flag('--all', 'Allow the prefixes "" and "/", which can cover every key'),
         ...changeFlags,
       ],

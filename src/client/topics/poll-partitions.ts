@@ -1,6 +1,6 @@
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
-import { reservedPrefix } from '../../base/reserved-prefix.js'
 import { type Clock, pause } from '../../base/time/clock.js'
+import { topicsFolder } from '../../base/topic-names.js'
 import { type StoreCalls, Watch } from '../concurrency/index.js'
 
 /** A watch can miss a change, for example across a restore. */
@@ -48,7 +48,7 @@ async function followCount(
   signal: CancelSignal,
   report: (count: number) => void,
 ): Promise<void> {
-  const key = Buffer.from(`${reservedPrefix}topics/${topic}`)
+  const key = Buffer.from(`${topicsFolder}${topic}`)
   while (!signal.aborted) {
     const watch = new Watch(store, { key }, { signal })
     const timer = clock.schedule(recountIntervalMs, () => watch.close())

@@ -6,6 +6,7 @@ import { configurationError } from '../../../base/errors/errors.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { dataField } from '../../output/key-output.js'
 import { rangeOf } from '../../parsing/request-flags.js'
+import { topicAdvice, topicOf } from './topic-access.js'
 
 interface AccessFlags {
   readonly read: readonly string[]
@@ -30,7 +31,11 @@ export function checkPrefixes(flags: AccessFlags & { force: boolean; all: boolea
         `user add: the prefix ${quote(prefix)} can cover every key; add --all to confirm`,
       )
     }
-    if (prefix.endsWith('/') || flags.force) continue
+    if (prefix.endsWith('/') || flags.force || topicOf(prefix) !== undefined) continue
+    const advice = topicAdvice(prefix)
+    if (advice !== undefined) {
+      throw configurationError(`user add: the prefix ${quote(prefix)} covers no topic; ${advice}`)
+    }
     const problem = prefix.endsWith('*')
       ? 'is not a pattern'
       : `also covers keys such as ${quote(`${prefix}-other/key`)}`

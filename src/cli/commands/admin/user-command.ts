@@ -22,6 +22,7 @@ import {
 import { grantRootRole, isAuthEnabled, root } from './auth-command.js'
 import { ignoring } from './ignoring.js'
 import { readNewPassword } from './new-password.js'
+import { narrowToTopic, topicNotes } from './topic-access.js'
 
 const asRead = { repeatable: true }
 const parallelReads = 32
@@ -53,12 +54,15 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   const { flags } = command
   const [name = ''] = command.operands
   checkAddition(command, process)
-  const [role, wanted] = [ownRole(name), permissionsOf(flags)]
+  const [role, prefixes] = [ownRole(name), permissionsOf(flags)]
+  const wanted = flags.force ? prefixes : prefixes.map(narrowToTopic)
   return withStore(command, process, async (store) => {
     const created = (await readRoles(store, name)) === undefined
     const held = await readRole(store, role)
     const [sharer] = held === undefined ? [] : await sharersOf(store, name)
     if (sharer !== undefined && wanted.length > 0) throw sharedRoleError(name, sharer)
+    const kept = (!created && held) || []
+    for (const note of topicNotes(wanted, kept)) printProblem(process.stderr, note)
     const fields = {
       name,
       created,
@@ -83,7 +87,7 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
       printProblem(process.stderr, `${quote(name)} already exists; how it logs in is unchanged`)
     }
     if (name === root || flags.admin) await grantRootRole(store, name)
-    await grant(store, name, wanted, (!created && held) || [])
+    await grant(store, name, wanted, kept)
     if (!(await isAuthEnabled(store))) {
       const warning = 'warning: every client has full access until you run `metastore auth enable`'
       printProblem(process.stderr, warning)
@@ -169,7 +173,9 @@ async function revoke(
   const isDryRun = command.flags['dry-run']
   const isHeld = (each: Permission) =>
     held.some((other) => hasSameKeys(each, other) && each.permType === other.permType)
-  const revoked = permissionsOf(command.flags)
+  const named = permissionsOf(command.flags)
+  // A topic's key can have been granted as a prefix, on its own, or both.
+  const revoked = named.map((each) => (isHeld(each) ? each : narrowToTopic(each)))
   for (const { key, rangeEnd } of isDryRun ? [] : revoked.filter(isHeld)) {
     await store.call(AuthService.roleRevokePermission, { role: ownRole(name), key, rangeEnd })
   }
@@ -178,6 +184,13 @@ async function revoke(
     throw new Error(
       `role ${quote(ownRole(name))} does not grant ${describe(missing)}; see \`metastore user list\``,
     )
+  }
+  const remaining = named
+    .map(narrowToTopic)
+    .filter((each) => !revoked.some((one) => hasSameKeys(one, each)) && isHeld(each))
+  if (remaining.length > 0) {
+    const warning = `warning: the user keeps ${describe(remaining)}; to revoke that too, run this command again`
+    printProblem(process.stderr, warning)
   }
   const fields = { name, permissions: revoked.map(permissionJson) }
   const change = `${describe(revoked)} from user ${quote(name)}`

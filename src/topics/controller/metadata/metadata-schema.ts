@@ -2,6 +2,7 @@ import { invariant } from '../../../base/errors/errors.js'
 import { currentFormat } from '../../../base/formats.js'
 import { toHexId } from '../../../base/ids.js'
 import { reservedPrefix } from '../../../base/reserved-prefix.js'
+import { topicsFolder } from '../../../base/topic-names.js'
 import type { KeyValue } from '../../../wire/index.js'
 
 /** Key prefixes for each kind of metadata. */
@@ -12,7 +13,7 @@ export const folders = {
   online: `${reservedPrefix}online/`,
   /** Each broker's replica limit. Releases up to 0.2.0 ignore these keys. */
   limits: `${reservedPrefix}limits/`,
-  topics: `${reservedPrefix}topics/`,
+  topics: topicsFolder,
   /** Partition leaders. */
   leaders: `${reservedPrefix}leaders/`,
   /** Recently deleted topics, by ID. Releases up to 0.4.0 ignore these keys. */

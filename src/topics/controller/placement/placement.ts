@@ -1,8 +1,7 @@
-import { quote } from '../../../base/encoding/quoting.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
+import { topicNameProblem } from '../../../base/topic-names.js'
 
 const maxPartitions = 10_000
-const maxNameLength = 249
 
 export interface TopicSpec {
   readonly name: string
@@ -12,7 +11,8 @@ export interface TopicSpec {
 
 /** @throws MetastoreError `invalid-topic` */
 export function checkTopic({ name, partitions, replicationFactor }: TopicSpec): void {
-  checkName(name)
+  const problem = topicNameProblem(name)
+  if (problem !== undefined) throw invalidTopic(problem)
   if (partitions < 1 || partitions > maxPartitions) {
     throw invalidTopic(
       `the partition count must be between 1 and ${maxPartitions}, got ${partitions}`,
@@ -20,20 +20,6 @@ export function checkTopic({ name, partitions, replicationFactor }: TopicSpec): 
   }
   if (replicationFactor < 1) {
     throw invalidTopic(`the replication factor must be at least 1, got ${replicationFactor}`)
-  }
-}
-
-/**
- * Applies Kafka's naming rules.
- * @throws MetastoreError `invalid-topic`
- */
-function checkName(name: string): void {
-  if (name === '') throw invalidTopic('a topic name is required')
-  if (name.length > maxNameLength) {
-    throw invalidTopic(`the topic name is too long: the limit is ${maxNameLength} characters`)
-  }
-  if (!/^[A-Za-z0-9._-]+$/.test(name) || name === '.' || name === '..') {
-    throw invalidTopic(`invalid topic name ${quote(name)}: use letters, digits, ".", "_" or "-"`)
   }
 }
 
