@@ -75,7 +75,7 @@ const rare = {
     'test/api/grpc/{lock-waiters,reflection,fuzz/fuzz}.slow.test.ts',
     'test/api/{http/slow-headers,overload/overload}.slow.test.ts',
     'test/archive/format/merge-limits.slow.test.ts',
-    'test/{cli/limits,cli/watch-delivery,client/network,transfer/limits}.slow.test.ts',
+    'test/{cli/limits,cli/undo-limits,cli/watch-delivery,client/network,transfer/limits}.slow.test.ts',
     'test/consensus/driver/distant-members.slow.test.ts',
     'test/embed/{any-arguments,embedded-cluster}.slow.test.ts',
     'test/embed/testing/{metastore-cluster,run-server}.slow.test.ts',

@@ -25,6 +25,7 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   history: async () => (await import('./commands/history/history-command.js')).runHistory,
   diff: async () => (await import('./commands/history/diff-command.js')).runDiff,
   rollback: async () => (await import('./commands/history/rollback-command.js')).runRollback,
+  undo: async () => (await import('./commands/history/undo-command.js')).runUndo,
   export: async () => (await import('./commands/transfer/export-watch.js')).routeExport,
   import: async () => (await import('./commands/transfer/import-command.js')).runImport,
   run: async () => (await import('./commands/run/run-command.js')).runProgram,

@@ -1,11 +1,6 @@
 // Plans the undo of one revision, as `git revert` does for a commit.
 
-import {
-  type Change,
-  fitsOneRevision,
-  type ImportPlan,
-  type TransactionLimits,
-} from './import-plan.js'
+import { type Change, fitsOneRevision, type TransactionLimits } from './import-plan.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 
 /** A key that a revision wrote or deleted. An entry is undefined while the key does not exist. */
@@ -26,10 +21,15 @@ export interface RevisionContents {
   readonly hasTopicMetadata: boolean
 }
 
-/** Write it with one `Keys.Import` request. `unchanged` counts keys that are already undone. */
-export interface UndoPlan extends ImportPlan {
+export interface UndoPlan {
+  /** In key order. Write them with `prepareAtomicWrite`. */
+  readonly changes: readonly Change[]
   /** Those of `changes` that overwrite a later change. The user must confirm them. */
   readonly conflicts: readonly Change[]
+  /** The keys that are left to the clients that hold their leases. */
+  readonly skipped: readonly ByteString[]
+  /** The number of keys that already have their previous value. */
+  readonly unchanged: number
 }
 
 /** The revision cannot be undone. */
@@ -54,7 +54,6 @@ export function planUndo(
   const changes: Change[] = []
   const conflicts: Change[] = []
   const skipped: ByteString[] = []
-  const unchangedEntries: StoredEntry[] = []
   let unchanged = 0
   for (const { key, before, after, current } of keys) {
     if (before?.isLeased || after?.isLeased || current?.isLeased) {
@@ -63,7 +62,6 @@ export function planUndo(
       // The revision wrote the value that the key already had, so any later change stays.
     } else if (current?.value === before?.value) {
       unchanged++
-      if (current !== undefined) unchangedEntries.push(current)
     } else {
       const change = { key, before: current, after: before?.value }
       changes.push(change)
@@ -76,6 +74,5 @@ export function planUndo(
         `changes and ${limits.maxBytes} bytes; roll back its prefix to revision ${revision - 1} instead`,
     )
   }
-  const batches = changes.length > 0 ? [changes] : []
-  return { changes, conflicts, skipped, unchanged, unchangedEntries, batches, warning: undefined }
+  return { changes, conflicts, skipped, unchanged }
 }

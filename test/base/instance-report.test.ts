@@ -27,6 +27,7 @@ test.each([
   { running: { revision: 1, marks: [null] } },
   { rejected: report.running },
   { rejected: { ...report.rejected, key: 1 } },
+  { rejected: { ...report.rejected, cause: '1; reboot' } },
 ])('a report is damaged with %j', (fields) => {
   expect(parseReport(changed(fields))).toEqual({ problem: 'damaged instance report' })
 })

@@ -40,8 +40,12 @@ export async function openFleet(endpoint: string) {
     async compact() {
       expect((await run(`compact ${(await read()).revision} --yes`)).code).toBe(0)
     },
-    reject: async (host, running, key) =>
-      report(host, { running, rejected: { ...(await read()), key, reason: 'is wrong' } }),
+    /** By default, the last write is the cause. */
+    async reject(host, running, key, cause?) {
+      const state = await read()
+      const rejected = { ...state, key, reason: 'is wrong', cause: cause ?? state.revision }
+      return report(host, { running, rejected })
+    },
     list: async () => JSON.parse((await run('instances live --json')).out),
     states: async () =>
       JSON.parse((await run('instances live --json')).out).instances.map(({ state }) => state),
@@ -62,12 +66,12 @@ export async function openFleet(endpoint: string) {
       return { result, seen, timeOut }
     },
 
-    /** Passes the printed command through a shell, and confirms a rollback as a person would. */
+    /** Passes the printed command through a shell, and confirms an undo as a person would. */
     async undo() {
       const { code, out } = await run('instances live/ --wait')
       const command = /^To undo: (.*)$/m.exec(out)?.[1] ?? ''
       expect([code, command]).toEqual([1, expect.stringMatching(/^metastore /)])
-      if (!command.startsWith('metastore rollback')) {
+      if (!command.startsWith('metastore undo')) {
         await bash(`metastore() { "$NODE" "$MAIN" "$@"; }; ${command}`, {
           ...env,
           NODE: process.execPath,
@@ -75,10 +79,7 @@ export async function openFleet(endpoint: string) {
         })
         return command
       }
-      const { stdout } = await bash(`metastore() { printf '%s\\0' "$@" @; }; ${command}`)
-      for (const words of stdout.split('\0@\0').slice(0, -1)) {
-        expect((await runLine(words.split('\0'), env, 'y\n', true)).code).toBe(0)
-      }
+      expect((await runLine(command.split(' ').slice(1), env, 'y\n', true)).code).toBe(0)
       return command
     },
   }
@@ -92,7 +93,7 @@ export function instancesCases(endpoint: () => string): void {
     const running = await read()
     await report('a', { running })
     await report('b', { prefixes: ['other/'], running: await read(['other/']) })
-    await client.put('app/zip', '99999')
+    const cause = await client.put('app/zip', '99999')
     await reject('c', running, 'app/zip')
     await report('d', {})
     await client.put('lively/x', 'a neighbor')
@@ -110,8 +111,8 @@ export function instancesCases(endpoint: () => string): void {
       state: 'rejecting',
       prefixes: ['app/'],
       revision: running.revision,
-      rejected: { revision: running.revision + 3, key: 'app/zip', reason: 'is wrong' },
-      undo: expect.stringContaining('app/zip'),
+      rejected: { revision: running.revision + 3, key: 'app/zip', reason: 'is wrong', cause },
+      undo: expect.stringMatching(/^metastore /),
     })
     expect((await read()).revision).toBe(revision)
   })
@@ -177,10 +178,10 @@ export function instancesCases(endpoint: () => string): void {
     await client.put('elsewhere', '1')
     await client.put('elsewhere', '2')
     await compact()
-    await client.put(key, 'bad at first')
+    const cause = await client.put(key, 'bad at first')
     await (bad === undefined ? client.delete(key) : client.put(key, bad))
     await client.put(`${key}2`, 'kept')
-    await reject('a', running, key)
+    await reject('a', running, key, cause)
     await undo()
     expect([await client.get(key), await client.get(`${key}2`)]).toEqual([good, 'kept'])
   })

@@ -102,8 +102,9 @@ test('the undo of a missing prefix restores that prefix alone', async () => {
   await client.put('-app/x', '1')
   const running = await read(prefixes)
   await client.deletePrefix('-app/')
+  const { revision: cause } = await read()
   await client.put('other/x', 'kept')
-  const rejected = { ...(await read(prefixes)), key: '-app/', reason: 'has no keys' }
+  const rejected = { ...(await read(prefixes)), reason: 'has no keys', cause }
   await report('a', { prefixes, running, rejected })
   await undo()
   expect([await client.get('-app/x'), await client.get('other/x')]).toEqual(['1', 'kept'])
@@ -128,17 +129,16 @@ test.each([
   const { client, read, reject, compact, run } = await openFleet(endpoint)
   await client.put('app/x', 'good')
   const running = await read()
-  await client.put('app/x', 'bad')
+  const cause = await client.put('app/x', 'bad')
   await compact()
   await client.put('app/x', 'worse')
-  await reject('a', running, key)
+  await reject('a', running, key, cause)
   expect((await run('instances live/')).out).toMatch(/\nNo earlier valid state/)
 })
 
 test.each([
   ['belongs to a lease', 'app/x', true],
   ['the instance does not follow', 'elsewhere', false],
-  ['a shell would cut short', 'app/x\0y', false],
 ])('prints no command for a key that %s', async (_, key, isLeased) => {
   const { client, lease, read, reject, run } = await openFleet(endpoint)
   const running = await read()
@@ -146,7 +146,51 @@ test.each([
   await reject('a', running, key)
   const { out } = await run('instances live/')
   expect(out).toContain('rejected')
-  expect(out).not.toContain('--exact')
+  expect(out).not.toContain('To undo')
+})
+
+test('a key that a shell would cut short is never an argument', async () => {
+  const { client, read, reject, undo } = await openFleet(endpoint)
+  const running = await read()
+  await client.put('app/x\0y', 'first')
+  const cause = await client.put('app/x\0y', 'second')
+  await reject('a', running, 'app/x\0y')
+  expect(await undo()).toBe(`metastore undo ${cause}`)
+})
+
+test('a cause that changed none of the settings is not undone', async () => {
+  const { client, read, reject, run, undo } = await openFleet(endpoint)
+  await client.put('app/x', 'good')
+  const running = await read()
+  await client.delete('app/x')
+  const wrong = await client.put('elsewhere', 'kept')
+  await reject('a', running, undefined, wrong)
+  expect((await run('instances live/')).out).toMatch(/\nNo earlier valid state/)
+  await reject('a', running, 'app/x', wrong)
+  await undo()
+  expect([await client.get('app/x'), await client.get('elsewhere')]).toEqual(['good', 'kept'])
+})
+
+test('the key alone is written if an undo would restore another bad value', async () => {
+  const { client, read, reject, undo } = await openFleet(endpoint)
+  await client.put('app/x', 'good')
+  const running = await read()
+  await client.put('app/x', 'bad')
+  await client.put('app/x', 'worse')
+  await reject('a', running, 'app/x')
+  await undo()
+  expect(await client.get('app/x')).toBe('good')
+})
+
+test('the key alone is written if an undo would overwrite a later change to another', async () => {
+  const { client, read, reject, undo } = await openFleet(endpoint)
+  const running = await read()
+  await runLine('import - --prefix app/', { ETCDCTL_ENDPOINTS: endpoint }, '{"x":"bad","y":1}')
+  const { revision: cause } = await read()
+  await client.put('app/y', 'kept')
+  await reject('a', running, 'app/x', cause)
+  expect(await undo()).toBe('metastore del app/x')
+  expect([await client.get('app/x'), await client.get('app/y')]).toEqual([undefined, 'kept'])
 })
 
 test('a user who may not read the settings is told so, and succeeds once it may', async () => {
@@ -172,9 +216,9 @@ test('a service that rejects a change is current again after the printed command
   const schema = v.object({ zip: v.pipe(v.number(), v.maxValue(9)), more: v.optional(v.number()) })
   await using config = await client.config('app', schema, { report: 'live', onError: () => {} })
   expect((await run('instances live --wait')).code).toBe(0)
-  await client.put('app/zip', '99999')
+  const bad = await client.put('app/zip', '99999')
   await client.put('app/more', '2')
-  await undo()
+  expect(await undo()).toBe(`metastore undo ${bad}`)
   expect((await run('instances live --wait')).code).toBe(0)
   expect(config.value).toEqual({ zip: 1, more: 2 })
   await config.close()

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { beforeAll } from 'vitest'
-import { instancesCases } from '../cli/instances-cases.js'
+import { beforeAll, expect, test } from 'vitest'
+import { instancesCases, openFleet } from '../cli/instances-cases.js'
 import { startEtcd } from '../support/member-process.js'
 
 let endpoint = ''
@@ -18,3 +18,16 @@ beforeAll(async () => {
 })
 
 instancesCases(() => endpoint)
+
+test('undo says what to do instead, also through instances', async () => {
+  const { client, read, reject, run } = await openFleet(endpoint)
+  await client.put('app/x', 'good')
+  const running = await read()
+  const bad = await client.put('app/x', 'bad')
+  await reject('a', running, undefined)
+  const { code, err } = await run(`undo ${bad} --yes`)
+  expect([code, err]).toEqual([1, expect.stringContaining('needs metastore 0.7.0 or later')])
+  const [advice, words] = /"metastore (get .*)" and put/.exec(err)
+  expect((await run('instances live')).out).toContain(advice)
+  expect((await run(words.replace('KEY', 'app/x'))).out.trim()).toBe('good')
+})

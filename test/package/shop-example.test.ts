@@ -154,7 +154,7 @@ describe('in production', () => {
     expect(output).toContain(discountKey)
     expect(await prices()).toEqual([9000, 9000])
 
-    const [, undo] = /^To undo: (.*)/m.exec(output)
+    const [, undo] = /^To undo: (metastore undo \d+)$/m.exec(output)
     // On a terminal, it asks for confirmation instead.
     await succeeds(shop.as('shop-deploy', `${undo} --yes\n${wait}`))
     expect(await prices()).toEqual([9000, 9000])

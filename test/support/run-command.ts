@@ -2,13 +2,24 @@ import { EventEmitter } from 'node:events'
 import { Readable } from 'node:stream'
 import { runCommand } from '../../src/cli/command.js'
 
-/** Runs a command line, or its words, in this process. `input` is piped in, or with `isTTY` typed. */
-export async function runLine(line: string | string[], env: object, input = '', isTTY = false) {
+/**
+ * Runs a command line, or its words, in this process. `input` is piped in, or with `isTTY` typed.
+ * A function is called when the command reads it.
+ */
+export async function runLine(
+  line: string | string[],
+  env: object,
+  input: string | (() => Promise<string>) = '',
+  isTTY = false,
+) {
   const printed = { out: '', err: '' }
+  async function* read() {
+    yield typeof input === 'string' ? input : await input()
+  }
   const process = Object.assign(new EventEmitter(), {
     argv: ['node', 'metastore', ...(Array.isArray(line) ? line : line.split(' '))],
     env,
-    stdin: Object.assign(Readable.from([input]), { isTTY }),
+    stdin: Object.assign(Readable.from(read()), { isTTY }),
     stdout: { write: (text: string) => (printed.out += text) },
     stderr: { write: (text: string) => (printed.err += text) },
   })

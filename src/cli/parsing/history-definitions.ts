@@ -18,6 +18,9 @@ const prefix = ['[prefix]', 'Key prefix; "" selects all keys. With --exact, one 
 
 const exactFlag = flag('--exact', 'Select only the key with this name, instead of a prefix')
 
+const yesFlag = flag('-y, --yes', 'Do not ask; required if standard input is not a terminal')
+const resultFlag = flag('--json', 'Print the result as JSON; requires --yes or --dry-run')
+
 /** `--key` keeps all its values, because without an operand it is the old spelling of `--exact`. */
 const scopedClientFlags = [
   ...clientFlags.filter((each): each is Exclude<typeof each, Flag<'key'>> => each.name() !== 'key'),
@@ -62,6 +65,25 @@ export const historyCommands = [
     ],
   },
   {
+    name: 'undo',
+    summary: 'Undo one revision, and keep every other change',
+    details:
+      'Returns the keys of the revision to their previous values, in one new revision. Prints the ' +
+      'changes and asks before making them. Skips keys that are attached to leases. With --yes, ' +
+      'fails if one of the keys has changed since the revision.',
+    operands: [['<revision>', 'Revision, as printed by history']],
+    flags: [
+      yesFlag,
+      dryRunFlag,
+      flag('--force', 'Undo even if keys have changed since the revision or the preview'),
+      showSecretsFlag,
+      maskSecretsFlag,
+      resultFlag,
+      reasonFlag,
+      ...clientFlags,
+    ],
+  },
+  {
     name: 'rollback',
     summary: 'Roll back a prefix or a key to an earlier time',
     details:
@@ -71,13 +93,13 @@ export const historyCommands = [
     flags: [
       exactFlag,
       flag('--to <time>', 'The time to roll back to (required)'),
-      flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),
+      yesFlag,
       dryRunFlag,
       flag('--force', 'Roll back even if keys have changed since the preview'),
       flag('--all', 'Allow an empty prefix together with --yes'),
       showSecretsFlag,
       maskSecretsFlag,
-      flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
+      resultFlag,
       reasonFlag,
       ignoredPrefixFlag,
       ...scopedClientFlags,

@@ -1,18 +1,9 @@
-import { fromByteString } from '../../../base/encoding/bytes.js'
-import { quote, shellWord } from '../../../base/encoding/quoting.js'
+import { isDeepStrictEqual } from 'node:util'
+import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
-import { type Change, fromText, neighborWarning } from '../../../transfer/index.js'
+import { fromText, neighborWarning } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
-import {
-  ChangeCount,
-  describeSkipped,
-  printDiff,
-  printJsonWithChanges,
-} from '../../output/diff-printing.js'
-import { dataField } from '../../output/key-output.js'
-import { counted, drained, printLine, printProblem } from '../../output/printing.js'
-import { SecretScreen } from '../../output/secret-screen.js'
 import { reasonOf, requiredPointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -20,14 +11,8 @@ import { withStore } from '../client-flags.js'
 import { confirm } from '../prompts.js'
 import { changeOf, readDiff } from './diff-command.js'
 import { PrefixCheck, type Scope, scopeOf } from './diff-scope.js'
-
-interface Preview {
-  readonly count: ChangeCount
-  readonly skipped: number
-  /** The revision that the changes would be made to. */
-  readonly revision: number
-  readonly warnings: readonly string[]
-}
+import { Preview } from './preview.js'
+import { printedCommand } from './printed-command.js'
 
 /** Runs `metastore rollback`. */
 export function runRollback(
@@ -41,38 +26,12 @@ export function runRollback(
   if (scope.name === '' && flags.yes && !flags.all) {
     throw configurationError('rollback: an empty prefix selects every key; add --all to confirm')
   }
-  const [isJson, dryRun] = [flags.json, flags['dry-run']]
-  if (isJson && !dryRun && !flags.yes) {
-    throw configurationError('rollback: --json shows no preview to confirm; add --yes or --dry-run')
-  }
-  const report = (line: string) => {
-    if (!isJson) printLine(process.stdout, line)
-    return drained(process.stdout)
-  }
-  const secrets = new SecretScreen(flags, process)
+  const preview = new Preview(command, process)
   return withStore(scope.connection, process, async (store) => {
     const targetRevision = await revisionOf(store, point)
-    const changes: Change[] = []
-    const skippedKeys: object[] = []
-    const preview = await readPreview(store, scope, targetRevision, async (change, isLeased) => {
-      if (!isJson && isLeased) {
-        await report(describeSkipped(change.key))
-      } else if (!isJson) await printDiff([secrets.mask(change)], process)
-      else if (isLeased) skippedKeys.push(dataField('key', fromByteString(change.key)))
-      else changes.push(secrets.mask(change))
-    })
-    const finish = (line: string, outcome: object) => {
-      if (!isJson) return report(line)
-      const result = { targetRevision, ...outcome, dryRun, skipped: skippedKeys }
-      return printJsonWithChanges(result, changes, process)
-    }
-    const { count, skipped } = preview
-    secrets.printHint()
-    for (const warning of preview.warnings) printProblem(process.stderr, warning)
-    const summary = skipped > 0 ? `${count}, ${counted(skipped, 'leased key')} skipped` : `${count}`
-    if (count.total === 0) return finish(`${summary} (nothing to roll back)`, count.toJSON())
-    if (dryRun) return finish(`${summary} (dry run: nothing was written)`, count.toJSON())
-    await report(summary)
+    const { revision, warnings } = await readPreview(store, scope, targetRevision, preview)
+    const summary = { subject: { targetRevision }, ifEmpty: 'nothing to roll back', warnings }
+    if (!(await preview.summarize(summary))) return
     if (!flags.yes) {
       await confirm(
         'rollback',
@@ -80,7 +39,7 @@ export function runRollback(
         process,
       )
     }
-    const ifUnchangedSince = flags.force ? 0 : preview.revision
+    const ifUnchangedSince = flags.force ? 0 : revision
     const request = { ...scope.range, targetRevision, ifUnchangedSince }
     const { header, recreated, restored, deleted } = await callHistory(
       { rpc: store },
@@ -90,14 +49,12 @@ export function runRollback(
     ).catch(suggestForce)
     const outcome = { added: recreated, changed: restored, deleted }
     // No revision was created, so an undo command would revert somebody else's write.
-    if (recreated + restored + deleted === 0) return finish('Nothing is left to roll back', outcome)
-    const applied = `${recreated} added, ${restored} changed, ${deleted} deleted`
-    if (applied !== `${count}`) {
-      printProblem(process.stderr, `warning: keys changed after the preview; in the end ${applied}`)
-    }
+    if (recreated + restored + deleted === 0)
+      return preview.finish('Nothing is left to roll back', outcome)
+    if (!isDeepStrictEqual(outcome, preview.count.toJSON())) preview.warnOfOutcome(outcome)
     const written = header?.revision ?? 0
-    await report(`Rolled back to revision ${targetRevision} (new revision ${written})`)
-    await finish(`To undo: ${rollbackCommand(scope, written - 1)}`, {
+    await preview.print(`Rolled back to revision ${targetRevision} (new revision ${written})`)
+    await preview.finish(`To undo: ${rollbackCommand(scope, written - 1)}`, {
       ...outcome,
       revision: written,
     })
@@ -110,16 +67,18 @@ function suggestForce(error: unknown): never {
   throw new MetastoreError(error.code, message, { cause: error })
 }
 
-/** Passes what a rollback would change, which is the diff in reverse, to `onChange`. */
+/**
+ * Adds what a rollback would change, which is the diff in reverse, to the preview. Returns the
+ * revision that the changes would be made to.
+ */
 async function readPreview(
   store: RemoteStore,
   scope: Scope,
   fromRevision: number,
-  onChange: (change: Change, isLeased: boolean) => Promise<void>,
-): Promise<Preview> {
-  const count = new ChangeCount()
+  preview: Preview,
+): Promise<{ revision: number; warnings: string[] }> {
   const check = new PrefixCheck(scope)
-  let [skipped, revision] = [0, 0]
+  let revision = 0
   let onlyDeletes = true
   const prefix = fromText(scope.name)
   let neighbors: string | undefined
@@ -128,22 +87,23 @@ async function readPreview(
     for (const diff of diffs) {
       const change = changeOf(diff.after, diff.before)
       if (diff.leased) {
-        skipped++
+        await preview.skip(change.key)
       } else {
-        count.add([change])
+        await preview.add(change)
         check.add(diff)
         neighbors ??= neighborWarning(prefix, [change])
         onlyDeletes &&= change.after === undefined
       }
-      await onChange(change, diff.leased)
     }
   }
   const warnings = [
     await check.warning(store, revision),
     neighbors && `warning: ${neighbors}`,
-    onlyDeletes && count.total > 0 ? await emptyTarget(store, scope, fromRevision) : undefined,
+    onlyDeletes && preview.count.total > 0
+      ? await emptyTarget(store, scope, fromRevision)
+      : undefined,
   ]
-  return { count, skipped, revision, warnings: warnings.filter((each) => each !== undefined) }
+  return { revision, warnings: warnings.filter((each) => each !== undefined) }
 }
 
 /** Returns a warning if none of the selected keys existed at the target revision. */
@@ -159,14 +119,10 @@ async function emptyTarget(
   return `warning: ${problem}; the target may be before the first write`
 }
 
-/** Repeats the endpoints, so that the command reaches the same cluster, but no credentials. */
 function rollbackCommand({ name, isKey, connection }: Scope, revision: number): string {
-  const { exact } = connection.flags
+  const { exact, endpoints } = connection.flags
   const options = [...(exact ? ['--exact'] : []), '--to', String(revision)]
-  const [endpoints] = connection.flags.endpoints
-  if (endpoints !== undefined) options.push('--endpoints', endpoints)
-  const prefixWords = name.startsWith('-') ? [...options, '--', name] : [name, ...options]
+  if (exact || !isKey) return printedCommand('rollback', [name], options, endpoints[0])
   const keyWords = name.startsWith('-') ? [`--key=${name}`] : ['--key', name]
-  const words = isKey && !exact ? [...keyWords, ...options] : prefixWords
-  return `metastore rollback ${words.map(shellWord).join(' ')}`
+  return printedCommand('rollback', [], [...keyWords, ...options], endpoints[0])
 }

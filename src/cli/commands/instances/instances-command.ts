@@ -8,10 +8,10 @@ import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../client-flags.js'
+import { findUndo, type UndoOptions } from './find-undo.js'
 import { followInstances } from './follow-instances.js'
 import { jsonOf, linesOf, namesOf, type Rejected, warningsOf } from './instances-output.js'
 import type { Instance, Survey } from './survey.js'
-import { findUndo, type UndoOptions } from './undo-command.js'
 
 const defaultTimeoutMs = 60_000
 /** Each takes several reads. */

@@ -3,8 +3,8 @@
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
 import type { Rejection } from '../../../base/instances/instance-report.js'
 import { formatTable } from '../../output/printing.js'
+import type { Undo } from './find-undo.js'
 import type { Instance, Survey } from './survey.js'
-import type { Undo } from './undo-command.js'
 
 /** The table and the JSON have all of them. */
 const maxNames = 3
@@ -56,7 +56,12 @@ export function jsonOf(
     if (state !== 'rejecting' || rejected === undefined) return fields
     return {
       ...fields,
-      rejected: { revision: rejected.revision, key: rejected.key, reason: rejected.reason },
+      rejected: {
+        revision: rejected.revision,
+        key: rejected.key,
+        reason: rejected.reason,
+        cause: rejected.cause,
+      },
       undo: undo && 'command' in undo ? undo.command : undefined,
     }
   }

@@ -1,0 +1,107 @@
+// The output that `rollback` and `undo` share.
+
+import { fromByteString } from '../../../base/encoding/bytes.js'
+import { configurationError } from '../../../base/errors/errors.js'
+import type { ByteString, Change } from '../../../transfer/index.js'
+import {
+  ChangeCount,
+  describeSkipped,
+  printDiff,
+  printJsonWithChanges,
+} from '../../output/diff-printing.js'
+import { dataField } from '../../output/key-output.js'
+import { counted, drained, printLine, printProblem } from '../../output/printing.js'
+import { SecretScreen } from '../../output/secret-screen.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+
+type PreviewedCommand = Subcommand<'rollback' | 'undo'>
+
+export interface Summary {
+  /** The JSON fields that say what is reverted. */
+  readonly subject: object
+  /** Such as `nothing to undo`. */
+  readonly ifEmpty: string
+  readonly warnings: readonly string[]
+}
+
+/** Prints changes as they are added, or with `--json` keeps them for the result. */
+export class Preview {
+  readonly count = new ChangeCount()
+  readonly #flags: PreviewedCommand['flags']
+  readonly #process: CommandProcess
+  readonly #secrets: SecretScreen
+  readonly #changes: Change[] = []
+  readonly #skippedKeys: object[] = []
+  #skipped = 0
+  #subject: object = {}
+
+  /** @throws MetastoreError `configuration-invalid` */
+  constructor({ name, flags }: PreviewedCommand, process: CommandProcess) {
+    if (flags.json && !flags['dry-run'] && !flags.yes) {
+      throw configurationError(
+        `${name}: --json shows no preview to confirm; add --yes or --dry-run`,
+      )
+    }
+    this.#flags = flags
+    this.#process = process
+    this.#secrets = new SecretScreen(flags, process)
+  }
+
+  async add(change: Change): Promise<void> {
+    this.count.add([change])
+    const masked = this.#secrets.mask(change)
+    if (this.#flags.json) this.#changes.push(masked)
+    else await printDiff([masked], this.#process)
+  }
+
+  /** Adds a key that is left to the client that holds its lease. */
+  async skip(key: ByteString): Promise<void> {
+    this.#skipped++
+    if (this.#flags.json) this.#skippedKeys.push(keyField(key))
+    else await this.print(describeSkipped(key))
+  }
+
+  /** Returns whether the changes are to be written. If not, the output is complete. */
+  async summarize({ subject, ifEmpty, warnings }: Summary): Promise<boolean> {
+    const { count } = this
+    this.#subject = subject
+    this.#secrets.printHint()
+    for (const warning of warnings) printProblem(this.#process.stderr, warning)
+    const skipped = this.#skipped > 0 ? `, ${counted(this.#skipped, 'leased key')} skipped` : ''
+    if (count.total > 0 && !this.#flags['dry-run']) {
+      await this.print(`${count}${skipped}`)
+      return true
+    }
+    const note = count.total === 0 ? ifEmpty : 'dry run: nothing was written'
+    await this.finish(`${count}${skipped} (${note})`, count.toJSON())
+    return false
+  }
+
+  /** Warns if `--force` has applied other changes than those that were shown. */
+  warnOfOutcome({ added, changed, deleted }: ReturnType<ChangeCount['toJSON']>): void {
+    const applied = `${added} added, ${changed} changed, ${deleted} deleted`
+    printProblem(
+      this.#process.stderr,
+      `warning: keys changed after the preview; in the end ${applied}`,
+    )
+  }
+
+  /** Prints nothing with `--json`. */
+  print(line: string): Promise<void> {
+    if (!this.#flags.json) printLine(this.#process.stdout, line)
+    return drained(this.#process.stdout)
+  }
+
+  /** Prints the last line, or the JSON result. */
+  finish(line: string, outcome: object): Promise<void> {
+    if (!this.#flags.json) return this.print(line)
+    const dryRun = this.#flags['dry-run']
+    const result = { ...this.#subject, ...outcome, dryRun, skipped: this.#skippedKeys }
+    return printJsonWithChanges(result, this.#changes, this.#process)
+  }
+}
+
+export function keyField(key: ByteString): object {
+  return dataField('key', fromByteString(key))
+}

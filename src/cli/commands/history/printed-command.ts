@@ -1,0 +1,17 @@
+import { shellWord } from '../../../base/encoding/quoting.js'
+
+/**
+ * Returns a command line for the user to paste into a shell.
+ * @param endpoints Repeated, so that the command reaches the same cluster. Credentials are not.
+ */
+export function printedCommand(
+  name: string,
+  operands: readonly string[],
+  flags: readonly string[],
+  endpoints: string | undefined,
+): string {
+  const options = endpoints === undefined ? flags : [...flags, '--endpoints', endpoints]
+  const hasDash = operands.some((each) => each.startsWith('-'))
+  const words = hasDash ? [...options, '--', ...operands] : [...operands, ...options]
+  return `metastore ${name} ${words.map(shellWord).join(' ')}`
+}

@@ -1,0 +1,120 @@
+import { excerpt, quote } from '../../../base/encoding/quoting.js'
+import { configurationError, MetastoreError } from '../../../base/errors/errors.js'
+import type { RemoteStore } from '../../../client/index.js'
+import { prepareAtomicWrite, type UndoPlan, WriteConflict } from '../../../transfer/index.js'
+import { ChangeCount, describeKey } from '../../output/diff-printing.js'
+import { counted } from '../../output/printing.js'
+import { reasonOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { withStore } from '../client-flags.js'
+import { confirm } from '../prompts.js'
+import { transferStoreOf } from '../stored-entries.js'
+import { keyField, Preview } from './preview.js'
+import { printedCommand } from './printed-command.js'
+import { readUndoPlan } from './undo-reading.js'
+
+/** How often `--force` plans and writes, while other clients keep changing the keys. */
+const maxForcedAttempts = 5
+
+/** Runs `metastore undo`. */
+export function runUndo(command: Subcommand<'undo'>, process: CommandProcess): Promise<void> {
+  const { flags } = command
+  const [revision, reason] = [revisionOf(command), reasonOf(command)]
+  const preview = new Preview(command, process)
+  return withStore(command, process, async (store) => {
+    const shown = await readUndoPlan(store, revision)
+    if (!(await show(shown, revision, preview))) return
+    await getConsent(shown, revision, command, process)
+    const { plan, written } = await write(store, shown, { revision, reason, force: flags.force })
+    const outcome = new ChangeCount().add(plan.changes).toJSON()
+    if (written === undefined) return preview.finish('Nothing is left to undo', outcome)
+    if (plan !== shown) preview.warnOfOutcome(outcome)
+    await preview.print(`Undid revision ${revision} (new revision ${written})`)
+    const undo = printedCommand('undo', [String(written)], [], flags.endpoints[0])
+    await preview.finish(`To undo: ${undo}`, { ...outcome, revision: written })
+  })
+}
+
+function revisionOf({ operands: [text = ''] }: Subcommand<'undo'>): number {
+  const revision = /^\d+$/.test(text) ? Number(text) : 0
+  if (revision > 0 && Number.isSafeInteger(revision)) return revision
+  throw configurationError(
+    `undo: the revision must be a positive integer, not ${quote(text)}; ` +
+      '"metastore history KEY" lists the revisions of a key',
+  )
+}
+
+/** Returns whether the plan is to be written. */
+async function show(plan: UndoPlan, revision: number, preview: Preview): Promise<boolean> {
+  const { changes, skipped, conflicts, unchanged } = plan
+  for (const change of changes) await preview.add(change)
+  for (const key of skipped) await preview.skip(key)
+  for (const { key, before } of conflicts) {
+    const later = before
+      ? `was changed again in revision ${before.modRevision}`
+      : 'was deleted later'
+    await preview.print(`! ${describeKey(key)} ${later}; the undo overwrites that change`)
+  }
+  return preview.summarize({
+    subject: { undoneRevision: revision, conflicts: conflicts.map(({ key }) => keyField(key)) },
+    ifEmpty: unchanged > 0 ? `revision ${revision} is already undone` : 'nothing to undo',
+    warnings: [],
+  })
+}
+
+/** `--yes` is given before the preview, so it cannot confirm what the preview reveals. */
+async function getConsent(
+  { conflicts }: UndoPlan,
+  revision: number,
+  { flags }: Subcommand<'undo'>,
+  process: CommandProcess,
+): Promise<void> {
+  const [first] = conflicts
+  if (!flags.yes) {
+    const risk = first ? `, and overwrite later changes to ${counted(conflicts.length, 'key')}` : ''
+    return confirm('undo', `Undo revision ${revision}${risk}?`, process)
+  }
+  if (first === undefined || flags.force) return
+  const others = conflicts.length > 1 ? ` and ${counted(conflicts.length - 1, 'other key')}` : ''
+  throw new MetastoreError(
+    'rollback-conflict',
+    `${excerpt(describeKey(first.key))}${others} changed after revision ${revision}, so nothing ` +
+      'was undone; add --force to overwrite the later changes',
+  )
+}
+
+interface WriteOptions {
+  readonly revision: number
+  readonly reason: string | undefined
+  readonly force: boolean
+}
+
+/** Returns the plan that was applied, and its revision unless it was empty. */
+async function write(
+  store: RemoteStore,
+  shown: UndoPlan,
+  { revision, reason, force }: WriteOptions,
+): Promise<{ plan: UndoPlan; written?: number }> {
+  let plan = shown
+  for (let attempt = 1; plan.changes.length > 0; attempt++) {
+    const apply = await prepareAtomicWrite(transferStoreOf(store, reason), plan.changes)
+    try {
+      return { plan, written: await apply() }
+    } catch (error) {
+      if (!(error instanceof WriteConflict)) throw error
+      if (!force || attempt === maxForcedAttempts) throw conflictError(error, force)
+    }
+    plan = await readUndoPlan(store, revision)
+  }
+  return { plan }
+}
+
+function conflictError({ key }: WriteConflict, force: boolean): MetastoreError {
+  const name = key === undefined ? 'a key' : excerpt(describeKey(key))
+  const advice = force
+    ? 'stop the client that keeps changing it, and run the command again'
+    : 'run the command again to see the change, or add --force to overwrite it'
+  const message = `${name} changed after the preview, so nothing was undone; ${advice}`
+  return new MetastoreError('rollback-conflict', message)
+}

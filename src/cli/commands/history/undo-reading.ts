@@ -1,0 +1,41 @@
+// Reads what the undo planner needs, with gRPC.
+
+import { toByteString } from '../../../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { callHistory, type RemoteStore } from '../../../client/index.js'
+import {
+  defaultTransactionLimits,
+  planUndo,
+  type RevisedKey,
+  type UndoPlan,
+} from '../../../transfer/index.js'
+import { HistoryService } from '../../../wire/generated/services.js'
+import type { RevisedKey as RevisedKeyMessage } from '../../../wire/index.js'
+import { entryOf, transferStoreOf } from '../stored-entries.js'
+
+/** @throws UndoError; MetastoreError `unimplemented`, and the errors of `History.Revision` */
+export async function readUndoPlan(store: RemoteStore, revision: number): Promise<UndoPlan> {
+  const { changes, hasTopicMetadata } = await callHistory(
+    { rpc: store },
+    HistoryService.revision,
+    { revision },
+    {},
+  ).catch((error: unknown) => {
+    if (!hasCode(error, 'unimplemented')) throw error
+    const message =
+      'undo needs metastore 0.7.0 or later on the server; with etcd or an earlier release, read ' +
+      `each key with "metastore get KEY --rev ${revision - 1}" and put that value again, or delete the key if it had none`
+    throw new MetastoreError(error.code, message, { cause: error })
+  })
+  const limits = (await transferStoreOf(store).readAtomicLimits()) ?? defaultTransactionLimits
+  return planUndo(revision, { keys: changes.map(revisedKeyOf), hasTopicMetadata }, limits)
+}
+
+function revisedKeyOf({ before, after, current }: RevisedKeyMessage): RevisedKey {
+  return {
+    key: toByteString((before ?? after)?.key ?? Buffer.alloc(0)),
+    before: before && entryOf(before),
+    after: after && entryOf(after),
+    current: current && entryOf(current),
+  }
+}
