@@ -74,10 +74,10 @@ export interface EmbeddedStore
     | 'cluster'
     | 'gate'
     | 'health'
+    | 'history'
     | 'imports'
     | 'leased'
     | 'prefixSizes'
-    | 'revisionContents'
     | 'revisionReader'
   > {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
@@ -164,7 +164,7 @@ export interface EmbeddedStore
 }
 
 /** Who changed what and when. */
-export interface EmbeddedHistory {
+export interface EmbeddedHistory extends Omit<Store['history'], 'revision'> {
   /**
    * Lists changes with their revision info, newest revision first. Each request does bounded work;
    * continue from `nextBefore` and `nextResumeAt`.

@@ -39,7 +39,6 @@ import {
   RangeRequest,
   RangeResponse,
   type ResponseHeader,
-  type RevisionResponse,
   type SnapshotResponse,
   TxnRequest,
   type TxnResponse,
@@ -58,7 +57,6 @@ import {
   checkTxn,
   onlySerializableReads,
 } from './kv/request-checks.js'
-import { readRevisionContents } from './kv/revision-contents.js'
 import { PinningReader } from './kv/revision-reader.js'
 import type { LeaseService } from './lease/lease-service.js'
 import { readLeased } from './lease/leased-keys.js'
@@ -208,10 +206,6 @@ export class ReplicatedStore implements Store {
 
   changes(init: Partial<ChangesRequest>, options: CallerOptions): Promise<ChangesResponse> {
     return this.#changes.read(init, options)
-  }
-
-  revisionContents(revision: number, options: CallerOptions): Promise<RevisionResponse> {
-    return readRevisionContents(this.#parts, revision, options)
   }
 
   leased(limit: number, options: CallerOptions): Promise<LeasedResponse> {

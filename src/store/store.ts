@@ -64,6 +64,7 @@ import type {
   ResolveTimeRequest,
   ResolveTimeResponse,
   ResponseHeader,
+  RevisionRequest,
   RevisionResponse,
   RollbackRequest,
   RollbackResponse,
@@ -223,6 +224,13 @@ export interface StoreHistory {
    */
   diff(request: Partial<DiffRequest>, options: CallerOptions): Promise<DiffResponse>
   /**
+   * Returns the keys that one revision changed, as they were before it, after it and now.
+   * @throws MetastoreError `permission-denied` unless the caller can read all of them; `compacted`,
+   * `future-revision`, `invalid-revision`, `rollback-too-large`
+   * @internal
+   */
+  revision(request: RevisionRequest, options: CallerOptions): Promise<RevisionResponse>
+  /**
    * Restores a range to an earlier revision, in one new revision. Skips leased keys and topic
    * metadata. Needs write permission on the whole range.
    * @throws MetastoreError `rollback-conflict`, `rollback-too-large`, and the errors of {@link diff}
@@ -330,13 +338,6 @@ export interface Store {
    * bounded part of the history and returns where to continue.
    */
   changes(request: Partial<ChangesRequest>, options: CallerOptions): Promise<ChangesResponse>
-  /**
-   * Returns the keys that one revision changed, as they were before it, after it and now.
-   * @throws MetastoreError `permission-denied` unless the caller can read all of them; `compacted`,
-   * `future-revision`, `invalid-revision`, `rollback-too-large`
-   * @internal
-   */
-  revisionContents(revision: number, options: CallerOptions): Promise<RevisionResponse>
   /**
    * Lists up to `limit` leases with their keys, and up to `limit` lock and election names. Omits
    * anything that the caller cannot read.

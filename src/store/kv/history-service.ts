@@ -12,6 +12,8 @@ import {
   ResolveTimeRequest,
   ResolveTimeResponse,
   RevisionInfo,
+  type RevisionRequest,
+  type RevisionResponse,
   type RollbackRequest,
   type RollbackResponse,
 } from '../../wire/index.js'
@@ -20,6 +22,7 @@ import type { TimeResolver } from '../stamps.js'
 import type { CallerOptions, StoreHistory } from '../store.js'
 import { HistoryList, type RevisionSpan, resuming } from './history-list.js'
 import { checkKey } from './request-checks.js'
+import { readRevisionContents } from './revision-contents.js'
 import { diff, type RollbackParts, rollback } from './rollbacks.js'
 
 const maxInfoKeys = 1000
@@ -62,6 +65,10 @@ export class HistoryService implements StoreHistory {
 
   diff(init: Partial<DiffRequest>, options: CallerOptions): Promise<DiffResponse> {
     return diff(this.#parts, init, options)
+  }
+
+  revision({ revision }: RevisionRequest, options: CallerOptions): Promise<RevisionResponse> {
+    return readRevisionContents(this.#parts, revision, options)
   }
 
   rollback(init: Partial<RollbackRequest>, options: CallerOptions): Promise<RollbackResponse> {

@@ -15,7 +15,7 @@ import {
 import type { CallerOptions } from '../store.js'
 import { checkRevision, type RollbackParts } from './rollbacks.js'
 
-/** See {@link Store.revisionContents}. */
+/** See {@link StoreHistory.revision}. */
 export async function readRevisionContents(
   { node, state, reads, headers }: RollbackParts,
   revision: number,

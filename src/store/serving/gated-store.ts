@@ -61,7 +61,6 @@ const treatments: Readonly<Record<keyof Store, Treatment>> = {
   imports: 'internal',
   leased: 'internal',
   prefixSizes: 'internal',
-  revisionContents: 'internal',
   revisionReader: 'internal',
 }
 

@@ -127,6 +127,8 @@ export class FakeStore implements Store {
       this.#answer('history.resolve', request, options, ResolveTimeResponse.create({ header })),
     diff: (request, options) =>
       this.#answer('history.diff', request, options, DiffResponse.create({ header })),
+    revision: (request, options) =>
+      this.#answer('history.revision', request, options, RevisionResponse.create({ header })),
     rollback: (request, options) =>
       this.#answer('history.rollback', request, options, RollbackResponse.create({ header })),
   }
@@ -178,15 +180,6 @@ export class FakeStore implements Store {
 
   changes(request: object, options?: CallOptions): Promise<ChangesResponse> {
     return this.#answer('changes', request, options, ChangesResponse.create({ header }))
-  }
-
-  revisionContents(revision: number, options?: CallOptions): Promise<RevisionResponse> {
-    return this.#answer(
-      'revisionContents',
-      { revision },
-      options,
-      RevisionResponse.create({ header }),
-    )
   }
 
   leased(limit: number, options?: CallOptions): Promise<LeasedResponse> {
