@@ -17,6 +17,11 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       test: 'rejects serve',
       reason: '`serve` was an unknown command, and has been added.',
     },
+    {
+      file: 'cli/dry-run.slow.test.ts',
+      test: 'every other command only reads',
+      reason: 'It lists all commands, and some have been added.',
+    },
   ],
 }
 
