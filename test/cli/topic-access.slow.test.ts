@@ -91,22 +91,20 @@ test('remove revokes the key', async () => {
   expect(await readableBy('gone')).toEqual([])
 })
 
-test('--force grants the prefix, with a warning that says how to narrow it', async () => {
-  const warning = expect.stringContaining('every topic whose name starts with "orders"')
-  expect(await add(`wide --read ${key} --force`)).toEqual({
-    code: 0,
-    out: `Created user "wide": read "${key}"\n`,
-    err: warning,
-  })
-  expect(await readableBy('wide')).toEqual(['orders', 'orders-private'])
-  expect(await run(`user remove wide --read ${key}`)).toEqual({
-    code: 0,
-    out: `Revoked read "${key}" from user "wide"\n`,
-    err: '',
-  })
-  expect((await run(`user add wide --read ${key}`)).err).not.toContain('warning')
-  expect(await readableBy('wide')).toEqual(['orders'])
-})
+test.each(['read', 'write'])(
+  '--%s with --force grants the prefix, and says how to narrow it',
+  async (access) => {
+    const { code, out, err } = await add(`${access} --${access} ${key} --force`)
+    expect([code, out]).toEqual([0, `Created user "${access}": ${access} "${key}"\n`])
+    expect(err).toContain('every topic whose name starts with "orders"')
+    expect(await readableBy(access)).toEqual(['orders', 'orders-private'])
+    const [, revoke, grant] = /run: metastore (.*) && metastore (.*)/.exec(err)
+    const revoked = `Revoked ${access} "${key}" from user "${access}"\n`
+    expect(await run(revoke)).toEqual({ code: 0, out: revoked, err: '' })
+    expect((await run(grant)).err).not.toContain('warning')
+    expect(await readableBy(access)).toEqual(['orders'])
+  },
+)
 
 test('a user with both the prefix and the key is told what remains', async () => {
   await add(`both --read ${key} --force`)

@@ -1,7 +1,7 @@
 // A topic has the permissions of one key. As a prefix, that key would also cover other topics.
 
 import { offsetsFolder } from '../../../base/consumer-offsets.js'
-import { quote } from '../../../base/encoding/quoting.js'
+import { quote, shellWord } from '../../../base/encoding/quoting.js'
 import { topicNameProblem, topicsFolder } from '../../../base/topic-names.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 
@@ -26,22 +26,32 @@ export function topicAdvice(prefix: string): string | undefined {
 }
 
 /** Says where the wanted permissions, together with those held, allow more or less than it seems. */
-export function topicNotes(wanted: readonly Permission[], held: readonly Permission[]): string[] {
+export function topicNotes(
+  user: string,
+  wanted: readonly Permission[],
+  held: readonly Permission[],
+): string[] {
   const all = [...wanted, ...held]
   return wanted.flatMap(({ key }) => {
     const [topic, advice] = [topicOf(`${key}`), topicAdvice(`${key}`)]
     if (advice !== undefined) return `warning: ${quote(`${key}`)} covers no topic; ${advice}`
     if (topic === undefined) return []
-    if (all.some((each) => each.key.equals(key) && each.rangeEnd.length > 0)) {
-      return (
-        `warning: the user has access to every topic whose name starts with ${quote(topic)}; ` +
-        'for that topic alone, revoke the prefix with `metastore user remove` and its --read or ' +
-        '--write flag, then add it without --force'
-      )
-    }
+    const prefixes = all.filter((each) => each.key.equals(key) && each.rangeEnd.length > 0)
+    // Adding never takes write access away.
+    const prefix = prefixes.find(({ permType }) => permType !== PermissionType.READ) ?? prefixes[0]
+    if (prefix !== undefined) return prefixWarning(user, prefix, topic)
     if (all.some((each) => storesOffsets(each, topic))) return []
     return `to store offsets, a consumer with a name also needs --write ${offsetsFolder}${topic}/`
   })
+}
+
+function prefixWarning(user: string, { key, permType }: Permission, topic: string): string {
+  const flag = permType === PermissionType.READ ? '--read' : '--write'
+  const grant = `${shellWord(user)} ${flag} ${key}`
+  return (
+    `warning: the user has access to every topic whose name starts with ${quote(topic)}; ` +
+    `for that topic alone, run: metastore user remove ${grant} && metastore user add ${grant}`
+  )
 }
 
 /** The offsets can be in any namespace, and a grant can be for one consumer's key. */
