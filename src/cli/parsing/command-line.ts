@@ -187,7 +187,7 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   del: ['delete', 'remove', 'rm'],
   ls: ['list', 'keys'],
   history: ['log', 'blame'],
-  rollback: ['revert', 'undo'],
+  undo: ['revert'],
   status: ['health'],
   serve: ['start'],
   list: ['ls'],
