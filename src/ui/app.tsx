@@ -8,6 +8,7 @@ import { type Route, useRoute } from './base/route.js'
 import { CallError } from './base/server.js'
 import { mayLeave } from './base/unsaved.js'
 import { BlockedAddress } from './blocked-address.js'
+import { LinkedRevision } from './changes/linked-revision.js'
 import { RecentChanges } from './changes/recent-changes.js'
 import { Head, pages } from './head.js'
 import { Keys } from './keys/keys.js'
@@ -134,7 +135,7 @@ function Page({ route, samples }: { readonly route: Route; readonly samples: Sam
     case 'history':
       return <Keys selected={route.key} showsHistory={route.page === 'history'} />
     case 'changes':
-      return <RecentChanges />
+      return route.key ? <LinkedRevision key={route.key} revision={route.key} /> : <RecentChanges />
     case 'leases':
       return <LeasesPage />
     case 'topics':

@@ -100,7 +100,7 @@ test('an import names a bad line, previews, detects conflicts and prunes', async
   expect(await dialog.getByRole('option').allTextContents()).toEqual([
     `addapp/note${markup}`,
     'deleteapp/oldy',
-    'changeapp/port8080',
+    'changeapp/port80 → 8080',
   ])
   expect(await dialog.getByRole('alert').count()).toBe(0)
   await dialog.getByRole('listbox').press('End')

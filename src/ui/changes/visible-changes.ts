@@ -9,12 +9,39 @@ interface Range {
   readonly end: Bytes
 }
 
-/** Reads recent changes to the keys in `folder` that the user can read. */
+/** Each request scans up to 30,000 changes, which a busy lock can fill on its own. */
+const maxEmptyPages = 10
+
+/** The fields of a `History.List` request. */
+export interface ChangesRequest {
+  readonly before: string | undefined
+  readonly since_revision?: number
+}
+
+/**
+ * Reads recent changes to the keys in `folder` that the user can read. It stops at revision
+ * `knownUpTo`, so that a refresh does not scan the hidden changes again.
+ */
 export async function readVisibleChanges(
   server: Server,
   folder: Bytes,
-  request: object,
+  request: ChangesRequest,
+  knownUpTo = 0,
 ): Promise<Changes> {
+  const since = request.since_revision ?? 0
+  const read = (before: string | undefined) =>
+    readPage(server, folder, { ...request, before, since_revision: Math.max(since, knownUpTo) })
+  let page = await read(request.before)
+  const { readAt } = page
+  for (let pages = 1; pages < maxEmptyPages; pages++) {
+    if (page.changes.length > 0 || page.nextBefore === undefined) break
+    page = await read(page.nextBefore)
+  }
+  const unread = knownUpTo > since ? String(knownUpTo + 1) : undefined
+  return { changes: page.changes, readAt, nextBefore: page.nextBefore ?? unread }
+}
+
+async function readPage(server: Server, folder: Bytes, request: ChangesRequest): Promise<Changes> {
   const wanted = { key: folder, end: fromBase64(prefixRange(folder).range_end) }
   const read = ({ key, end }: Range) => {
     const range = { key: toBase64(key || '\0'), range_end: toBase64(end) }

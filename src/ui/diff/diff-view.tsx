@@ -1,10 +1,10 @@
 import { useId, useState } from 'preact/hooks'
-import { maskSecrets } from '../../base/secrets.js'
 import { type Bytes, excerpt, shown, shownValue, textOf } from '../base/bytes.js'
 import { formatBytes } from '../base/format.js'
 import { listMoves, VirtualRows } from '../base/virtual-rows.js'
 import { languageOf } from '../keys/format.js'
 import { LazyEditor } from '../keys/lazy-editor.js'
+import { rowValues } from './row-values.js'
 import { SecretsBar, useSecrets } from './secrets.js'
 
 export interface KeyDiff {
@@ -13,6 +13,8 @@ export interface KeyDiff {
   readonly before: Bytes | undefined
   /** Undefined if the key is deleted. */
   readonly after: Bytes | undefined
+  /** The write would overwrite a later change. */
+  readonly isConflict?: boolean
 }
 
 export interface DiffViewProps {
@@ -23,8 +25,6 @@ export interface DiffViewProps {
 }
 
 const rowBytes = 200
-/** How much of a value a row searches for secrets. */
-const searchedBytes = 16 * 1024
 const binaryBytes = 1024
 
 /** A virtualized list of key changes, with the selected key's value diff below it. */
@@ -61,7 +61,7 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
             >
               <span class={tag}>{kind}</span>
               <span class="name">{excerpt(diff.key, rowBytes)}</span>
-              <span class="name quiet">{oneLine(diff)}</span>
+              <RowValues diff={diff} />
             </div>
           )
         }}
@@ -71,12 +71,21 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
   )
 }
 
-function oneLine({ key, before, after }: KeyDiff): string {
-  const start = (after ?? before ?? '').slice(0, searchedBytes)
-  return excerpt(maskSecrets(key, start) ?? start, rowBytes, shownValue).replace(/\r\n?|\n/g, ' ↵ ')
+function RowValues({ diff }: { readonly diff: KeyDiff }) {
+  // The tag of a conflict does not say whether the key is added or deleted.
+  const missing = diff.isConflict ? '(deleted)' : undefined
+  const { before = missing, after = missing } = rowValues(diff.key, diff)
+  return (
+    <span class="row-values">
+      {before !== undefined && <span class="old">{before}</span>}
+      {before !== undefined && after !== undefined && ' → '}
+      {after !== undefined && <span class="new">{after}</span>}
+    </span>
+  )
 }
 
-function kindOf({ before, after }: KeyDiff): readonly [kind: string, tag: string] {
+function kindOf({ before, after, isConflict }: KeyDiff): readonly [kind: string, tag: string] {
+  if (isConflict) return ['conflict', 'tag bad']
   if (before === undefined) return ['add', 'tag strong']
   return after === undefined ? ['delete', 'tag bad'] : ['change', 'tag']
 }

@@ -7,10 +7,14 @@ import type { Rollback, RollbackOutcome, RollbackPreview } from './rollback-stor
 export function describePreview({ scope: { name }, target, changes }: RollbackPreview): string {
   const title = `${name === '' ? 'All keys' : shown(name)} back to revision ${formatCount(target)}`
   if (changes.length === 0) return `${title}: nothing to roll back.`
+  return `${title}: ${describeCounts(changes)}`
+}
+
+export function describeCounts(changes: readonly KeyDiff[]): string {
   const added = changes.filter(({ before }) => before === undefined).length
   const deleted = countDeleted(changes)
   const changed = changes.length - added - deleted
-  return `${title}: ${formatCount(added)} to add · ${formatCount(changed)} to change · ${formatCount(deleted)} to delete`
+  return `${formatCount(added)} to add · ${formatCount(changed)} to change · ${formatCount(deleted)} to delete`
 }
 
 export function describeRisks(preview: RollbackPreview): string[] {

@@ -7,21 +7,28 @@ export interface RollbackOpener {
   /** Render this outside any list that updates, so that it stays open. */
   readonly dialog: ComponentChildren
   readonly open: (folder: Bytes, point?: string) => void
+  readonly openUndo: (revision: string) => void
 }
 
-/** Opens the rollback dialog, which is loaded on demand. */
+/** Opens the rollback dialog or the undo dialog, which are loaded on demand. */
 export function useRollback(): RollbackOpener {
   const { tell } = useSurroundings()
   const [dialog, setDialog] = useState<ComponentChildren>()
+  const close = () => setDialog(undefined)
+  const fail = () => tell('The dialog could not be loaded. Reload the page and try again.')
   const open = (folder: Bytes, point = '') =>
     import('./rollback-dialog.js').then(
       ({ RollbackDialog }) =>
-        setDialog(
-          <RollbackDialog folder={folder} point={point} onClose={() => setDialog(undefined)} />,
-        ),
-      () => tell('The dialog could not be loaded. Reload the page and try again.'),
+        setDialog(<RollbackDialog folder={folder} point={point} onClose={close} />),
+      fail,
     )
-  return { dialog, open }
+  const openUndo = (revision: string) =>
+    import('./undo-dialog.js').then(
+      ({ UndoDialog }) =>
+        setDialog(<UndoDialog key={revision} revision={Number(revision)} onClose={close} />),
+      fail,
+    )
+  return { dialog, open, openUndo }
 }
 
 /** The deepest folder that holds all `keys`, or else their common prefix. */

@@ -36,6 +36,7 @@ export function KeyHistory(props: KeyHistoryProps) {
         {...props}
         loaded={loaded}
         isFiltered={filter.isActive}
+        onUndo={rollback.openUndo}
         onRollBackFolder={(revision) => rollback.open(folderOf([props.name]), revision)}
       />
       {rollback.dialog}
@@ -44,6 +45,7 @@ export function KeyHistory(props: KeyHistoryProps) {
 }
 
 interface ActionProps extends KeyHistoryProps {
+  readonly onUndo: (revision: string) => void
   readonly onRollBackFolder: (revision: string) => void
 }
 
@@ -132,9 +134,9 @@ async function readReplaced(server: Server, change: Change): Promise<Version | u
   }
 }
 
-/** One change's diff and rollback button. */
+/** One change's diff, with the buttons that undo it or return to it. */
 function ShownChange(props: ShownChangeProps) {
-  const { name, latest, reason, change, previous, onRolledBack, onRollBackFolder } = props
+  const { name, latest, reason, change, previous, onRolledBack, onUndo, onRollBackFolder } = props
   const { server, mayEdit, tell } = useSurroundings()
   const writeOnce = useOneWrite(latest.modRevision)
   const { revision } = change
@@ -180,10 +182,13 @@ function ShownChange(props: ShownChangeProps) {
       )}
       {mayEdit && (
         <div class="actions">
-          {canRollBack && <ReasonField reason={reason} />}
+          <button type="button" onClick={() => onUndo(revision)}>
+            Undo this change…
+          </button>
           <button type="button" onClick={() => onRollBackFolder(revision)}>
             Roll back folder to this point…
           </button>
+          {canRollBack && <ReasonField reason={reason} />}
           {canRollBack && (
             <button type="button" class="main" onClick={() => writeOnce(() => rollBack(target))}>
               {change.put === undefined ? 'Re-create key' : 'Roll back to this value'}

@@ -1,5 +1,4 @@
-import { useCallback, useEffect, useState } from 'preact/hooks'
-import { useSurroundings } from '../base/hooks.js'
+import { useLoaded, useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
 import type { Changes } from './key-store.js'
 
@@ -12,38 +11,47 @@ export interface LoadedChanges extends Changes {
 
 const nothing: Changes = { changes: [], readAt: 0, nextBefore: undefined }
 
-/** Reads the latest changes, or those before a revision, newest first. */
-export type ReadChanges = (server: Server, before: string | undefined) => Promise<Changes>
+/**
+ * Reads the latest changes, or those before a revision, newest first. The changes up to revision
+ * `knownUpTo` are already loaded, so it may stop there.
+ */
+export type ReadChanges = (
+  server: Server,
+  before: string | undefined,
+  knownUpTo?: number,
+) => Promise<Changes>
+
+interface Query {
+  readonly name: string
+  readonly server: Server
+  readonly found: Changes
+}
 
 /** Loads changes with `read` and prepends new ones. `name` identifies the query. */
 export function useChanges(name: string, read: ReadChanges): LoadedChanges {
-  const { server, revision } = useSurroundings()
-  const [state, setState] = useState<{ name: string; found: Changes; error?: Error }>()
-  const known = state?.name === name ? state.found : undefined
-  const fail = (error: Error) => setState({ name, found: known ?? nothing, error })
-  useEffect(() => {
-    let isWanted = true
-    read(server, undefined).then(
-      (found) =>
-        isWanted && setState({ name, found: known === undefined ? found : joined(found, known) }),
-      (error) => isWanted && fail(error),
-    )
-    return () => {
-      isWanted = false
+  const { server, revision, tell } = useSurroundings()
+  const refresh = async (): Promise<Query> => {
+    // A new client may have other permissions.
+    if (known !== undefined && value?.server === server) {
+      const newest = await read(server, undefined, known.readAt)
+      // The revision falls when a backup is restored.
+      if (newest.readAt >= known.readAt) return { name, server, found: joined(newest, known) }
     }
-  }, [server, name, revision])
-  const loadMore = useCallback(() => {
+    return { name, server, found: await read(server, undefined) }
+  }
+  const { value, error, replace } = useLoaded(refresh, [server, name], revision)
+  const known = value?.name === name ? value.found : undefined
+  const loadMore = () => {
     if (known?.nextBefore === undefined) return
     read(server, known.nextBefore).then(
-      ({ changes, nextBefore }) =>
-        setState({
-          name,
-          found: { ...known, changes: [...known.changes, ...changes], nextBefore },
-        }),
-      fail,
+      ({ changes, nextBefore }) => {
+        const found = { ...known, changes: [...known.changes, ...changes], nextBefore }
+        replace({ name, server, found })
+      },
+      ({ message }: Error) => tell(`Older changes could not be loaded: ${message}.`),
     )
-  }, [server, name, known])
-  return { ...(known ?? nothing), isLoaded: known !== undefined, error: state?.error, loadMore }
+  }
+  return { ...(known ?? nothing), isLoaded: known !== undefined, error, loadMore }
 }
 
 /** Drops the known changes if there is a gap before the newest ones. */

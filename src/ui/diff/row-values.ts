@@ -1,0 +1,39 @@
+import { maskDiff, type ValuePair } from '../../base/secrets.js'
+import { type Bytes, excerpt, shownValue } from '../base/bytes.js'
+
+const rowBytes = 200
+/** How much of a value a row searches for secrets, and so the most that it may show. */
+const searchedBytes = 16 * 1024
+/** Values that fit into half a row on a phone are shown from their start. */
+const shortBytes = 16
+/** How much of a common start is kept before the first difference. */
+const contextBytes = 8
+
+/** Both values on one line each, with secrets masked. Long ones start near their first difference. */
+export function rowValues(key: Bytes, values: ValuePair): ValuePair {
+  const starts = {
+    before: values.before?.slice(0, searchedBytes),
+    after: values.after?.slice(0, searchedBytes),
+  }
+  const { before, after } = maskDiff(key, starts) ?? starts
+  const skipped = before === undefined || after === undefined ? 0 : skippedBytes(before, after)
+  const line = (value: Bytes | undefined) => {
+    if (value === undefined) return undefined
+    if (value === '') return '(empty)'
+    const text = excerpt(value.slice(skipped), rowBytes, shownValue).replace(/\r\n?|\n/g, ' ↵ ')
+    return skipped > 0 ? `…${text}` : text
+  }
+  return { before: line(before), after: line(after) }
+}
+
+function skippedBytes(one: Bytes, other: Bytes): number {
+  if (one === other || Math.max(one.length, other.length) <= shortBytes) return 0
+  let same = 0
+  while (one[same] === other[same]) same++
+  // A secret that the end of the search cuts off may not have been recognized.
+  if (same > searchedBytes / 2) return 0
+  let start = same - contextBytes
+  // Do not split a UTF-8 character.
+  while (start > 0 && (one.charCodeAt(start) & 0xc0) === 0x80) start--
+  return start > 1 ? start : 0
+}

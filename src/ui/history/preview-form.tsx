@@ -1,0 +1,104 @@
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Bytes } from '../base/bytes.js'
+import { closeDialog } from '../base/dialog.js'
+import { useSurroundings } from '../base/hooks.js'
+import type { Server } from '../base/server.js'
+import { DiffView, type KeyDiff } from '../diff/diff-view.js'
+import { ReasonField, useReason } from './reason.js'
+import { SkippedKeys } from './skipped-keys.js'
+import type { Previewed } from './use-preview.js'
+
+interface PlannedChanges {
+  readonly changes: readonly KeyDiff[]
+  readonly skipped: readonly Bytes[]
+}
+
+export interface PreviewFormProps<Preview> {
+  /** How the operation's messages start. */
+  readonly words: Readonly<Record<'impossible' | 'running' | 'failed', string>>
+  readonly previewed: Previewed<Preview>
+  /** The inputs that select what to preview. */
+  readonly fields?: ComponentChildren
+  readonly summary: string
+  readonly warnings: readonly string[]
+  /** Shown below the warnings. */
+  readonly children?: ComponentChildren
+  /** The label of the button that applies the preview. */
+  readonly action: string
+  readonly needsConfirmation?: boolean
+  /** `writer` sends the reason. After a rejection, the form stays open with a new preview. */
+  readonly apply: (preview: Preview, writer: Server) => Promise<void>
+}
+
+/** The body of the rollback and undo dialogs: a preview, a reason, and the button that applies it. */
+export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormProps<Preview>) {
+  const { words, fields, summary, warnings, children, action, needsConfirmation, apply } = props
+  const { request, preview, error, reload } = props.previewed
+  const { tell } = useSurroundings()
+  const [isRunning, setIsRunning] = useState(false)
+  const [failure, setFailure] = useState<{ readonly of: unknown; readonly text: string }>()
+  const reason = useReason()
+  const changes = preview?.changes ?? []
+  const isReady = changes.length > 0 && !isRunning && !needsConfirmation
+  const run = async (previewed: Preview, button: HTMLElement) => {
+    setFailure(undefined)
+    setIsRunning(true)
+    try {
+      await apply(previewed, reason.server)
+      closeDialog({ currentTarget: button })
+    } catch (error) {
+      const text = `${words.failed}: ${(error as Error).message}`
+      if (!button.isConnected) tell(text)
+      setFailure({ of: request, text: `${text}. The preview has been refreshed.` })
+      // A repeated Enter must not apply the new preview.
+      button.blur()
+      reload()
+    }
+    setIsRunning(false)
+  }
+  const problems = [
+    failure !== undefined && failure.of === request && failure.text,
+    error !== undefined && `${words.impossible}: ${error.message}.`,
+  ].filter((text) => text !== false)
+  return (
+    <form class="preview" onSubmit={(event) => event.preventDefault()}>
+      {fields !== undefined && (
+        <fieldset class="fields" disabled={isRunning}>
+          {fields}
+        </fieldset>
+      )}
+      {problems.map((text) => (
+        <p key={text} role="alert" class="failure">
+          {text}
+        </p>
+      ))}
+      <p role="status">{isRunning ? words.running : error === undefined && summary}</p>
+      {warnings.map((text) => (
+        <p key={text} role="alert" class="note">
+          {text}
+        </p>
+      ))}
+      {children}
+      {changes.length > 0 && (
+        <DiffView label="Changes to make" count={changes.length} diffAt={(at) => changes[at]} />
+      )}
+      <SkippedKeys skipped={preview?.skipped ?? []} />
+      <div class="actions">
+        <ReasonField reason={reason} />
+        <button type="button" onClick={closeDialog}>
+          {isRunning ? 'Close' : 'Cancel'}
+        </button>
+        {/* Not a submit button: Enter in a field must not start the write. */}
+        <button
+          type="button"
+          class="main"
+          aria-disabled={!isReady}
+          onClick={({ currentTarget }) => isReady && preview && run(preview, currentTarget)}
+        >
+          {action}
+        </button>
+      </div>
+    </form>
+  )
+}

@@ -1,0 +1,66 @@
+import {
+  defaultTransactionLimits,
+  planUndo,
+  prepareAtomicWrite,
+  type StoredEntry,
+  type UndoPlan,
+  WriteConflict,
+} from '../../transfer/index.js'
+import { type Bytes, excerpt, fromBase64 } from '../base/bytes.js'
+import type { KeyValue } from '../base/messages.js'
+import type { Server } from '../base/server.js'
+import type { KeyDiff } from '../diff/diff-view.js'
+import { transferStoreOf } from '../import-export/json-store.js'
+
+export interface UndoPreview {
+  readonly plan: UndoPlan
+  /** Conflicts come first, so that they are visible without scrolling. */
+  readonly changes: readonly KeyDiff[]
+  readonly skipped: readonly Bytes[]
+}
+
+interface RevisionResponse {
+  readonly changes?: readonly Partial<Record<'before' | 'after' | 'current', KeyValue>>[]
+  readonly has_topic_metadata?: boolean
+}
+
+export async function previewUndo(
+  server: Server,
+  revision: number,
+  signal: AbortSignal,
+): Promise<UndoPreview> {
+  const [response, limits = defaultTransactionLimits] = await Promise.all([
+    server.call<RevisionResponse>('metastore/history/revision', { revision }, signal),
+    transferStoreOf(server, signal).readAtomicLimits(),
+  ])
+  const keys = (response.changes ?? []).map(({ before, after, current }) => {
+    const key = fromBase64((before ?? after)?.key)
+    const entry = (kv: KeyValue | undefined): StoredEntry | undefined =>
+      kv && {
+        key,
+        value: fromBase64(kv.value),
+        modRevision: Number(kv.mod_revision),
+        isLeased: (kv.lease ?? '0') !== '0',
+      }
+    return { key, before: entry(before), after: entry(after), current: entry(current) }
+  })
+  const hasTopicMetadata = response.has_topic_metadata ?? false
+  const plan = planUndo(revision, { keys, hasTopicMetadata }, limits)
+  const conflicts = new Set(plan.conflicts)
+  const changes = [...conflicts, ...plan.changes.filter((change) => !conflicts.has(change))].map(
+    (change) => ({ ...change, before: change.before?.value, isConflict: conflicts.has(change) }),
+  )
+  return { plan, changes, skipped: plan.skipped }
+}
+
+/** Returns the new revision. Writes nothing if one of the keys has changed since the preview. */
+export async function applyUndo(server: Server, { changes }: UndoPlan): Promise<number> {
+  const write = await prepareAtomicWrite(transferStoreOf(server), changes)
+  try {
+    return await write()
+  } catch (error) {
+    if (!(error instanceof WriteConflict)) throw error
+    const name = error.key === undefined ? 'a key' : excerpt(error.key, 200)
+    throw new Error(`${name} changed after the preview, so nothing was written`)
+  }
+}
