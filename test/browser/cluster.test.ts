@@ -259,7 +259,7 @@ test('the phone layout shows one pane without overflow', async () => {
   await using visitor = await visit(browser, `${served.url}/#/keys`, phone)
   const { page } = visitor
   await page.getByRole('treeitem', { name: 'config/ 2' }).tap()
-  await page.getByRole('treeitem', { name: 'long' }).tap()
+  await page.getByRole('link', { name: 'long' }).tap()
   await page.getByRole('textbox', { name: 'Value of config/long' }).waitFor()
   expect(await page.getByRole('tree').isVisible()).toBe(false)
   await page.getByRole('link', { name: 'Back to all keys' }).tap()

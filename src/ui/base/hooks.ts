@@ -1,5 +1,5 @@
 import { createContext } from 'preact'
-import { useCallback, useContext, useEffect, useRef, useState } from 'preact/hooks'
+import { useCallback, useContext, useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Confirm } from './confirmation.js'
 import type { Status } from './messages.js'
 import type { Server } from './server.js'
@@ -110,4 +110,20 @@ export function useSettled<T>(value: T): T {
     return () => clearTimeout(timer)
   }, [value])
   return settled
+}
+
+/** Returns a function that renders the component again, for state that is kept in a class. */
+export function useRedraw(): () => void {
+  const [, setRound] = useState(0)
+  return () => setRound((last) => last + 1)
+}
+
+export function useMediaQuery(query: string): boolean {
+  const redraw = useRedraw()
+  const media = useMemo(() => matchMedia(query), [query])
+  useEffect(() => {
+    media.addEventListener('change', redraw)
+    return () => media.removeEventListener('change', redraw)
+  }, [media])
+  return media.matches
 }

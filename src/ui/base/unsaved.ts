@@ -1,5 +1,6 @@
 import { useLayoutEffect } from 'preact/hooks'
 import { type Bytes, excerpt } from './bytes.js'
+import { isLinkedAsFolder } from './folder-link.js'
 
 /** The key with an unsaved draft. Only one key is open at a time. */
 let unsavedKey: Bytes | undefined
@@ -20,6 +21,7 @@ export function useLeaveGuard(key: Bytes, isUnsaved: boolean): void {
 
 /** Asks the user if a draft would be lost. `nextKey` is the key that is open afterwards. */
 export function mayLeave(nextKey?: Bytes): boolean {
-  if (unsavedKey === undefined || unsavedKey === nextKey) return true
+  if (unsavedKey === undefined) return true
+  if (unsavedKey === nextKey && !isLinkedAsFolder(nextKey)) return true
   return confirm(`Discard your unsaved changes to ${excerpt(unsavedKey, 200)}?`)
 }

@@ -2,19 +2,21 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 
 export interface VirtualRowsProps {
-  readonly role: 'tree' | 'listbox'
+  readonly role: 'tree' | 'listbox' | 'rowgroup'
   /** Row `n` must have the ID `${idPrefix}-${n}`. */
   readonly idPrefix: string
   readonly label: string
   readonly count: number
-  /** The keyboard-active row. */
-  readonly active: number
+  /** In pixels. The default fits one line. */
+  readonly rowHeight?: number | undefined
+  /** The keyboard-active row. Omit it if the rows have controls of their own. */
+  readonly active?: number
   readonly render: (index: number) => ComponentChildren
   /** Reports the visible rows. */
   readonly onSeen?: (first: number, last: number) => void
   /** Called on keyboard focus with the top visible row. */
-  readonly onFocus: (top: number) => void
-  readonly moves: Moves
+  readonly onFocus?: (top: number) => void
+  readonly moves?: Moves
 }
 
 /** Keyboard handlers by key name. */
@@ -39,15 +41,16 @@ export function listMoves(
 }
 
 /** Touch targets need taller rows. */
-const rowHeight = matchMedia('(pointer: coarse)').matches ? 44 : 32
+const lineHeight = matchMedia('(pointer: coarse)').matches ? 44 : 32
 /** Overscan, so fast scrolling shows no gaps. */
 const spareRows = 12
 /** Browsers limit element height (px). Above this, scrolling is scaled. */
 const maxHeight = 15_000_000
 
-/** A virtualized tree or list that renders only visible rows. */
+/** A virtualized tree, list or table body that renders only visible rows. */
 export function VirtualRows(props: VirtualRowsProps) {
-  const { role, idPrefix, label, count, active, render, onSeen, onFocus, moves } = props
+  const { role, idPrefix, label, count, render, onSeen, onFocus } = props
+  const { rowHeight = lineHeight, active = -1, moves = {} } = props
   const onKeyDown = (event: KeyboardEvent) => {
     const move = moves[event.key]
     if (move === undefined || event.ctrlKey || event.metaKey || event.altKey) return
@@ -86,7 +89,7 @@ export function VirtualRows(props: VirtualRowsProps) {
   }, [active])
   const indexes = Array.from({ length: Math.max(0, last - first) }, (_, offset) => first + offset)
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useAriaPropsSupportedByRole: both roles are interactive
+    // biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useAriaPropsSupportedByRole: the roles that take keys are interactive
     <div
       ref={box}
       class="rows"
@@ -95,7 +98,7 @@ export function VirtualRows(props: VirtualRowsProps) {
       aria-activedescendant={active >= first && active < last ? `${idPrefix}-${active}` : undefined}
       tabIndex={0}
       onFocus={({ currentTarget }) => {
-        if (currentTarget.matches(':focus-visible')) onFocus(Math.ceil(top / rowHeight))
+        if (currentTarget.matches(':focus-visible')) onFocus?.(Math.ceil(top / rowHeight))
       }}
       onKeyDown={onKeyDown}
     >

@@ -1,32 +1,31 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { type Bytes, shown } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
-import { useLoaded, useSurroundings } from '../base/hooks.js'
-import { CallError } from '../base/server.js'
-import { ReadableKeys } from '../users/readable-keys.js'
+import { useLoaded, useRedraw, useSurroundings } from '../base/hooks.js'
+import { ValueLine } from '../folder/value-line.js'
+import { type Seen, useVisibleValues } from '../folder/visible-values.js'
 import { KeyList } from './key-list.js'
 import { KeyRows } from './key-rows.js'
 import { KeySearch } from './key-search.js'
-import { KeyTree, type Row } from './key-tree.js'
+import { KeyTree, type Row, type Selection } from './key-tree.js'
+import { LoadError } from './load-error.js'
 
 export type Layout = 'tree' | 'list'
 
 export interface KeyBrowserProps {
   /** The prefix or search term. */
   readonly text: Bytes
-  readonly selected: Bytes | undefined
+  readonly selected: Selection | undefined
   /** Called when the user picks another prefix. */
   readonly onChoose: (prefix: Bytes) => void
 }
 
 interface ListingProps extends KeyBrowserProps {
   readonly layout: Layout
-  /** Reports a folder that was opened, or the parent of one that was closed. */
-  readonly onEnter: (folder: Bytes) => void
 }
 
 /** A live tree or list of keys. */
-export function KeyBrowser({ text, layout, selected, onChoose, onEnter }: ListingProps) {
+export function KeyBrowser({ text, layout, selected, onChoose }: ListingProps) {
   const { server, revision } = useSurroundings()
   const redraw = useRedraw()
   const listing = useMemo(
@@ -36,7 +35,7 @@ export function KeyBrowser({ text, layout, selected, onChoose, onEnter }: Listin
   const { error } = useLoaded(() => listing.refresh(), [listing], revision)
   const { value: revealed } = useLoaded(
     async () => (listing instanceof KeyTree && selected ? listing.reveal(selected) : -1),
-    [listing, selected],
+    [listing, selected?.name, selected?.isFolder],
   )
   const { rows } = listing
   if (error !== undefined && rows.length === 0) {
@@ -45,9 +44,8 @@ export function KeyBrowser({ text, layout, selected, onChoose, onEnter }: Listin
   if (listing.isLoaded && rows.length === 0) {
     return <p class="hint">{text === '' ? 'No keys yet.' : 'No keys match this prefix.'}</p>
   }
-  const toggle = ({ entry, parent, isOpen }: Row) => {
+  const toggle = ({ entry, isOpen }: Row) => {
     if (!(listing instanceof KeyTree)) return
-    onEnter(isOpen ? parent : entry.name)
     if (isOpen) listing.close(entry.name)
     else listing.open(entry.name).catch(() => {})
   }
@@ -85,6 +83,8 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
     return () => search.stop()
   }, [search])
   const { rows, isRunning, position } = search
+  const [seen, setSeen] = useState<Seen>([0, -1])
+  const values = useVisibleValues(rows, seen)
   if (error !== undefined && rows.length === 0) {
     return <LoadError error={error} onChoose={onChoose} />
   }
@@ -117,7 +117,9 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
         selected={selected}
         siblingsOf={() => (position === undefined ? rows.length : undefined)}
         onToggle={() => {}}
-        onSeen={(_, last) => {
+        renderValue={({ entry }) => <ValueLine value={values.get(entry.name)} />}
+        onSeen={(first, last) => {
+          setSeen([first, last])
           if (last >= 0 && last === rows.length - 1 && !search.isStopped) run()
         }}
       />
@@ -131,14 +133,4 @@ function describeSearch({ rows, isRunning, position }: KeySearch, error: Error |
   if (isRunning) return rows.length === 0 ? 'Searching…' : `Searching… ${count}`
   if (position !== undefined) return `${count} so far (search incomplete).`
   return rows.length === 0 ? 'No keys or values match this search.' : `${count}.`
-}
-
-function LoadError({ error, onChoose }: Pick<KeyBrowserProps, 'onChoose'> & { error: Error }) {
-  const isForbidden = error instanceof CallError && error.isForbidden
-  return isForbidden ? <ReadableKeys onChoose={onChoose} /> : <p class="hint">{error.message}</p>
-}
-
-function useRedraw(): () => void {
-  const [, setRound] = useState(0)
-  return () => setRound((last) => last + 1)
 }

@@ -16,6 +16,8 @@ export class KeyList {
   readonly #onChange: () => void
   /** Keyed by page number, oldest first. */
   readonly #pages = new Map<number, readonly Row[]>()
+  /** Pages from before the last refresh. They are shown until they are replaced. */
+  #stale = new Set<number>()
   #rows: Rows = []
   #isLoaded = false
   #isLoading = false
@@ -40,7 +42,7 @@ export class KeyList {
     return this.#rows.length
   }
 
-  /** Reloads the visible rows and drops the rest. */
+  /** Reloads the visible rows, and the others when they come into view. */
   async refresh(): Promise<void> {
     this.#isOutdated = true
     await this.#load()
@@ -76,7 +78,7 @@ export class KeyList {
       page * pageSize <= end;
       page++
     ) {
-      if (!this.#pages.has(page)) return page
+      if (!this.#pages.has(page) || this.#stale.has(page)) return page
     }
     return undefined
   }
@@ -88,7 +90,9 @@ export class KeyList {
       'metastore/keys/page',
       request,
     )
-    if (isOutdated) this.#pages.clear()
+    if (isOutdated) this.#stale = new Set(this.#pages.keys())
+    this.#stale.delete(page)
+    this.#pages.delete(page)
     this.#pages.set(
       page,
       kvs.map((kv, index) => keyRow(kv, skip + index)),

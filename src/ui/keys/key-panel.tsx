@@ -3,7 +3,6 @@ import { maskSecrets } from '../../base/secrets.js'
 import { type Bytes, shown } from '../base/bytes.js'
 import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
-import { Icon } from '../base/icon.js'
 import { useOneWrite } from '../base/repeats.js'
 import { linkToKey } from '../base/route.js'
 import { Authorship } from '../history/authorship.js'
@@ -12,6 +11,7 @@ import { readKeyInfo } from '../history/revision-info.js'
 import { KeyHistory } from './key-history.js'
 import { absent, deleteKey, readKey, type Version, writeKey } from './key-store.js'
 import { Value } from './key-value.js'
+import { PanelTitle } from './panel-title.js'
 
 export interface KeyPanelProps {
   readonly name: Bytes
@@ -31,10 +31,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
   return (
     <section class="panel" aria-label={`Key ${shown(name)}`}>
       <header>
-        <a class="back" href="#/keys" aria-label="Back to all keys">
-          <Icon name="left" />
-        </a>
-        <h1 class="mono">{withBreaks(shown(name))}</h1>
+        <PanelTitle name={name} />
         <nav class="choice" aria-label="Key view">
           <a href={linkToKey(name)} aria-current={showsHistory ? undefined : 'page'}>
             Value
@@ -68,11 +65,6 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
       )}
     </section>
   )
-}
-
-/** Lets long names wrap after slashes. */
-function withBreaks(name: string) {
-  return name.split(/(?<=\/)/).flatMap((part) => [part, <wbr key={part} />])
 }
 
 function Facts({ name, latest }: Omit<ChangeProps, 'reason'>) {

@@ -1,18 +1,22 @@
+import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type Bytes, shown } from '../base/bytes.js'
+import { asFolderLink } from '../base/folder-link.js'
 import { formatCount } from '../base/format.js'
 import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
 import { listMoves, type Moves, VirtualRows } from '../base/virtual-rows.js'
-import type { Row, Rows } from './key-tree.js'
+import { isSelected, type Row, type Rows, type Selection } from './key-tree.js'
 
 export interface KeyRowsProps {
   readonly rows: Rows
-  readonly selected: Bytes | undefined
+  readonly selected: Selection | undefined
   /** The row to scroll to, or -1. */
   readonly revealed?: number | undefined
   /** The number of sibling rows, if known. */
   readonly siblingsOf: (row: Row) => number | undefined
+  /** Adds a second line to each row. */
+  readonly renderValue?: (row: Row) => ComponentChildren
   /** Opens or closes a folder. */
   readonly onToggle: (row: Row) => void
   /** Reports the visible rows. */
@@ -21,14 +25,17 @@ export interface KeyRowsProps {
 
 /** Key and folder rows with mouse and keyboard navigation. */
 export function KeyRows(props: KeyRowsProps) {
-  const { rows, selected, revealed = -1, siblingsOf, onToggle, onSeen } = props
+  const { rows, selected, revealed = -1, siblingsOf, renderValue, onToggle, onSeen } = props
   const [active, setActive] = useActiveRow(rows)
   useEffect(() => {
     if (revealed >= 0) setActive(revealed)
   }, [revealed])
   const choose = (row: Row) => {
-    if (row.entry.count > 0) onToggle(row)
-    else location.hash = linkToKey(row.entry.name)
+    const { entry, isOpen } = row
+    const isFolder = entry.count > 0
+    // An open folder closes only once it is selected.
+    if (isFolder && (!isOpen || isSelected(entry, selected))) onToggle(row)
+    location.hash = isFolder ? asFolderLink(linkToKey(entry.name)) : linkToKey(entry.name)
   }
   return (
     <VirtualRows
@@ -36,6 +43,7 @@ export function KeyRows(props: KeyRowsProps) {
       idPrefix="row"
       label="Keys"
       count={rows.length}
+      rowHeight={renderValue && 52}
       active={active}
       onFocus={(top) => active < 0 && setActive(top)}
       moves={treeMoves({ rows, active, setActive, choose, onToggle })}
@@ -43,14 +51,15 @@ export function KeyRows(props: KeyRowsProps) {
       render={(index) => {
         const row = rows[index]
         if (row === undefined) return null
-        const isSelected = row.entry.name === selected && row.entry.count === 0
         return (
           <KeyRow
             id={`row-${index}`}
             row={row}
             siblings={siblingsOf(row)}
             isActive={index === active}
-            isSelected={isSelected}
+            isSelected={isSelected(row.entry, selected)}
+            value={renderValue?.(row)}
+            onToggle={() => onToggle(row)}
             onClick={() => {
               setActive(index)
               choose(row)
@@ -115,10 +124,13 @@ interface KeyRowProps {
   readonly siblings: number | undefined
   readonly isActive: boolean
   readonly isSelected: boolean
+  readonly value: ComponentChildren
   onClick(): void
+  onToggle(): void
 }
 
-function KeyRow({ id, row, siblings, isActive, isSelected, onClick }: KeyRowProps) {
+function KeyRow(props: KeyRowProps) {
+  const { id, row, siblings, isActive, isSelected, value, onClick, onToggle } = props
   const { entry, parent, depth, position, isOpen } = row
   const isFolder = entry.count > 0
   return (
@@ -134,12 +146,19 @@ function KeyRow({ id, row, siblings, isActive, isSelected, onClick }: KeyRowProp
       aria-expanded={isFolder ? isOpen : undefined}
       tabIndex={-1}
       style={{ paddingInlineStart: `${8 + depth * 18}px` }}
-      onClick={onClick}
+      onClick={({ target }) => ((target as Element).closest('.toggle') ? onToggle() : onClick())}
     >
-      <Icon name={isFolder ? 'right' : 'key'} />
+      {isFolder ? (
+        <span class="toggle">
+          <Icon name="right" />
+        </span>
+      ) : (
+        <Icon name="key" />
+      )}
       <span class="name">{shown(depth === 0 ? entry.name : entry.name.slice(parent.length))}</span>
       {isFolder && <span class="count">{formatCount(entry.count)}</span>}
       {entry.hasLease && <Icon name="leases" />}
+      {value && <span class="found-value">{value}</span>}
     </div>
   )
 }

@@ -11,6 +11,16 @@ export interface Entry {
   readonly hasLease: boolean
 }
 
+/** What the panel shows. A key can have the name of a folder. */
+export interface Selection {
+  readonly name: Bytes
+  readonly isFolder: boolean
+}
+
+export function isSelected({ name, count }: Entry, selection: Selection | undefined): boolean {
+  return name === selection?.name && count > 0 === selection.isFolder
+}
+
 export interface Row {
   readonly entry: Entry
   /** The parent folder's prefix. */
@@ -75,17 +85,21 @@ export class KeyTree {
     await this.#load(folder, pageSize)
   }
 
-  /** Opens the folders that lead to `key`. Returns its row, or -1. */
-  async reveal(key: Bytes): Promise<number> {
+  /** Opens the folders that lead to a key or folder. Returns its row, or -1. */
+  async reveal(selection: Selection): Promise<number> {
+    const { name: key, isFolder } = selection
     if (!key.startsWith(this.#prefix)) return -1
     let parent = this.#prefix
-    for (const part of key.slice(parent.length).split('/').slice(0, -1)) {
+    for (const part of key
+      .slice(parent.length)
+      .split('/')
+      .slice(0, isFolder ? -2 : -1)) {
       const child = `${parent}${part}/`
       await this.#loadThrough(parent, child)
       parent = child
     }
     await this.#loadThrough(parent, key)
-    return this.#rows.findIndex(({ entry }) => entry.name === key && entry.count === 0)
+    return this.#rows.findIndex(({ entry }) => isSelected(entry, selection))
   }
 
   async #loadThrough(prefix: Bytes, name: Bytes): Promise<void> {

@@ -1,4 +1,4 @@
-import { useMemo } from 'preact/hooks'
+import { useLayoutEffect, useMemo } from 'preact/hooks'
 import { type Bytes, shown, shownValue } from '../base/bytes.js'
 import { formatBytes } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
@@ -22,6 +22,9 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
   const stored = { before: undefined, after: isNew ? undefined : latest.value }
   const secrets = useSecrets(name, stored, props.isInView)
   const masked = secrets.isMasked ? shownValue(secrets.after ?? '') : undefined
+  // Overwriting another client's change takes its own button.
+  const maySave = mayEdit && props.isInView && (isEdited || isNew) && !isOvertaken
+  useSaveShortcut(maySave ? draft.save : undefined)
   // A mask is never put into the editor, so it cannot be saved.
   if (text === undefined || (masked !== undefined && !isEdited)) {
     return (
@@ -70,6 +73,21 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
       )}
     </div>
   )
+}
+
+/** Handles Ctrl+S and Cmd+S, which would otherwise open the browser's dialog for saving the page. */
+function useSaveShortcut(save: (() => unknown) | undefined): void {
+  useLayoutEffect(() => {
+    const onKeyDown = (event: KeyboardEvent) => {
+      const { key, ctrlKey, metaKey, altKey, shiftKey, repeat } = event
+      if (!(ctrlKey || metaKey) || altKey || shiftKey || key.toLowerCase() !== 's') return
+      event.preventDefault()
+      // A dialog or the login form can cover the editor.
+      if (!repeat && document.querySelector('dialog[open], .page[hidden]') === null) save?.()
+    }
+    addEventListener('keydown', onKeyDown)
+    return () => removeEventListener('keydown', onKeyDown)
+  }, [save])
 }
 
 function describeConflict({ isGone, wasLeased }: { isGone: boolean; wasLeased: boolean }): string {

@@ -1,12 +1,16 @@
-import { useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { type Bytes, bytesOf, shown } from '../base/bytes.js'
+import { closeDialog, Dialog } from '../base/dialog.js'
+import { asFolderLink, isLinkedAsFolder } from '../base/folder-link.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
+import { FolderPanel } from '../folder/folder-panel.js'
 import { TransferButtons } from '../import-export/transfer-buttons.js'
 import { DeleteFolder } from './delete-folder.js'
 import { FoundKeys, KeyBrowser, type Layout } from './key-browser.js'
 import { KeyPanel } from './key-panel.js'
+import type { Selection } from './key-tree.js'
 
 type View = Layout | 'search'
 
@@ -17,36 +21,39 @@ const views: readonly (readonly [View, string, string])[] = [
 ]
 
 export interface KeysProps {
+  /** A key or a folder. */
   readonly selected: Bytes | undefined
   /** Whether to show the key's history instead of its value. */
   readonly showsHistory: boolean
 }
 
 /** The key browser and detail panel. Phones show one at a time. */
-export function Keys({ selected, showsHistory }: KeysProps) {
+export function Keys({ selected: name, showsHistory }: KeysProps) {
   const { mayEdit } = useSurroundings()
   const [text, setText] = useState('')
   const [view, setView] = useState<View>('tree')
   const settled = useSettled(text)
-  const listing = `${view} ${settled}`
-  const [entered, setEntered] = useState<{ listing: string; folder: Bytes }>()
+  const selection = name === undefined ? undefined : { name, isFolder: isLinkedAsFolder(name) }
   const filter = view === 'search' ? '' : bytesOf(text)
-  const folder = (entered?.listing === listing && entered.folder) || filter
-  const dialog = useRef<HTMLDialogElement>(null)
-  const hint = views.find(([name]) => name === view)?.[2]
-  const shownKeys = {
-    text: bytesOf(settled),
-    selected,
-    onChoose: (prefix: Bytes) => setText(shown(prefix)),
+  const enclosing = name?.slice(0, name.lastIndexOf('/') + 1) ?? ''
+  const folder = selection?.isFolder || enclosing.startsWith(filter) ? enclosing : filter
+  const [isNaming, setIsNaming] = useState(false)
+  const hint = views.find(([each]) => each === view)?.[2]
+  const onChoose = (prefix: Bytes) => {
+    setText(shown(prefix))
+    if (view === 'search') return
+    location.hash = prefix.endsWith('/') ? asFolderLink(linkToKey(prefix)) : '#/keys'
   }
+  const shownKeys = { text: bytesOf(settled), selected: selection, onChoose }
+  const layout = selection?.isFolder ? 'split with-folder' : 'split with-key'
   return (
-    <div class={selected === undefined ? 'split' : 'split with-key'}>
+    <div class={selection === undefined ? 'split' : layout}>
       <section class="browser" aria-label="All keys">
-        {selected === undefined && <h1 class="hidden">Keys</h1>}
+        {name === undefined && <h1 class="hidden">Keys</h1>}
         <div class="tools">
           <ViewChoice view={view} onChoose={setView} />
           {mayEdit && (
-            <button type="button" onClick={() => dialog.current?.showModal()}>
+            <button type="button" onClick={() => setIsNaming(true)}>
               <Icon name="plus" />
               New key
             </button>
@@ -65,12 +72,7 @@ export function Keys({ selected, showsHistory }: KeysProps) {
           </label>
         </div>
         {view !== 'search' && (
-          <KeyBrowser
-            key={listing}
-            {...shownKeys}
-            layout={view}
-            onEnter={(folder) => setEntered({ listing, folder })}
-          />
+          <KeyBrowser key={`${view} ${settled}`} {...shownKeys} layout={view} />
         )}
         {view === 'search' && settled === '' && <p class="hint">Enter a search term.</p>}
         {view === 'search' && settled !== '' && <FoundKeys key={settled} {...shownKeys} />}
@@ -79,17 +81,35 @@ export function Keys({ selected, showsHistory }: KeysProps) {
           <DeleteFolder folder={folder} />
         </div>
       </section>
-      {selected === undefined ? (
-        <section class="panel empty">
-          <p>Select a key to view its value.</p>
-        </section>
-      ) : (
-        <KeyPanel key={selected} name={selected} showsHistory={showsHistory} />
-      )}
-      <dialog ref={dialog} aria-label="New key">
-        <NewKey onClose={() => dialog.current?.close()} start={view === 'search' ? '' : text} />
-      </dialog>
+      <Panel
+        selection={selection}
+        filter={view === 'search' ? '' : shownKeys.text}
+        showsHistory={showsHistory}
+        onChoose={onChoose}
+      />
+      {isNaming && <NewKey folder={folder} onClose={() => setIsNaming(false)} />}
     </div>
+  )
+}
+
+interface PanelProps {
+  readonly selection: Selection | undefined
+  /** Its keys are shown while nothing is selected. */
+  readonly filter: Bytes
+  readonly showsHistory: boolean
+  readonly onChoose: (prefix: Bytes) => void
+}
+
+function Panel({ selection, filter, showsHistory, onChoose }: PanelProps) {
+  if (selection?.isFolder === false) {
+    return <KeyPanel key={selection.name} name={selection.name} showsHistory={showsHistory} />
+  }
+  const folder = selection?.name ?? filter
+  if (folder !== '') return <FolderPanel key={folder} folder={folder} onChoose={onChoose} />
+  return (
+    <section class="panel empty">
+      <p>Select a folder or a key to view its values.</p>
+    </section>
   )
 }
 
@@ -115,38 +135,42 @@ function ViewChoice({ view, onChoose }: ViewChoiceProps) {
   )
 }
 
-function NewKey({ start, onClose }: { readonly start: string; onClose(): void }) {
-  const [name, setName] = useState<string>()
-  const text = name ?? start
+function NewKey({ folder, onClose }: { readonly folder: Bytes; onClose(): void }) {
+  const start = shown(folder)
+  const [text, setText] = useState(start)
   return (
-    <form
-      method="dialog"
-      onSubmit={(event) => {
-        event.preventDefault()
-        onClose()
-        setName(undefined)
-        location.hash = linkToKey(bytesOf(text))
-      }}
-    >
-      <label>
-        Key name
-        <input
-          required
-          class="mono"
-          spellcheck={false}
-          autocapitalize="off"
-          value={text}
-          onInput={({ currentTarget }) => setName(currentTarget.value)}
-        />
-      </label>
-      <div class="actions">
-        <button type="button" onClick={onClose}>
-          Cancel
-        </button>
-        <button type="submit" class="main">
-          Continue
-        </button>
-      </div>
-    </form>
+    <Dialog title="New key" onClose={onClose}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault()
+          closeDialog(event)
+          // The folder's name can have bytes that are shown as escapes.
+          const name = text.startsWith(start)
+            ? folder + bytesOf(text.slice(start.length))
+            : bytesOf(text)
+          location.hash = linkToKey(name)
+        }}
+      >
+        <label>
+          Key name
+          <input
+            required
+            class="mono"
+            spellcheck={false}
+            autocapitalize="off"
+            value={text}
+            onInput={({ currentTarget }) => setText(currentTarget.value)}
+          />
+        </label>
+        <div class="actions">
+          <button type="button" onClick={closeDialog}>
+            Cancel
+          </button>
+          <button type="submit" class="main">
+            Continue
+          </button>
+        </div>
+      </form>
+    </Dialog>
   )
 }

@@ -1,0 +1,112 @@
+import { useState } from 'preact/hooks'
+import { escapeControls } from '../../base/encoding/quoting.js'
+import { type Bytes, excerpt } from '../base/bytes.js'
+import { useMediaQuery } from '../base/hooks.js'
+import { Icon } from '../base/icon.js'
+import { linkToKey } from '../base/route.js'
+import { VirtualRows } from '../base/virtual-rows.js'
+import { RevealButton } from '../diff/secrets.js'
+import { Authorship } from '../history/authorship.js'
+import type { Entry, Rows } from '../keys/key-tree.js'
+import { ValueLine } from './value-line.js'
+import type { LoadedValue, VisibleValues } from './visible-values.js'
+
+const maxNameBytes = 300
+
+// biome-ignore-start lint/a11y/useSemanticElements: the rows of a table element cannot be virtualized
+// biome-ignore-start lint/a11y/useFocusableInteractive: only the rows of a grid are interactive
+
+export interface FolderTableProps {
+  readonly folder: Bytes
+  readonly rows: Rows
+  readonly values: VisibleValues
+  readonly onSeen: (first: number, last: number) => void
+}
+
+/** Keys with their values and last changes. A narrow screen stacks the cells of a row. */
+export function FolderTable({ folder, rows, values, onSeen }: FolderTableProps) {
+  const isStacked = useMediaQuery('(max-width: 1020px)')
+  // Holds one version of one key, so that a secret is masked again when it is replaced.
+  const [revealed, setRevealed] = useState<LoadedValue>()
+  return (
+    <div
+      class={isStacked ? 'folder-table stacked' : 'folder-table'}
+      role="table"
+      aria-label="Keys and values"
+      aria-rowcount={rows.length + 1}
+    >
+      <div class={isStacked ? 'hidden' : 'folder-row titles'} role="row" aria-rowindex={1}>
+        <span role="columnheader">Key</span>
+        <span role="columnheader">Value</span>
+        <span role="columnheader">Last change</span>
+      </div>
+      <VirtualRows
+        role="rowgroup"
+        idPrefix="value"
+        label="Rows"
+        count={rows.length}
+        rowHeight={isStacked ? 72 : 36}
+        onSeen={onSeen}
+        render={(index) => {
+          const entry = rows[index]?.entry
+          if (entry === undefined) return null
+          const value = values.get(entry.name)
+          return (
+            <div class="folder-row" role="row" aria-rowindex={index + 2}>
+              <KeyCell entry={entry} folder={folder} />
+              <ValueCell value={value} isRevealed={value === revealed} onReveal={setRevealed} />
+              <ChangeCell value={value} />
+            </div>
+          )
+        }}
+      />
+    </div>
+  )
+}
+
+function KeyCell({ entry, folder }: { readonly entry: Entry; readonly folder: Bytes }) {
+  const rest = entry.name.slice(folder.lastIndexOf('/') + 1) || entry.name
+  const name = escapeControls(excerpt(rest, maxNameBytes))
+  return (
+    <span role="cell">
+      <a class="mono clipped" href={linkToKey(entry.name)} title={name}>
+        {name}
+      </a>
+      {entry.hasLease && <Icon name="leases" />}
+    </span>
+  )
+}
+
+interface ValueCellProps {
+  readonly value: LoadedValue | undefined
+  readonly isRevealed: boolean
+  readonly onReveal: (value: LoadedValue | undefined) => void
+}
+
+function ValueCell({ value, isRevealed, onReveal }: ValueCellProps) {
+  const secrets = {
+    before: undefined,
+    after: undefined,
+    exist: value?.preview?.masked !== undefined,
+    isMasked: !isRevealed,
+    toggle: () => onReveal(isRevealed ? undefined : value),
+  }
+  return (
+    <span role="cell">
+      <ValueLine value={value} isRevealed={isRevealed} />
+      <RevealButton secrets={secrets} />
+    </span>
+  )
+}
+
+function ChangeCell({ value }: { readonly value: LoadedValue | undefined }) {
+  const { address: _, reason, ...info } = value?.info ?? {}
+  return (
+    <span role="cell" class="last-change" title={reason && escapeControls(reason)}>
+      {value?.preview !== undefined && <Authorship info={info} />}
+    </span>
+  )
+}
+
+// biome-ignore-end lint/a11y/useFocusableInteractive: see above
+// biome-ignore-end lint/a11y/useSemanticElements: see above

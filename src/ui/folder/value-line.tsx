@@ -1,0 +1,22 @@
+import { formatBytes } from '../base/format.js'
+import type { LoadedValue } from './visible-values.js'
+
+export interface ValueLineProps {
+  readonly value: LoadedValue | undefined
+  readonly isRevealed?: boolean
+}
+
+/** A shortened value, or nothing until it is loaded. */
+export function ValueLine({ value, isRevealed = false }: ValueLineProps) {
+  if (value === undefined) return null
+  if (value.preview === undefined) return <span class="quiet">deleted</span>
+  const { text, masked, fullBytes } = value.preview
+  const line = isRevealed ? text : (masked ?? text)
+  if (line === '') return <span class="quiet">empty</span>
+  return (
+    <>
+      <bdi class="mono clipped">{line}</bdi>
+      {fullBytes !== undefined && <span class="tag">{formatBytes(fullBytes)}</span>}
+    </>
+  )
+}
