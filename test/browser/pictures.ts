@@ -2,6 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Browser, Page } from 'playwright-core'
+import { encodeReport, stateOf } from '../../src/base/instances/instance-report.js'
 import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
 import { launchBrowser, visit } from './browser.js'
 
@@ -18,6 +19,13 @@ const seed = {
   'services/billing/1': '10.0.0.11:9000',
   'services/billing/2': '10.0.0.12:9000',
   'services/search/1': '10.0.0.21:9200',
+  'shop/web/cache/seconds': '60',
+  'shop/web/currencies': '["EUR","GBP","USD"]',
+  'shop/web/db/password': 'correct horse',
+  'shop/web/db/pool': '20',
+  'shop/web/db/url': 'postgres://db.example:5432/shop',
+  'shop/web/log-level': 'info',
+  'shop/web/port': '8080',
   motd: 'Welcome!',
 }
 
@@ -28,11 +36,13 @@ interface View {
   readonly text: string
 }
 
-const history = { name: 'history', link: '#/history/config%2Fweb', text: '"workers": 3' }
+const values = { name: 'folder', link: '#/keys/shop/web/', text: '8080' }
 const views: readonly View[] = [
   { name: 'overview', link: '#/', text: 'Healthy' },
   { name: 'key', link: '#/keys/config%2Fweb', text: '"workers": 4' },
-  history,
+  { name: 'history', link: '#/history/config%2Fweb', text: '"workers": 3' },
+  values,
+  { name: 'instances', link: '#/keys/shop/instances/', text: 'View revision' },
   { name: 'keys', link: '#/keys', text: 'config/' },
   { name: 'changes', link: '#/changes', text: 'motd' },
   { name: 'leases', link: '#/leases', text: 'worker-1' },
@@ -59,9 +69,9 @@ async function drawForReadme(browser: Browser, cluster: MetastoreCluster): Promi
   const options = { viewport: { width: 1120, height: 560 } }
   await using visitor = await visit(browser, urlOf(cluster, '#/keys'), options)
   const { page } = visitor
-  await page.getByRole('treeitem', { name: 'config/' }).click()
-  await page.getByRole('treeitem', { name: 'web' }).click()
-  await show(page, cluster, history)
+  await page.getByRole('treeitem', { name: 'shop/' }).click()
+  await page.getByRole('treeitem', { name: 'web/' }).click()
+  await page.getByRole('region', { name: 'Folder shop/web/' }).getByText(values.text).waitFor()
   const devtools = await page.context().newCDPSession(page)
   const { data } = await devtools.send('Page.captureScreenshot', { format: 'webp', quality: 80 })
   await writeFile(readmePicture, Buffer.from(data, 'base64'))
@@ -76,6 +86,7 @@ async function drawAll(browser: Browser, cluster: MetastoreCluster, folder: stri
   await page.goto(urlOf(cluster, ''))
   await addLoad(page, cluster)
   await addWork(cluster)
+  await addInstances(cluster)
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme })
     for (const [device, width] of Object.entries(widths)) {
@@ -152,6 +163,30 @@ async function addWork(cluster: MetastoreCluster): Promise<void> {
     const value = btoa(JSON.stringify({ ...web, workers }, null, 2))
     const headers = { authorization, 'grpc-metadata-metastore-reason': encodeURIComponent(reason) }
     await call('kv/put', { key: btoa('config/web'), value }, headers)
+    // Both users write some of the folder's keys, so that it shows several authors.
+    for (const [key, text] of Object.entries(seed)) {
+      if (!key.startsWith(name === 'raj' ? 'shop/web/' : 'shop/web/db/')) continue
+      await call('kv/put', { key: btoa(key), value: btoa(text) }, { authorization })
+    }
   }
   await call('auth/disable', {}, { authorization })
+}
+
+/** Adds the reports of instances that are current, behind and rejecting. */
+async function addInstances(cluster: MetastoreCluster): Promise<void> {
+  const { client } = await cluster.leader()
+  const read = async () => {
+    const { revision, entries } = await client.range('shop/web/')
+    return stateOf({ revision, layers: [entries] })
+  }
+  const old = await read()
+  await client.put('shop/web/db/pool', '500')
+  const now = await read()
+  const reason = 'must be at most 100'
+  const rejected = { ...now, key: 'shop/web/db/pool', reason, cause: now.revision }
+  const states = [{ running: now }, { running: old }, { running: old, rejected }]
+  for (const [at, state] of states.entries()) {
+    const report = { host: `web-${at + 1}`, pid: 4100 + at, prefixes: ['shop/web/'], ...state }
+    await client.put(`shop/instances/${report.host}`, encodeReport(report), { ttlSeconds: 1800 })
+  }
 }

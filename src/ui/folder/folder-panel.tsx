@@ -6,6 +6,8 @@ import { KeyList } from '../keys/key-list.js'
 import { LoadError } from '../keys/load-error.js'
 import { PanelTitle } from '../keys/panel-title.js'
 import { FolderTable } from './folder-table.js'
+import { InstanceSummary } from './instances.js'
+import { LiveSurvey } from './live-survey.js'
 import { type Seen, useVisibleValues } from './visible-values.js'
 
 export interface FolderPanelProps {
@@ -28,6 +30,19 @@ export function FolderPanel({ folder, onChoose }: FolderPanelProps) {
   )
   const { rows } = list
   const values = useVisibleValues(rows, seen)
+  const { hasReports } = values
+  const surveys = useMemo(() => new LiveSurvey(server, folder), [server, folder])
+  const surveyed = useLoaded(
+    async () => (hasReports ? surveys.read() : undefined),
+    [surveys, hasReports],
+    revision,
+  )
+  // After a failure, the last states may no longer be true.
+  const survey = surveyed.error === undefined ? surveyed.value : undefined
+  const instances = useMemo(
+    () => new Map(survey?.instances.map((instance) => [instance.key, instance])),
+    [survey],
+  )
   const failure = error ?? values.error
   return (
     <section class="panel folder" aria-label={`Folder ${shown(folder)}`}>
@@ -36,11 +51,16 @@ export function FolderPanel({ folder, onChoose }: FolderPanelProps) {
         {list.isLoaded && <p class="quiet">{formatCounted(rows.length, 'key')}</p>}
       </header>
       {failure !== undefined && <LoadError error={failure} onChoose={onChoose} />}
+      {surveyed.error !== undefined && (
+        <p class="quiet">{`Cannot check the instances: ${surveyed.error.message}.`}</p>
+      )}
+      {survey !== undefined && <InstanceSummary survey={survey} />}
       {rows.length > 0 && (
         <FolderTable
           folder={folder}
           rows={rows}
           values={values}
+          instances={instances}
           onSeen={(first, last) => {
             setSeen([first, last])
             list.see(first, last).catch(() => {})

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { escapeControls } from '../../base/encoding/quoting.js'
+import type { Instance } from '../../base/instances/survey.js'
 import { type Bytes, excerpt } from '../base/bytes.js'
 import { useMediaQuery } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
@@ -7,7 +8,8 @@ import { linkToKey } from '../base/route.js'
 import { VirtualRows } from '../base/virtual-rows.js'
 import { RevealButton } from '../diff/secrets.js'
 import { Authorship } from '../history/authorship.js'
-import type { Entry, Rows } from '../keys/key-tree.js'
+import type { Rows } from '../keys/key-tree.js'
+import { InstanceLine } from './instances.js'
 import { ValueLine } from './value-line.js'
 import type { LoadedValue, VisibleValues } from './visible-values.js'
 
@@ -20,11 +22,13 @@ export interface FolderTableProps {
   readonly folder: Bytes
   readonly rows: Rows
   readonly values: VisibleValues
+  /** By key. They are shown instead of the JSON of their reports. */
+  readonly instances: ReadonlyMap<Bytes, Instance>
   readonly onSeen: (first: number, last: number) => void
 }
 
 /** Keys with their values and last changes. A narrow screen stacks the cells of a row. */
-export function FolderTable({ folder, rows, values, onSeen }: FolderTableProps) {
+export function FolderTable({ folder, rows, values, instances, onSeen }: FolderTableProps) {
   const isStacked = useMediaQuery('(max-width: 1020px)')
   // Holds one version of one key, so that a secret is masked again when it is replaced.
   const [revealed, setRevealed] = useState<LoadedValue>()
@@ -51,10 +55,17 @@ export function FolderTable({ folder, rows, values, onSeen }: FolderTableProps) 
           const entry = rows[index]?.entry
           if (entry === undefined) return null
           const value = values.get(entry.name)
+          const instance = instances.get(entry.name)
           return (
             <div class="folder-row" role="row" aria-rowindex={index + 2}>
-              <KeyCell entry={entry} folder={folder} />
-              <ValueCell value={value} isRevealed={value === revealed} onReveal={setRevealed} />
+              <KeyCell name={entry.name} folder={folder} isLeased={value?.isLeased} />
+              {instance === undefined ? (
+                <ValueCell value={value} isRevealed={value === revealed} onReveal={setRevealed} />
+              ) : (
+                <span role="cell">
+                  <InstanceLine instance={instance} />
+                </span>
+              )}
               <ChangeCell value={value} />
             </div>
           )
@@ -64,15 +75,21 @@ export function FolderTable({ folder, rows, values, onSeen }: FolderTableProps) 
   )
 }
 
-function KeyCell({ entry, folder }: { readonly entry: Entry; readonly folder: Bytes }) {
-  const rest = entry.name.slice(folder.lastIndexOf('/') + 1) || entry.name
-  const name = escapeControls(excerpt(rest, maxNameBytes))
+interface KeyCellProps {
+  readonly name: Bytes
+  readonly folder: Bytes
+  readonly isLeased: boolean | undefined
+}
+
+function KeyCell({ name, folder, isLeased }: KeyCellProps) {
+  const rest = name.slice(folder.lastIndexOf('/') + 1) || name
+  const title = escapeControls(excerpt(rest, maxNameBytes))
   return (
     <span role="cell">
-      <a class="mono clipped" href={linkToKey(entry.name)} title={name}>
-        {name}
+      <a class="mono clipped" href={linkToKey(name)} title={title}>
+        {title}
       </a>
-      {entry.hasLease && <Icon name="leases" />}
+      {isLeased && <Icon name="leases" />}
     </span>
   )
 }

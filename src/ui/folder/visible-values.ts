@@ -5,10 +5,11 @@ import type { Server } from '../base/server.js'
 import type { RevisionInfo } from '../history/revision-info.js'
 import { readKey } from '../keys/key-store.js'
 import type { Entry, Rows } from '../keys/key-tree.js'
+import { isReport } from './live-survey.js'
 import { previewOf, type ValuePreview } from './value-preview.js'
 
 /** A listing has no sizes, so any value can be large. Browsers open six connections to a host. */
-export const valuesAtOnce = 4
+const valuesAtOnce = 4
 /** The oldest are evicted. */
 const maxCachedValues = 2000
 
@@ -17,6 +18,7 @@ export interface LoadedValue {
   readonly listedAt: number
   /** Undefined if the key was deleted after it was listed. */
   readonly preview: ValuePreview | undefined
+  readonly isLeased: boolean
   readonly info: RevisionInfo | undefined
 }
 
@@ -27,6 +29,7 @@ export class VisibleValues {
   readonly #loaded = new Map<Bytes, LoadedValue>()
   #visible: readonly Entry[] = []
   #isLoading = false
+  #hasReports = false
   #error: Error | undefined
 
   constructor(server: Server, onChange: () => void) {
@@ -37,6 +40,11 @@ export class VisibleValues {
   /** Why the last read failed. The next {@link show} tries again. */
   get error(): Error | undefined {
     return this.#error
+  }
+
+  /** Whether an instance report has been in view. */
+  get hasReports(): boolean {
+    return this.#hasReports
   }
 
   get(key: Bytes): LoadedValue | undefined {
@@ -72,9 +80,11 @@ export class VisibleValues {
 
   async #read(batch: readonly Entry[]): Promise<void> {
     const readOne = async ({ name, modRevision: listedAt }: Entry) => {
-      const { value, modRevision } = await readKey(this.#server, name)
+      const { value, modRevision, lease } = await readKey(this.#server, name)
+      const isLeased = lease !== '0'
+      this.#hasReports ||= isLeased && isReport(value)
       const preview = modRevision === '0' ? undefined : previewOf(name, value)
-      return { name, listedAt, modRevision, preview }
+      return { name, listedAt, modRevision, preview, isLeased }
     }
     const [values, { infos = [] }] = await Promise.all([
       Promise.all(batch.map(readOne)),
@@ -82,10 +92,10 @@ export class VisibleValues {
         keys: batch.map(({ name }) => toBase64(name)),
       }),
     ])
-    for (const [at, { name, listedAt, modRevision, preview }] of values.entries()) {
+    for (const [at, { name, modRevision, ...loaded }] of values.entries()) {
       const info = infos[at]?.revision === modRevision ? infos[at] : undefined
       this.#loaded.delete(name)
-      this.#loaded.set(name, { listedAt, preview, info })
+      this.#loaded.set(name, { ...loaded, info })
     }
     for (const oldest of this.#loaded.keys()) {
       if (this.#loaded.size <= maxCachedValues) break

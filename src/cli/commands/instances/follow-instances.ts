@@ -5,15 +5,18 @@ import {
 } from '../../../base/cancel-signal.js'
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
+import {
+  checkScopeCount,
+  readReports,
+  type Scope,
+  type Survey,
+  Surveyor,
+} from '../../../base/instances/survey.js'
 import { systemClock as clock } from '../../../base/time/clock.js'
 import { PrefixesSession } from '../../../client/config/prefixes-session.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { isOutage, keepReloading } from '../../../client/live/reloads.js'
 import { rangeOf } from '../../parsing/request-flags.js'
-import { readReports, type Scope, type Survey, Surveyor } from './survey.js'
-
-/** The distinct prefixes of all instances together. Each takes a watch. */
-const maxPrefixes = 500
 
 export interface FollowOptions {
   readonly store: RemoteStore
@@ -73,11 +76,7 @@ async function followScopes(
   { store, prefix }: FollowOptions,
   deliver: (survey: Survey) => void,
 ): Promise<{ readonly scopes: Scopes } | { readonly error: unknown }> {
-  if (scopes.size > maxPrefixes) {
-    throw new Error(
-      `the instances follow ${scopes.size} different prefixes, and the limit is ${maxPrefixes}; select fewer instances with a longer prefix`,
-    )
-  }
+  checkScopeCount(scopes)
   const all = [...scopes].map(([id, scope]) => ({ id, range: rangeOfScope(scope) }))
   const denials = await Promise.all(all.map(({ range }) => isDenied(store, range, source)))
   const readable = all.filter((_, index) => !denials[index])

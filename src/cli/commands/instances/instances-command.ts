@@ -1,5 +1,6 @@
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import type { Instance, Survey } from '../../../base/instances/survey.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { folderOf } from '../../../client/config/prefix-snapshot.js'
 import type { RemoteStore } from '../../../client/index.js'
@@ -11,7 +12,6 @@ import { ClientFlags, withStore } from '../client-flags.js'
 import { findUndo, type UndoOptions } from './find-undo.js'
 import { followInstances } from './follow-instances.js'
 import { jsonOf, linesOf, namesOf, type Rejected, warningsOf } from './instances-output.js'
-import type { Instance, Survey } from './survey.js'
 
 const defaultTimeoutMs = 60_000
 /** Each takes several reads. */

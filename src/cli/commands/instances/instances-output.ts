@@ -2,9 +2,9 @@
 
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
 import type { Rejection } from '../../../base/instances/instance-report.js'
+import type { Instance, Survey } from '../../../base/instances/survey.js'
 import { formatTable } from '../../output/printing.js'
 import type { Undo } from './find-undo.js'
-import type { Instance, Survey } from './survey.js'
 
 /** The table and the JSON have all of them. */
 const maxNames = 3

@@ -1,4 +1,5 @@
 // Turns snapshots of the reports and the settings into a list of instances. It does no I/O.
+// Also runs in the browser.
 
 import {
   type InstanceReport,
@@ -6,14 +7,27 @@ import {
   type ParsedReport,
   type PrefixMark,
   parseReport,
-} from '../../../base/instances/instance-report.js'
+} from './instance-report.js'
 import {
   type InstanceState,
   isSameMark,
   judgeInstance,
   type StoredPrefix,
-} from '../../../base/instances/instance-state.js'
-import type { PrefixEntry } from '../../../client/index.js'
+} from './instance-state.js'
+
+/** The distinct prefixes of all instances together. A reader follows each of them. */
+const maxPrefixes = 500
+
+export interface SettingEntry {
+  readonly modRevision: number
+  readonly isLeased?: boolean
+}
+
+/** A key in the folder of the reports. */
+export interface ReportEntry extends SettingEntry {
+  readonly key: { toString(): string }
+  readonly value: { toString(): string }
+}
 
 export interface Instance {
   /** The key of its report. */
@@ -43,9 +57,9 @@ export interface Reports {
 }
 
 /** Snapshots share the entries of unchanged keys. */
-const parsedEntries = new WeakMap<PrefixEntry, ParsedReport>()
+const parsedEntries = new WeakMap<ReportEntry, ParsedReport>()
 
-export function readReports(entries: readonly PrefixEntry[]): Reports {
+export function readReports(entries: readonly ReportEntry[]): Reports {
   const found: Reports['found'][number][] = []
   const skipped: Reports['skipped'][number][] = []
   for (const entry of entries) {
@@ -59,6 +73,14 @@ export function readReports(entries: readonly PrefixEntry[]): Reports {
   return { found, skipped, scopes: new Map(scopes.map((scope) => [idOf(scope), scope])) }
 }
 
+/** @throws if there are too many to follow */
+export function checkScopeCount({ size }: Reports['scopes']): void {
+  if (size <= maxPrefixes) return
+  throw new Error(
+    `the instances follow ${size} different prefixes, and the limit is ${maxPrefixes}; select fewer instances with a longer prefix`,
+  )
+}
+
 function scopesOf({ prefixes, exact = false }: InstanceReport): Scope[] {
   return prefixes.map((prefix) => ({ prefix, exact }))
 }
@@ -67,7 +89,7 @@ function idOf({ prefix, exact }: Scope): string {
   return `${exact ? 'key' : 'prefix'} ${prefix}`
 }
 
-function parseEntry({ value, isLeased }: PrefixEntry): ParsedReport {
+function parseEntry({ value, isLeased }: ReportEntry): ParsedReport {
   const parsed = parseReport(value.toString())
   // An import or a mirror can leave a copy, which no instance would ever update.
   return 'report' in parsed && !isLeased ? { problem: 'not attached to a lease' } : parsed
@@ -85,7 +107,7 @@ export class Surveyor {
   survey(
     revision: number,
     { found, skipped }: Reports,
-    settings: ReadonlyMap<string, readonly PrefixEntry[]>,
+    settings: ReadonlyMap<string, readonly SettingEntry[]>,
   ): Survey {
     const observed = new Map<string, Observed>()
     for (const [id, entries] of settings) {

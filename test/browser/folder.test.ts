@@ -1,0 +1,170 @@
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { encodeReport, stateOf } from '../../src/base/instances/instance-report.js'
+import { bytes } from '../support/requests.js'
+import { grant, turnOnAuth } from '../support/users.js'
+import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
+
+const markup = '<img src=x onerror=alert(1)><b>bold'
+let browser: Browser
+
+beforeAll(async () => {
+  browser = await launchBrowser()
+})
+
+afterAll(() => browser.close())
+
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
+const row = (page: Page, name: string) =>
+  page.getByRole('row').filter({ has: page.getByRole('link', { name, exact: true }) })
+
+/** Collects the keys whose values the page reads. */
+function valueReads(page: Page): string[] {
+  const keys: string[] = []
+  page.on('request', (request) => {
+    const body = request.url().endsWith('kv/range') && request.postDataJSON()
+    if (body && !body.keys_only) keys.push(atob(body.key))
+  })
+  return keys
+}
+
+test('a folder and a search show live values, and mask secrets', async () => {
+  await using served = await serveKeys({
+    'shop/': 'marker',
+    'shop/db/password': 'hunter2',
+    // Only the end of this value shows that its start is a secret.
+    'shop/env': JSON.stringify({ value: 'hunter3', note: 'x'.repeat(300), name: 'DB_PASS' }),
+    'shop/motd': markup,
+    'shop/port': '80',
+    'shop-2/other': '1',
+  })
+  const { store } = served.member
+  await store.put({ key: bytes('shop/logo'), value: Buffer.alloc(1024 * 1024, 0xff) })
+  await using visitor = await visitWithClock(browser, `${served.url}/#/keys`)
+  const { page } = visitor
+  const reads = valueReads(page)
+  await page.getByRole('treeitem', { name: 'shop/' }).click()
+  await row(page, 'port').getByText('80', { exact: true }).waitFor()
+  await row(page, 'port').locator('time').waitFor()
+  await row(page, 'logo').getByText('1 MiB').waitFor()
+  await row(page, 'motd').getByText(markup).waitFor()
+  expect(await page.getByRole('row').count()).toBe(7)
+  expect(await page.locator('img, b').count()).toBe(0)
+  expect(await page.content()).not.toContain('hunter')
+  expect((await page.content()).length).toBeLessThan(30_000)
+
+  await row(page, 'db/password').getByRole('button', { name: 'Reveal' }).click()
+  await page.getByText('hunter2').waitFor()
+  expect(await page.content()).not.toContain('hunter3')
+  reads.length = 0
+  await store.put({ key: bytes('shop/db/password'), value: bytes('hunter4') })
+  await store.deleteRange({ key: bytes('shop/motd') })
+  await passTimeUntil(page.getByText('5 keys'))
+  await row(page, 'db/password').getByText('********').waitFor()
+  expect(reads).toEqual(['shop/db/password'])
+
+  await row(page, 'shop/').getByRole('link').click()
+  await page.getByRole('textbox', { name: 'Value of shop/' }).getByText('marker').waitFor()
+  await button(page, 'Search').click()
+  await page.getByRole('searchbox').fill('hunter')
+  await page.getByRole('treeitem', { name: 'shop/db/password ********' }).waitFor()
+  await page.getByRole('treeitem', { name: 'shop/env {"value":"********"' }).waitFor()
+  expect(await page.getByRole('tree').innerText()).not.toContain('hunter')
+})
+
+test('a large folder reads only the values in view, also on a phone', async () => {
+  await using served = await serveKeys({})
+  const put = (_, at) =>
+    served.member.store.put({ key: bytes(`many/${10_000 + at}`), value: bytes(`value ${at}`) })
+  await Promise.all(Array.from({ length: 5000 }, put))
+  const phone = { viewport: { width: 360, height: 640 }, hasTouch: true, isMobile: true }
+  await using visitor = await visit(browser, `${served.url}/#/keys`, phone)
+  const { page } = visitor
+  const reads = valueReads(page)
+  await page.getByRole('treeitem', { name: 'many/' }).tap()
+  await page.getByText('value 0').waitFor()
+  await page.getByRole('rowgroup').evaluate((rows) => rows.scrollTo(0, rows.scrollHeight))
+  await page.getByText('value 4999').waitFor()
+  expect(reads.length).toBeLessThan(60)
+  expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360)
+  await button(page, 'New key').tap()
+  expect(await page.getByLabel('Key name').inputValue()).toBe('many/')
+})
+
+test('a restricted user sees the states of instances whose settings they can read', async () => {
+  await using served = await serveKeys({ 'app/port': '80', 'mail/port': '25' }, '--bcrypt-cost=4')
+  const { store } = served.member
+  const { id: lease } = await store.leaseGrant({ id: 7n, ttl: 600 })
+  const put = async (key, value, fields = {}) =>
+    (await store.put({ key: bytes(key), value: bytes(value), ...fields })).header.revision
+  const report = (host, fields) =>
+    put(`all/${host}`, encodeReport({ host, pid: 1, prefixes: ['app/'], ...fields }), { lease })
+  const stateAt = (revision) => stateOf({ revision, layers: [[{ modRevision: revision }]] })
+  const cause = await put('app/port', 'eighty')
+  const rejected = { ...stateAt(cause), key: 'app/port', reason: markup, cause }
+  await report('one', { running: stateAt(cause) })
+  await report('two', { running: stateAt(2) })
+  await report('three', { running: stateAt(2), rejected })
+  await report('four', { running: stateAt(3), prefixes: ['mail/'] })
+  await put('all/lock', 'held', { lease })
+  await put('all/copy', encodeReport({ host: 'copy', pid: 1, prefixes: ['app/'] }))
+  await turnOnAuth(store)
+  await using visitor = await visitWithClock(browser, `${served.url}/#/keys/mail/`)
+  const { page } = visitor
+  await page.getByLabel('User').fill('ann')
+  await page.getByLabel('Password').fill('hers')
+  await button(page, 'Log in').click()
+  await page.getByRole('region', { name: 'Folder mail/' }).getByText('read access to').waitFor()
+  await page.goto(`${served.url}/#/keys/all/`)
+  const states = { one: 'current', two: 'behind', three: 'rejecting', four: 'unknown' }
+  const others = { lock: 'held', copy: '"host":"copy"' }
+  for (const [name, text] of Object.entries({ ...states, ...others })) {
+    await row(page, name).getByText(text).waitFor()
+  }
+  const summary = page.getByRole('region', { name: 'Instances' })
+  await summary.getByText(`three rejected app/port: ${markup}`).waitFor()
+  expect(await summary.getByRole('link').getAttribute('href')).toBe(`#/changes/${cause}`)
+
+  await grant(store, 'a', 'mail/', 'mail0')
+  await passTimeUntil(summary.getByText('2 current'))
+  // A leased key among the settings does not make an instance fall behind.
+  await report('one', { running: stateAt(await put('app/port', '81')) })
+  await passTimeUntil(summary.getByText('2 behind'))
+  await put('app/lock', '', { lease })
+  await store.deleteRange({ key: bytes('mail/port') })
+  await passTimeUntil(row(page, 'four').getByText('behind'))
+  await row(page, 'one').getByText('current').waitFor()
+
+  await page.route('**/kv/range', (request) => request.abort())
+  await put('app/port', '82')
+  await passTimeUntil(page.getByText('Cannot check the instances'))
+  expect(await page.getByText('current').count()).toBe(0)
+})
+
+test('a new key starts in the open folder, and Ctrl+S saves unless there is a conflict', async () => {
+  await using served = await serveKeys({ 'shop/web/port': '80' })
+  const { store } = served.member
+  const key = bytes('shop/web/host')
+  const stored = async () => String((await store.range({ key })).kvs[0]?.value)
+  await using visitor = await visitWithClock(browser, `${served.url}/#/keys/shop/web/`)
+  const { page } = visitor
+  await page.getByRole('treeitem', { name: 'web/', selected: true }).waitFor()
+  await button(page, 'New key').click()
+  await page.keyboard.type('host\n')
+  const editor = page.getByRole('textbox', { name: 'Value of shop/web/host' })
+  await editor.fill('one')
+  await editor.press('Control+s')
+  await page.getByText('version 1').waitFor()
+  await editor.fill('two')
+  await editor.press('Meta+s')
+  await page.getByText('version 2').waitFor()
+  expect(await stored()).toBe('two')
+
+  await editor.fill('mine')
+  await store.put({ key, value: bytes('theirs') })
+  await passTimeUntil(button(page, 'Overwrite'))
+  await page.keyboard.press('Control+s')
+  await button(page, 'Discard my changes').click()
+  await editor.getByText('theirs').waitFor()
+  expect(await stored()).toBe('theirs')
+})
