@@ -9,10 +9,10 @@ export interface ValueLineProps {
 /** A shortened value, or nothing until it is loaded. */
 export function ValueLine({ value, isRevealed = false }: ValueLineProps) {
   if (value === undefined) return null
-  if (value.preview === undefined) return <span class="quiet">deleted</span>
+  if (value.preview === undefined) return <span class="tag">deleted</span>
   const { text, masked, fullBytes } = value.preview
   const line = isRevealed ? text : (masked ?? text)
-  if (line === '') return <span class="quiet">empty</span>
+  if (line === '') return <span class="tag">empty</span>
   return (
     <>
       <bdi class="mono clipped">{line}</bdi>
