@@ -78,7 +78,7 @@ export function Keys({ selected: name, showsHistory }: KeysProps) {
         {view === 'search' && settled !== '' && <FoundKeys key={settled} {...shownKeys} />}
         <div class="folder-actions">
           <TransferButtons folder={folder} />
-          <DeleteFolder folder={folder} />
+          {selection?.isFolder !== false && <DeleteFolder folder={folder} />}
         </div>
       </section>
       <Panel
