@@ -131,8 +131,8 @@ test.each([
   const running = await read()
   const cause = await client.put('app/x', 'bad')
   await compact()
-  await client.put('app/x', 'worse')
-  await reject('a', running, key, cause)
+  const later = await client.put('app/x', 'worse')
+  await reject('a', running, key, key ? later : cause)
   expect((await run('instances live/')).out).toMatch(/\nNo earlier valid state/)
 })
 
