@@ -1,4 +1,4 @@
-import type { CallOptions, Store } from '../store/store.js'
+import type { CallOptions, Store, StoreHistory } from '../store/store.js'
 import type { WatchSink, WatchStream } from '../store/watch/watch-stream.js'
 import type {
   AlarmRequest,
@@ -164,7 +164,7 @@ export interface EmbeddedStore
 }
 
 /** Who changed what and when. */
-export interface EmbeddedHistory extends Omit<Store['history'], 'revision'> {
+export interface EmbeddedHistory extends Omit<StoreHistory, 'revision'> {
   /**
    * Lists changes with their revision info, newest revision first. Each request does bounded work;
    * continue from `nextBefore` and `nextResumeAt`.

@@ -22,6 +22,7 @@ const otherFields = {
   Info: { keys: ['a'] },
   Resolve: { time_ms: 1 },
   Diff: { from_revision: 1 },
+  Revision: { revision: 2 },
   Rollback: { target_revision: 1 },
   Import: { changes: [{ key: 'a' }] },
   CreateTopic: { partitions: 1, replication_factor: 1 },
@@ -50,6 +51,7 @@ test('a member serves each route, and demands a login or a permission where the 
   const { port } = member
   for (const name of ['root', 'ann']) await post(port, '/v3/auth/user/add', { name, password: 'p' })
   await post(port, '/v3/auth/user/grant', { user: 'root', role: 'root' })
+  await post(port, '/v3/kv/put', { key: 'a' })
   await post(port, '/v3/auth/enable', {})
   const { token } = JSON.parse(
     await post(port, '/v3/auth/authenticate', { name: 'ann', password: 'p' }),
