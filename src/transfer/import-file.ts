@@ -25,6 +25,8 @@ export interface ImportFile {
   readonly entries: readonly FileEntry[]
   /** The prefix that pruning applies to. Undefined if neither the caller nor the file gave one. */
   readonly prefix: ByteString | undefined
+  /** Set if the file holds whole keys, and `prefix` replaced this different start of them. */
+  readonly movedFrom?: ByteString
   /** Whether the file says that it omits some keys of its range. */
   readonly isPartial: boolean
   /** To show before anything is written. */
@@ -68,7 +70,8 @@ function placeDump(dump: Dump, wanted: ByteString | undefined): ImportFile {
   }
   const file = place(entries, replaced, prefix)
   if (dump.isPartial) warnings.push('the file holds only part of the range that etcdctl read')
-  return { ...file, isPartial: dump.isPartial, warnings: [...file.warnings, ...warnings] }
+  const moved = replaced !== (prefix ?? '') && { movedFrom: replaced }
+  return { ...file, ...moved, isPartial: dump.isPartial, warnings: [...file.warnings, ...warnings] }
 }
 
 /** Replaces the start of each key, and rejects keys that collide. */

@@ -16,7 +16,6 @@ export {
   type Change,
   concernsImport,
   defaultTransactionLimits,
-  fitsOneRevision,
   type ImportPlan,
   planImport,
   plannedKeys,
@@ -34,14 +33,12 @@ export {
 export { mergeFlat, mergeNested } from './layered-entries.js'
 export { neighborWarning } from './neighbors.js'
 export { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
-export {
-  type FailureKind,
-  type Guard,
-  type KeyRead,
-  type PrefixRead,
-  readKeys,
-  type StoredPage,
-  type TransferStore,
+export type {
+  FailureKind,
+  Guard,
+  KeyRead,
+  StoredPage,
+  TransferStore,
 } from './transfer-store.js'
 export {
   planUndo,

@@ -140,7 +140,7 @@ describe.each(Object.entries(slips))('%s', (_, slip) => {
     // A repeated Enter can open the dialog again.
     await page.reload()
     await button(page, 'Import…').click()
-    const file = { name: 'a.json', mimeType: 'text/plain', buffer: bytes('{"app":{"a":"new"}}') }
+    const file = { name: 'a.json', mimeType: 'text/plain', buffer: bytes('{"a":"new"}') }
     await page.getByLabel('File (').setInputFiles(file)
     await once('Apply 1 change', version(9))
   })

@@ -38,6 +38,8 @@ interface ConfigFileOptions {
   readonly prefix: ByteString
   /** Reads each value that is valid JSON as JSON. Otherwise every value is a string. */
   readonly isTyped: boolean
+  /** How the user sets `isTyped`, if not with a flag. */
+  readonly typedHint?: string
   /** For `env` and `properties`. */
   readonly names?: NameStyle
   /** Warns of settings that need `--names`, for a caller that has the flag. */
@@ -47,7 +49,7 @@ interface ConfigFileOptions {
 /** @throws an error that names the keys that the format cannot represent */
 export async function writeConfigFile(
   entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
-  { format, prefix, isTyped, names, suggestsNames = false }: ConfigFileOptions,
+  { format, prefix, isTyped, typedHint, names, suggestsNames = false }: ConfigFileOptions,
 ): Promise<{ text: string; warnings: string[] }> {
   const problems: KeyProblem[] = []
   const warnings: KeyProblem[] = []
@@ -68,7 +70,7 @@ export async function writeConfigFile(
       input.reject('binary data (invalid UTF-8 or a NUL byte) needs the json format', key ?? name)
     } else values.set(key, value)
   }
-  if (!isTyped) warnings.push(...forgottenTyped(values))
+  if (!isTyped) warnings.push(...forgottenTyped(values, typedHint))
   const text = (await writers[format]())(input)
   const describe = (list: KeyProblem[]) => describeProblems(list, decodeUtf8(prefix) ?? prefix)
   if (problems.length > 0) {

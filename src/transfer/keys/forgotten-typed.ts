@@ -7,6 +7,7 @@ import { parseSetting } from './setting-value.js'
  */
 export function forgottenTyped(
   values: Iterable<readonly [key: string, text: string]>,
+  hint = 'add --typed',
 ): KeyProblem[] {
   const keys: string[] = []
   let plain = 0
@@ -14,6 +15,6 @@ export function forgottenTyped(
     if (parseSetting(text) === text) plain++
     else if (text.startsWith('"')) keys.push(key)
   }
-  const reason = 'the JSON quotes stay in the value; if it was imported with --typed, add --typed'
+  const reason = `the JSON quotes stay in the value; if it was imported with --typed, ${hint}`
   return keys.length > plain ? [{ keys, reason }] : []
 }

@@ -1,77 +1,81 @@
 import { useEffect, useState } from 'preact/hooks'
-import { type ExportFormat, fitsImport } from '../../transfer/index.js'
-import { type Bytes, bytesOf, shown, textOf } from '../base/bytes.js'
+import { isConfigFormat } from '../../transfer/index.js'
+import type { Bytes } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
-import { exportPrefix } from './export-request.js'
+import { CheckField } from '../history/check-field.js'
+import { exportPrefix, type FileFormat, fileFormats } from './export-request.js'
+import { FolderField, prefixOf } from './folder-field.js'
+import { Warnings } from './warnings.js'
 
 export interface ExportDialogProps {
   readonly folder: Bytes
   readonly onClose: () => void
 }
 
+interface Outcome {
+  readonly summary?: string
+  readonly warnings?: readonly string[]
+  readonly problem?: string
+}
+
 export function ExportDialog({ folder, onClose }: ExportDialogProps) {
   const { server, tell } = useSurroundings()
-  const [typed, setTyped] = useState<string>()
-  const [format, setFormat] = useState<ExportFormat>('json')
+  const [edited, setEdited] = useState<string>()
+  const [format, setFormat] = useState<FileFormat>('json')
+  const [isTyped, setIsTyped] = useState(false)
   const [progress, setProgress] = useState<number>()
-  const [problem, setProblem] = useState<string>()
+  const [outcome, setOutcome] = useState<Outcome>({})
   const [closing] = useState(() => new AbortController())
   useEffect(() => () => closing.abort(), [])
-  // An unedited folder name keeps its bytes, which may not be text.
-  const prefix = typed === undefined ? folder : bytesOf(typed)
   const run = async (form: Element) => {
-    setProblem(undefined)
+    setOutcome({})
     setProgress(0)
     try {
-      const options = { prefix, format, signal: closing.signal, onProgress: setProgress }
-      const { file, count, neighbors } = await exportPrefix(server, options)
-      if (count === 0) throw new Error('no keys match this prefix')
-      download(file, `${fileNameOf(prefix)}.${format}`)
-      closeDialog({ currentTarget: form })
-      const warning = fitsImport(format, count, file.size)
-        ? ''
-        : ' The file is too large to import; export smaller folders.'
-      const scope = neighbors === undefined ? '' : ` Warning: ${neighbors}.`
-      tell(`Exported ${formatCounted(count, 'key')}.${scope}${warning}`)
+      const { file, count, warnings } = await exportPrefix(server, {
+        prefix: prefixOf(folder, edited),
+        format,
+        isTyped,
+        signal: closing.signal,
+        onProgress: setProgress,
+      })
+      download(file)
+      const summary = `Exported ${formatCounted(count, 'key')}.`
+      // A warning may call for other settings, so the dialog stays open.
+      if (warnings.length > 0) setOutcome({ summary, warnings })
+      else {
+        closeDialog({ currentTarget: form })
+        tell(summary)
+      }
     } catch (error) {
-      setProblem(`Export failed: ${(error as Error).message}`)
+      setOutcome({ problem: `Export failed: ${(error as Error).message}` })
     }
     setProgress(undefined)
   }
+  const { summary, warnings = [], problem } = outcome
   return (
     <Dialog title="Export keys" onClose={onClose}>
       <form
+        class="export"
         onSubmit={(event) => {
           event.preventDefault()
           if (progress === undefined) run(event.currentTarget)
         }}
       >
-        <label>
-          Folder or prefix
-          <input
-            class="mono"
-            placeholder="all keys"
-            spellcheck={false}
-            autocapitalize="off"
-            value={typed ?? shown(folder)}
-            onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+        <FolderField folder={folder} edited={edited} placeholder="all keys" onEdit={setEdited} />
+        <FormatField format={format} onChange={setFormat} />
+        {isConfigFormat(format) && (
+          <CheckField
+            label="Typed: read values as JSON, so that 5432 is a number"
+            checked={isTyped}
+            onChange={setIsTyped}
           />
-        </label>
-        <label>
-          Format
-          <select
-            value={format}
-            onChange={({ currentTarget }) => setFormat(currentTarget.value as ExportFormat)}
-          >
-            <option value="json">JSON</option>
-            <option value="yaml">YAML</option>
-          </select>
-        </label>
+        )}
         <p role="status" class="quiet">
-          {progress === undefined ? null : `Exporting… ${formatCounted(progress, 'key')}`}
+          {progress === undefined ? summary : `Exporting… ${formatCounted(progress, 'key')}`}
         </p>
+        <Warnings warnings={warnings} />
         {problem !== undefined && (
           <p role="alert" class="failure">
             {problem}
@@ -79,7 +83,7 @@ export function ExportDialog({ folder, onClose }: ExportDialogProps) {
         )}
         <div class="actions">
           <button type="button" onClick={closeDialog}>
-            Cancel
+            {summary === undefined ? 'Cancel' : 'Close'}
           </button>
           <button type="submit" class="main" aria-disabled={progress !== undefined}>
             Download
@@ -90,18 +94,41 @@ export function ExportDialog({ folder, onClose }: ExportDialogProps) {
   )
 }
 
-function fileNameOf(prefix: Bytes): string {
-  const words = textOf(prefix)?.match(/[\p{L}\p{N}]+/gu) ?? ['metastore']
-  return [...words.join('-')].slice(0, 60).join('')
+interface FormatFieldProps {
+  readonly format: FileFormat
+  readonly onChange: (format: FileFormat) => void
+}
+
+function FormatField({ format, onChange }: FormatFieldProps) {
+  const options = (isConfig: boolean) =>
+    Object.entries(fileFormats)
+      .filter(([each]) => isConfigFormat(each) === isConfig)
+      .map(([each, { name }]) => (
+        <option key={each} value={each}>
+          {name}
+        </option>
+      ))
+  return (
+    <label>
+      Format
+      <select
+        value={format}
+        onChange={({ currentTarget }) => onChange(currentTarget.value as FileFormat)}
+      >
+        <optgroup label="Exact copy">{options(false)}</optgroup>
+        <optgroup label="Configuration file">{options(true)}</optgroup>
+      </select>
+    </label>
+  )
 }
 
 /** Safari reads the URL only after the click has returned. */
 const urlLifetimeMs = 60_000
 
-function download(file: Blob, name: string): void {
+function download(file: File): void {
   const link = document.createElement('a')
   link.href = URL.createObjectURL(file)
-  link.download = name
+  link.download = file.name
   link.click()
   setTimeout(() => URL.revokeObjectURL(link.href), urlLifetimeMs)
 }

@@ -1,11 +1,13 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { formatNames, formatOfName, isImportFormat } from '../../transfer/index.js'
-import { bytesOf } from '../base/bytes.js'
+import type { Bytes } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
+import { CheckField } from '../history/check-field.js'
 import { ReasonField, useReason } from '../history/reason.js'
+import { FolderField, prefixOf } from './folder-field.js'
 import { describePreview, ImportPreview } from './import-preview.js'
 import { type ImportRequest, type Preview, previewImport, runImport } from './import-request.js'
 
@@ -13,17 +15,23 @@ interface Fields {
   readonly file: File | undefined
   readonly format: string
   readonly document: string
-  readonly prefix: string
+  /** Undefined while the field shows the open folder. */
+  readonly prefix: string | undefined
   readonly typed: boolean
   readonly prune: boolean
 }
 
-export function ImportDialog({ onClose }: { readonly onClose: () => void }) {
+export interface ImportDialogProps {
+  readonly folder: Bytes
+  readonly onClose: () => void
+}
+
+export function ImportDialog({ folder, onClose }: ImportDialogProps) {
   const [fields, setFields] = useState<Fields>({
     file: undefined,
     format: '',
     document: '',
-    prefix: '',
+    prefix: undefined,
     typed: false,
     prune: false,
   })
@@ -34,7 +42,8 @@ export function ImportDialog({ onClose }: { readonly onClose: () => void }) {
         file,
         format: isImportFormat(format) ? format : undefined,
         document: document.trim() === '' ? undefined : Number(document),
-        prefix: prefix === '' ? undefined : bytesOf(prefix),
+        prefix: prefixOf(folder, prefix) || undefined,
+        isPrefixChosen: prefix !== undefined,
         typed,
         prune,
       },
@@ -51,7 +60,12 @@ export function ImportDialog({ onClose }: { readonly onClose: () => void }) {
   return (
     <Dialog title="Import keys" onClose={onClose}>
       <form class="preview" onSubmit={(event) => event.preventDefault()}>
-        <ImportFields fields={fields} isDisabled={running !== undefined} onChange={setFields} />
+        <ImportFields
+          folder={folder}
+          fields={fields}
+          isDisabled={running !== undefined}
+          onChange={setFields}
+        />
         {[failure, problem].map(
           (text) =>
             text !== undefined && (
@@ -83,12 +97,13 @@ export function ImportDialog({ onClose }: { readonly onClose: () => void }) {
 }
 
 interface ImportFieldsProps {
+  readonly folder: Bytes
   readonly fields: Fields
   readonly isDisabled: boolean
   readonly onChange: (fields: Fields) => void
 }
 
-function ImportFields({ fields, isDisabled, onChange }: ImportFieldsProps) {
+function ImportFields({ folder, fields, isDisabled, onChange }: ImportFieldsProps) {
   return (
     <fieldset class="fields" disabled={isDisabled}>
       <label>
@@ -106,33 +121,22 @@ function ImportFields({ fields, isDisabled, onChange }: ImportFieldsProps) {
         />
       </label>
       {fields.file && <SyntaxFields name={fields.file.name} fields={fields} onChange={onChange} />}
-      <label>
-        Folder or prefix
-        <input
-          class="mono"
-          placeholder="as in the file"
-          spellcheck={false}
-          autocapitalize="off"
-          value={fields.prefix}
-          onInput={({ currentTarget }) => onChange({ ...fields, prefix: currentTarget.value })}
-        />
-      </label>
-      <label class="check">
-        <input
-          type="checkbox"
-          checked={fields.typed}
-          onChange={({ currentTarget }) => onChange({ ...fields, typed: currentTarget.checked })}
-        />
-        Typed: store values as JSON, so that "1.10" stays a string
-      </label>
-      <label class="check">
-        <input
-          type="checkbox"
-          checked={fields.prune}
-          onChange={({ currentTarget }) => onChange({ ...fields, prune: currentTarget.checked })}
-        />
-        Prune: delete keys in the folder that the file lacks
-      </label>
+      <FolderField
+        folder={folder}
+        edited={fields.prefix}
+        placeholder="as in the file"
+        onEdit={(prefix) => onChange({ ...fields, prefix })}
+      />
+      <CheckField
+        label={'Typed: store values as JSON, so that "1.10" stays a string'}
+        checked={fields.typed}
+        onChange={(typed) => onChange({ ...fields, typed })}
+      />
+      <CheckField
+        label="Prune: delete keys in the folder that the file lacks"
+        checked={fields.prune}
+        onChange={(prune) => onChange({ ...fields, prune })}
+      />
     </fieldset>
   )
 }
@@ -142,7 +146,7 @@ function SyntaxFields({
   name,
   fields,
   onChange,
-}: Omit<ImportFieldsProps, 'isDisabled'> & { readonly name: string }) {
+}: Pick<ImportFieldsProps, 'fields' | 'onChange'> & { readonly name: string }) {
   const named = formatOfName(name)
   return (
     <>

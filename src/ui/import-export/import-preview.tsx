@@ -2,6 +2,7 @@ import { shown } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import { DiffView } from '../diff/diff-view.js'
 import type { Preview } from './import-request.js'
+import { Warnings } from './warnings.js'
 
 export function describePreview({ changes, unchanged, skipped, prefix }: Preview): string {
   const added = changes.filter(({ before }) => before === undefined).length
@@ -19,19 +20,15 @@ export function describePreview({ changes, unchanged, skipped, prefix }: Preview
 /** The warnings and the diff of an import. */
 export function ImportPreview({ preview }: { readonly preview: Preview }) {
   const { changes, batches, isAtomic } = preview
-  const warnings = preview.warnings.map((warning) => `Warning: ${warning}.`)
+  const warnings = [...preview.warnings]
   if (!isAtomic) {
     warnings.unshift(
-      `This import takes ${formatCount(batches.length)} transactions, so it is not atomic. Clients can see it partly applied, and a failure leaves it that way.`,
+      `this import takes ${formatCount(batches.length)} transactions, so it is not atomic. Clients can see it partly applied, and a failure leaves it that way`,
     )
   }
   return (
     <>
-      {warnings.map((warning) => (
-        <p key={warning} role="alert" class="note">
-          {warning}
-        </p>
-      ))}
+      <Warnings warnings={warnings} />
       {changes.length > 0 && (
         <DiffView
           label="Changes to import"

@@ -4,6 +4,7 @@ import {
   defaultTransactionLimits,
   firstKeysOf,
   ImportError,
+  type ImportFile,
   type ImportFormat,
   type ImportPlan,
   importLimits,
@@ -25,6 +26,8 @@ export interface ImportRequest {
   readonly format: ImportFormat | undefined
   readonly document: number | undefined
   readonly prefix: Bytes | undefined
+  /** False if the prefix is only the folder that happened to be open. */
+  readonly isPrefixChosen: boolean
   readonly typed: boolean
   readonly prune: boolean
 }
@@ -49,7 +52,7 @@ const hints = {
 /** Compares a file with the store, without writing. */
 export async function previewImport(
   server: Server,
-  { file, format, document, prefix, typed, prune }: ImportRequest,
+  { file, format, document, prefix, isPrefixChosen, typed, prune }: ImportRequest,
   signal: AbortSignal,
 ): Promise<Preview> {
   if (document !== undefined && !(Number.isSafeInteger(document) && document > 0)) {
@@ -83,8 +86,21 @@ export async function previewImport(
     ...(await readAtomicity(store, plan, scope)),
     pruned: scope === undefined ? undefined : { prefix: scope, revision },
     prefix: parsed.prefix,
-    warnings: parsed.warnings.concat(plan.warning ?? [], warnings),
+    warnings: parsed.warnings.concat(
+      isPrefixChosen ? [] : moveWarnings(parsed),
+      plan.warning ?? [],
+      warnings,
+    ),
   }
+}
+
+/** Whoever restores an export does not expect its keys to move to the open folder. */
+function moveWarnings({ movedFrom, prefix = '' }: ImportFile): string[] {
+  if (movedFrom === undefined) return []
+  const [from, to] = [movedFrom, prefix].map((each) => excerpt(each, maxShownKeyBytes))
+  return [
+    `the keys move from ${from || 'the top level'} to ${to}; to keep their names, clear Folder or prefix`,
+  ]
 }
 
 export interface ImportOutcome {

@@ -17,7 +17,7 @@ export function TransferButtons({ folder }: { readonly folder: Bytes }) {
   }
   const openImport = async () => {
     const { ImportDialog } = await import('./import-dialog.js')
-    setDialog(<ImportDialog onClose={onClose} />)
+    setDialog(<ImportDialog folder={folder} onClose={onClose} />)
   }
   return (
     <div class="transfer">
