@@ -133,6 +133,7 @@ describe.each(Object.entries(slips))('%s', (_, slip) => {
     await once('Roll back to this value', version(7))
 
     await button(page, 'Roll back…').click()
+    await page.getByLabel('Folder or prefix').clear()
     await page.getByLabel('Time or revision').fill('3')
     await page.getByText('enter a folder, or select All keys').waitFor()
     await page.getByRole('checkbox', { name: 'All keys' }).check()
