@@ -127,10 +127,11 @@ test('a restricted user sees the states of instances whose settings they can rea
 
   await grant(store, 'a', 'mail/', 'mail0')
   await passTimeUntil(summary.getByText('2 current'))
-  // A leased key among the settings does not make an instance fall behind.
   await report('one', { running: stateAt(await put('app/port', '81')) })
   await passTimeUntil(summary.getByText('2 behind'))
-  await put('app/lock', '', { lease })
+  // An instance need not keep up with a leased key among its settings.
+  await report('one', { running: stateAt(await put('app/lock', '1', { lease })) })
+  await put('app/lock', '2', { lease })
   await store.deleteRange({ key: bytes('mail/port') })
   await passTimeUntil(row(page, 'four').getByText('behind'))
   await row(page, 'one').getByText('current').waitFor()
