@@ -155,7 +155,7 @@ test('a change of type needs a confirmation', async () => {
 })
 
 test('deleting a folder deletes only what was previewed, and can be undone', async () => {
-  await using served = await serveKeys({ 'shop/a': '', 'shop/db/b': '', 'shop-secrets/c': '' })
+  await using served = await serveKeys({ 'shop/a': '', 'shop/db/b': 'dear', 'shop-secrets/c': '' })
   const { store } = served.member
   const keys = async () =>
     (await store.range({ key: bytes('s'), rangeEnd: bytes('t') })).kvs.map(({ key }) => `${key}`)
@@ -165,7 +165,7 @@ test('deleting a folder deletes only what was previewed, and can be undone', asy
   expect(await button(page, 'Delete folder…').count()).toBe(0)
   await page.getByRole('searchbox').fill('shop/')
   await button(page, 'Delete folder…').click()
-  await page.getByRole('list', { name: 'Keys to delete' }).getByText('shop/db/b').waitFor()
+  await page.getByRole('option', { name: 'delete shop/db/b dear' }).waitFor()
   await store.put({ key: bytes('shop/late') })
   await button(page, 'Delete 2 keys').click()
   await page.getByText('the folder changed after the preview').waitFor()

@@ -1,12 +1,11 @@
-import { type Bytes, excerpt, fromBase64, prefixRange } from '../base/bytes.js'
-import { formatCount, formatCounted } from '../base/format.js'
+import { type Bytes, excerpt, prefixRange } from '../base/bytes.js'
+import { formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
 import type { Header, RangeResponse } from '../base/messages.js'
 import type { Server } from '../base/server.js'
+import { DeletionPreview } from '../diff/deletion-preview.js'
 import { rollBack } from '../history/rollback-store.js'
 import { describeFailedUndo, describeOutcome } from '../history/rollback-text.js'
-
-const maxListedKeys = 100
 
 /** Deletes a folder after a preview. Hidden for any other prefix, which could match its neighbors. */
 export function DeleteFolder({ folder }: { readonly folder: Bytes }) {
@@ -23,7 +22,7 @@ export function DeleteFolder({ folder }: { readonly folder: Bytes }) {
     }
   }
   const run = async () => {
-    const request = { ...prefixRange(folder), keys_only: true, limit: maxListedKeys }
+    const request = { ...prefixRange(folder), count_only: true }
     const preview = await server.call<RangeResponse>('kv/range', request)
     if (preview.count === undefined) return tell(`${name} has no keys.`)
     const keys = formatCounted(Number(preview.count), 'key')
@@ -32,12 +31,21 @@ export function DeleteFolder({ folder }: { readonly folder: Bytes }) {
       title: `Delete folder ${name}?`,
       consequence: `This deletes ${keys} in the folder and its subfolders.`,
       details: (
-        <Preview
-          {...preview}
-          onReason={(text) => {
-            reason = text.trim()
-          }}
-        />
+        <>
+          <DeletionPreview
+            folder={folder}
+            revision={Number(preview.header.revision)}
+            count={Number(preview.count)}
+          />
+          <label>
+            Reason (optional)
+            <input
+              onInput={({ currentTarget }) => {
+                reason = currentTarget.value.trim()
+              }}
+            />
+          </label>
+        </>
       ),
       action: `Delete ${keys}`,
     })
@@ -54,24 +62,6 @@ export function DeleteFolder({ folder }: { readonly folder: Bytes }) {
     >
       Delete folder…
     </button>
-  )
-}
-
-function Preview({ kvs = [], count, onReason }: RangeResponse & { onReason(text: string): void }) {
-  const others = Number(count) - kvs.length
-  return (
-    <>
-      <ul class="mono key-preview" aria-label="Keys to delete">
-        {kvs.map(({ key }) => (
-          <li key={key}>{excerpt(fromBase64(key), 200)}</li>
-        ))}
-        {others > 0 && <li class="quiet">{`and ${formatCount(others)} more`}</li>}
-      </ul>
-      <label>
-        Reason (optional)
-        <input onInput={({ currentTarget }) => onReason(currentTarget.value)} />
-      </label>
-    </>
   )
 }
 
