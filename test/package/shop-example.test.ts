@@ -103,7 +103,9 @@ describe('in production', () => {
   test('the first deploy, and two instances', async () => {
     await succeeds(shop.init())
     await shop.startMembers(...members)
-    await succeeds(shop.run(shop.readme.setUp))
+    // A process has a deadline, which is meant for one command.
+    const [login, ...commands] = shop.readme.setUp.trim().split('\n')
+    for (const command of commands) await succeeds(shop.run(`${login}\n${command}`))
     edit('invoiceIntervalSeconds', 1)
     await succeeds(shop.run(shop.readme.firstDeploy))
     await Promise.all([startInstance(), startInstance()])
@@ -162,7 +164,7 @@ describe('in production', () => {
   })
 
   test('in a rolling restart of the instances, each leader hands over within a second', async () => {
-    for (const _ of instances()) {
+    for (let restarts = 0; restarts < 2; restarts++) {
       const [leader] = leaders()
       const stoppedAt = Date.now()
       await stopInstance(leader)
