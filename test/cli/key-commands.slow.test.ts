@@ -226,4 +226,6 @@ test('export accepts --prefix', async () => {
   for (const line of ['export saved/ --prefix', 'export --prefix saved/']) {
     expect(await printed(`${line} --format env`)).toBe(await printed('export saved/ --format env'))
   }
+  const [, , errors] = await run('export saved/a --format raw --prefix')
+  expect(errors).toContain('--format raw cannot be used with --prefix')
 })

@@ -10,7 +10,7 @@ import { type Bytes, excerpt, fromBase64 } from '../base/bytes.js'
 import type { KeyValue } from '../base/messages.js'
 import type { Server } from '../base/server.js'
 import type { KeyDiff } from '../diff/diff-view.js'
-import { transferStoreOf } from '../import-export/json-store.js'
+import { entryOf, transferStoreOf } from '../import-export/json-store.js'
 
 export interface UndoPreview {
   readonly plan: UndoPlan
@@ -33,15 +33,9 @@ export async function previewUndo(
     server.call<RevisionResponse>('metastore/history/revision', { revision }, signal),
     transferStoreOf(server, signal).readAtomicLimits(),
   ])
+  const entry = (kv: KeyValue | undefined): StoredEntry | undefined => kv && entryOf(kv)
   const keys = (response.changes ?? []).map(({ before, after, current }) => {
     const key = fromBase64((before ?? after)?.key)
-    const entry = (kv: KeyValue | undefined): StoredEntry | undefined =>
-      kv && {
-        key,
-        value: fromBase64(kv.value),
-        modRevision: Number(kv.mod_revision),
-        isLeased: (kv.lease ?? '0') !== '0',
-      }
     return { key, before: entry(before), after: entry(after), current: entry(current) }
   })
   const hasTopicMetadata = response.has_topic_metadata ?? false

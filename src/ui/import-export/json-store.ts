@@ -147,7 +147,7 @@ function operationOf({ key, before, after }: Change): object {
   }
 }
 
-function entryOf({ key, value, mod_revision, lease = '0' }: KeyValue): StoredEntry {
+export function entryOf({ key, value, mod_revision, lease = '0' }: KeyValue): StoredEntry {
   return {
     key: fromBase64(key),
     value: fromBase64(value),

@@ -1,12 +1,11 @@
 // Explains why the result of `metastore history` may lack what the user asked for.
 
 import { keyAfter } from '../../../base/encoding/bytes.js'
-import { quote } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { ListHistoryRequest } from '../../../wire/index.js'
-import { rangeOf } from '../../parsing/request-flags.js'
+import { prefixAdvice, rangeOf } from '../../parsing/request-flags.js'
 
 export interface Listing {
   /** The store's revision when the listing started. */
@@ -81,7 +80,7 @@ async function missingPrefixFlag(
 ): Promise<string | undefined> {
   if (rangeEnd.length > 0) return undefined
   const name = key.toString()
-  const advice = `${quote(name)} was read as one key; add --prefix for the keys that start with it`
+  const advice = prefixAdvice(name)
   if (name.endsWith('/')) return advice
   const longer = { ...rangeOf(name), key: keyAfter(key), limit: 1, keysOnly: true }
   try {
