@@ -20,7 +20,7 @@ Examples:
     --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
 
 Keys: metastore get --help (also put, del, ls and watch)
-History: metastore history --help (also diff and rollback)
+History: metastore history --help (also diff, undo and rollback)
 Topics: metastore topic --help
 Backups: metastore snapshot --help
 Copy a running etcd or metastore: metastore mirror --help`
