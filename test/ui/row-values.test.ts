@@ -17,7 +17,14 @@ test.each([
   expect(rowValues(key, values)).toEqual({ before: shownBefore, after: shownAfter })
 })
 
-test('a row does not skip to a password that is cut off by the search for secrets', () => {
-  const url = (end: string) => `${'x'.repeat(16 * 1024 - 14)} pg://u:hush${end}@host`
-  expect(rowValues('url', { before: url('111'), after: url('222') }).after).not.toContain('hush')
+test('a row masks a secret that only the whole of a large value reveals', () => {
+  const text = (password: string) =>
+    JSON.stringify(`${'a: 1\n'.repeat(400)}password: ${password}\n${'b: 2\n'.repeat(4000)}`)
+  const shown = rowValues('settings', { before: text('hunter2'), after: text('swordfish') })
+  expect(`${shown.before} ${shown.after}`).not.toMatch(/hunter2|swordfish/)
+})
+
+test('a row shows a difference at the end of a large value', () => {
+  const large = 'x'.repeat(100_000)
+  expect(rowValues('large', { before: `${large}1`, after: `${large}2` }).after).toBe('…xxxxxxxx2')
 })

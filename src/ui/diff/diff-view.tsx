@@ -1,4 +1,4 @@
-import { useId, useState } from 'preact/hooks'
+import { useId, useMemo, useState } from 'preact/hooks'
 import { type Bytes, excerpt, shown, shownValue, textOf } from '../base/bytes.js'
 import { formatBytes } from '../base/format.js'
 import { listMoves, VirtualRows } from '../base/virtual-rows.js'
@@ -74,7 +74,7 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
 function RowValues({ diff }: { readonly diff: KeyDiff }) {
   // The tag of a conflict does not say whether the key is added or deleted.
   const missing = diff.isConflict ? '(deleted)' : undefined
-  const { before = missing, after = missing } = rowValues(diff.key, diff)
+  const { before = missing, after = missing } = useMemo(() => rowValues(diff.key, diff), [diff])
   return (
     <span class="row-values">
       {before !== undefined && <span class="old">{before}</span>}

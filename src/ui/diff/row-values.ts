@@ -2,8 +2,6 @@ import { maskDiff, type ValuePair } from '../../base/secrets.js'
 import { type Bytes, excerpt, shownValue } from '../base/bytes.js'
 
 const rowBytes = 200
-/** How much of a value a row searches for secrets, and so the most that it may show. */
-const searchedBytes = 16 * 1024
 /** Values that fit into half a row on a phone are shown from their start. */
 const shortBytes = 16
 /** How much of a common start is kept before the first difference. */
@@ -11,11 +9,8 @@ const contextBytes = 8
 
 /** Both values on one line each, with secrets masked. Long ones start near their first difference. */
 export function rowValues(key: Bytes, values: ValuePair): ValuePair {
-  const starts = {
-    before: values.before?.slice(0, searchedBytes),
-    after: values.after?.slice(0, searchedBytes),
-  }
-  const { before, after } = maskDiff(key, starts) ?? starts
+  // A part of a value may not parse, which would hide its secrets from the search.
+  const { before, after } = maskDiff(key, values) ?? values
   const skipped = before === undefined || after === undefined ? 0 : skippedBytes(before, after)
   const line = (value: Bytes | undefined) => {
     if (value === undefined) return undefined
@@ -30,8 +25,6 @@ function skippedBytes(one: Bytes, other: Bytes): number {
   if (one === other || Math.max(one.length, other.length) <= shortBytes) return 0
   let same = 0
   while (one[same] === other[same]) same++
-  // A secret that the end of the search cuts off may not have been recognized.
-  if (same > searchedBytes / 2) return 0
   let start = same - contextBytes
   // Do not split a UTF-8 character.
   while (start > 0 && (one.charCodeAt(start) & 0xc0) === 0x80) start--
