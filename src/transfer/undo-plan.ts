@@ -71,7 +71,8 @@ export function planUndo(
   if (!fitsOneRevision(changes, undefined, limits)) {
     throw new UndoError(
       `revision ${revision} is too large to undo: one write holds up to ${limits.maxOperations} ` +
-        `changes and ${limits.maxBytes} bytes; roll back its prefix to revision ${revision - 1} instead`,
+        `changes and ${limits.maxBytes} bytes; roll back its prefix to revision ${revision - 1} instead, ` +
+        'which also reverts every later change there',
     )
   }
   return { changes, conflicts, skipped, unchanged }

@@ -94,11 +94,13 @@ test('remove revokes the key', async () => {
 test.each(['read', 'write'])(
   '--%s with --force grants the prefix, and says how to narrow it',
   async (access) => {
-    const { code, out, err } = await add(`${access} --${access} ${key} --force`)
+    const endpoints = `--endpoints ${server.endpoints}`
+    const { code, out, err } = await add(`${access} --${access} ${key} --force ${endpoints}`)
     expect([code, out]).toEqual([0, `Created user "${access}": ${access} "${key}"\n`])
     expect(err).toContain('every topic whose name starts with "orders"')
     expect(await readableBy(access)).toEqual(['orders', 'orders-private'])
     const [, revoke, grant] = /run: metastore (.*) && metastore (.*)/.exec(err)
+    for (const command of [revoke, grant]) expect(command).toContain(endpoints)
     const revoked = `Revoked ${access} "${key}" from user "${access}"\n`
     expect(await run(revoke)).toEqual({ code: 0, out: revoked, err: '' })
     expect((await run(grant)).err).not.toContain('warning')

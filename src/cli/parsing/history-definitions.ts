@@ -70,7 +70,7 @@ export const historyCommands = [
     details:
       'Returns the keys of the revision to their previous values, in one new revision. Prints the ' +
       'changes and asks before making them. Skips keys that are attached to leases. With --yes, ' +
-      'fails if one of the keys has changed since the revision.',
+      'fails if one of the keys has a different value by now.',
     operands: [['<revision>', 'Revision, as printed by history']],
     flags: [
       yesFlag,

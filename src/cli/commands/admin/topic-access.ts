@@ -1,9 +1,10 @@
 // A topic has the permissions of one key. As a prefix, that key would also cover other topics.
 
 import { offsetsFolder } from '../../../base/consumer-offsets.js'
-import { quote, shellWord } from '../../../base/encoding/quoting.js'
+import { quote } from '../../../base/encoding/quoting.js'
 import { topicNameProblem, topicsFolder } from '../../../base/topic-names.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
+import { printedCommand } from '../../output/printed-command.js'
 
 /** Returns the topic whose key this is, if any. */
 export function topicOf(key: string): string | undefined {
@@ -30,6 +31,7 @@ export function topicNotes(
   user: string,
   wanted: readonly Permission[],
   held: readonly Permission[],
+  endpoints: string | undefined,
 ): string[] {
   const all = [...wanted, ...held]
   return wanted.flatMap(({ key }) => {
@@ -39,18 +41,24 @@ export function topicNotes(
     const prefixes = all.filter((each) => each.key.equals(key) && each.rangeEnd.length > 0)
     // Adding never takes write access away.
     const prefix = prefixes.find(({ permType }) => permType !== PermissionType.READ) ?? prefixes[0]
-    if (prefix !== undefined) return prefixWarning(user, prefix, topic)
+    if (prefix !== undefined) return prefixWarning(user, prefix, topic, endpoints)
     if (all.some((each) => storesOffsets(each, topic))) return []
     return `to store offsets, a consumer with a name also needs --write ${offsetsFolder}${topic}/`
   })
 }
 
-function prefixWarning(user: string, { key, permType }: Permission, topic: string): string {
+function prefixWarning(
+  user: string,
+  { key, permType }: Permission,
+  topic: string,
+  endpoints: string | undefined,
+): string {
   const flag = permType === PermissionType.READ ? '--read' : '--write'
-  const grant = `${shellWord(user)} ${flag} ${key}`
+  const command = (name: string): string =>
+    printedCommand(name, [user], [flag, `${key}`], endpoints)
   return (
     `warning: the user has access to every topic whose name starts with ${quote(topic)}; ` +
-    `for that topic alone, run: metastore user remove ${grant} && metastore user add ${grant}`
+    `for that topic alone, run: ${command('user remove')} && ${command('user add')}`
   )
 }
 

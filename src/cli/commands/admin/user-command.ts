@@ -62,7 +62,8 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
     const [sharer] = held === undefined ? [] : await sharersOf(store, name)
     if (sharer !== undefined && wanted.length > 0) throw sharedRoleError(name, sharer)
     const kept = (!created && held) || []
-    for (const note of topicNotes(name, wanted, kept)) printProblem(process.stderr, note)
+    const notes = topicNotes(name, wanted, kept, flags.endpoints[0])
+    for (const note of notes) printProblem(process.stderr, note)
     const fields = {
       name,
       created,

@@ -4,6 +4,7 @@ import { configurationError, hasCode, MetastoreError } from '../../../base/error
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
+import { printedCommand } from '../../output/printed-command.js'
 import { reasonOf, requiredPointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -12,7 +13,6 @@ import { confirm } from '../prompts.js'
 import { changeOf, readDiff } from './diff-command.js'
 import { PrefixCheck, type Scope, scopeOf } from './diff-scope.js'
 import { Preview } from './preview.js'
-import { printedCommand } from './printed-command.js'
 
 /** Runs `metastore rollback`. */
 export function runRollback(

@@ -7,7 +7,7 @@ import type { InstanceReport, Rejection } from '../../../base/instances/instance
 import type { RemoteStore } from '../../../client/index.js'
 import { type ByteString, fromText, UndoError } from '../../../transfer/index.js'
 import type { KeyValue } from '../../../wire/index.js'
-import { printedCommand } from '../history/printed-command.js'
+import { printedCommand } from '../../output/printed-command.js'
 import { readUndoPlan } from '../history/undo-reading.js'
 
 /** A command line for a shell, or else what to do instead. */

@@ -25,7 +25,8 @@ export function revisionTooLarge(revision: number): Rejection {
   return new Rejection(
     'rollback-too-large',
     `${errorCatalogue['rollback-too-large'].message}: revision ${revision} exceeds the ${keys} keys ` +
-      `or ${bytes} bytes that an undo reads; roll back its prefix to revision ${revision - 1} instead`,
+      `or ${bytes} bytes that an undo reads; roll back its prefix to revision ${revision - 1} instead, ` +
+      'which also reverts every later change there',
   )
 }
 

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../base/encoding/quoting.js'
+import { shellWord } from '../../base/encoding/quoting.js'
 
 /**
  * Returns a command line for the user to paste into a shell.
