@@ -27,6 +27,8 @@ export interface ImportFile {
   readonly prefix: ByteString | undefined
   /** Set if the file holds whole keys, and `prefix` replaced this different start of them. */
   readonly movedFrom?: ByteString
+  /** Set if the file is a copy of stored keys, as opposed to a configuration file. */
+  readonly isDump?: boolean
   /** Whether the file says that it omits some keys of its range. */
   readonly isPartial: boolean
   /** To show before anything is written. */
@@ -71,7 +73,13 @@ function placeDump(dump: Dump, wanted: ByteString | undefined): ImportFile {
   const file = place(entries, replaced, prefix)
   if (dump.isPartial) warnings.push('the file holds only part of the range that etcdctl read')
   const moved = replaced !== (prefix ?? '') && { movedFrom: replaced }
-  return { ...file, ...moved, isPartial: dump.isPartial, warnings: [...file.warnings, ...warnings] }
+  return {
+    ...file,
+    ...moved,
+    isDump: true,
+    isPartial: dump.isPartial,
+    warnings: [...file.warnings, ...warnings],
+  }
 }
 
 /** Replaces the start of each key, and rejects keys that collide. */

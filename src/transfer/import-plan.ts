@@ -56,7 +56,7 @@ const requestOverheadBytes = 256
 
 /**
  * Compares a file with the store. Like a rollback, pruning skips a key that is leased now or was
- * leased in the export. A file that sets a leased key as an ordinary one changes its value.
+ * leased in the export. A configuration file that names a leased key changes its value.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
  * @throws ImportError if the file cannot be used to prune, or an entry fits no transaction
  */
@@ -85,7 +85,7 @@ export function planImport(
   for (const { key, value, line, isLeased } of file.entries) {
     const before = remaining.get(key)
     remaining.delete(key)
-    if (prune && isLeased) skipped.push(key)
+    if (prune && (isLeased || (file.isDump && before?.isLeased))) skipped.push(key)
     else if (before?.value === value) unchangedEntries.push(before)
     else if (before === undefined && isLeased)
       add({ key, before, after: value, losesLease: true }, line)

@@ -309,6 +309,16 @@ test('pruning neither restores nor deletes a key that was exported with a lease'
   expect(Object.keys(await values('b/'))).toEqual(['b/port', 'b/released', 'b/rewritten'])
 })
 
+test('pruning keeps a key that has been leased since its export', async () => {
+  const { run, put, values } = await startWithLease()
+  await put('a/address', 'old')
+  const { out: file } = await run('export a/')
+  await put('a/address', 'live', 7n)
+  expect((await run('import - --prune --dry-run --exit-code', file)).code).toBe(0)
+  await run('import - --prune', file)
+  expect(await values()).toEqual({ 'a/address': 'live' })
+})
+
 describe.each([
   ['pruned', 128, false],
   ['pruned', 128, true],
