@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
 import { rejects, reportOf, runs } from '../client/report-cases.js'
@@ -49,9 +49,41 @@ test('run reports a restart and a rejection, and deletes its report when it stop
   expect(report).toMatchObject({ running: { revision: good }, rejected: { key: 'web/ld/preload' } })
   expect(report.rejected.reason).toMatch(new RegExp(`^LD_PRELOAD can load code.*revision ${bad}`))
   await client.delete('web/ld/preload')
-  await reportOf(client, ({ running, rejected }) => running.revision > bad && !rejected)
+  await reportOf(client, ({ running, rejected }) => running?.revision > bad && !rejected)
   await stop()
   expect(await client.list('instances/')).toEqual([])
+})
+
+test('run is behind during a restart, even if the change is undone', async () => {
+  const { client, launch, file } = await start()
+  // Says when it is ready, and then outlasts SIGTERM until it is told to exit.
+  const script = `trap : TERM; touch ${file}; until [ -e ${file}.exit ]; do sleep 0.05; done; rm ${file}.exit`
+  launch(
+    'run --prefix web/ --report instances/ --on-change restart --kill-timeout 1m --',
+    'sh',
+    '-c',
+    script,
+  )
+  await reportOf(client, isRunning)
+  await expect.poll(() => existsSync(file)).toBe(true)
+  await client.put('web/host', 'a')
+  await reportOf(client, ({ running }) => !running)
+  await client.delete('web/host')
+  const waited = (timeout) => launch(`instances instances/ --wait --timeout ${timeout}`).ended
+  expect(await waited('1s')).toMatchObject({ code: 1 })
+  writeFileSync(`${file}.exit`, '')
+  expect(await waited('1m')).toMatchObject({ code: 0 })
+  writeFileSync(`${file}.exit`, '')
+})
+
+test('run does not report the fields inside a value', async () => {
+  const { client, launch } = await start()
+  launch('run --prefix web/ --typed --names spring --report instances/', ...service)
+  await reportOf(client, isRunning)
+  const bad = await client.put('web/users', '[{"hunter2+":"admin"}]')
+  const report = await reportOf(client, rejects(bad))
+  expect(report.rejected.key).toBe('web/users')
+  expect(JSON.stringify(report)).not.toContain('hunter2')
 })
 
 test('run without --on-change keeps following the keys, and keeps its revision', async () => {

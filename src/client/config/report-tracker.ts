@@ -60,6 +60,10 @@ export class ReportTracker {
     this.#running = mayFollow(this.#latest ?? newest, newest) ? newest : undefined
   }
 
+  stop(): void {
+    this.#running = undefined
+  }
+
   reject(snapshot: PrefixSnapshot, { key, reason }: Objection): void {
     const named = key && toByteString(key)
     const cause = this.#causeOf(snapshot, named)

@@ -106,6 +106,12 @@ export class Reporter {
     this.#publish()
   }
 
+  /** The service uses no snapshot until the next {@link run}. */
+  stop(): void {
+    this.#state.stop()
+    this.#publish()
+  }
+
   reject(snapshot: PrefixSnapshot, objection: Objection): void {
     this.#state.reject(snapshot, objection)
     this.#publish()

@@ -11,6 +11,8 @@ import {
   describeProblems,
   emptyPrefixWarning,
   forgottenTyped,
+  type NameStyle,
+  splitsValues,
 } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
@@ -68,6 +70,7 @@ export async function runProgram(
     killsAfterStop: flags['kill-timeout'] !== undefined,
     report,
     spawn: (environment) => new ChildProgram(operands, environment, report),
+    onRestart: () => reporter?.stop(),
     onApplied: (environment) => reporter?.run(sources.get(environment) as PrefixSnapshot),
   })
 
@@ -107,7 +110,7 @@ export async function runProgram(
         },
         onCurrent: (snapshot) => reporter?.accept(snapshot),
         onRejected: (error, snapshot) => {
-          reporter?.reject(snapshot, objectionTo(error))
+          reporter?.reject(snapshot, objectionTo(error, options.names))
           supervisor.withdraw()
           onError(error)
         },
@@ -149,8 +152,11 @@ export async function runProgram(
   })
 }
 
-function objectionTo(error: unknown): Objection {
-  const problem = error instanceof VariableError ? error.problems[0] : undefined
+function objectionTo(error: unknown, names: NameStyle): Objection {
+  if (!(error instanceof VariableError)) return objectionOf(error)
+  // Such a style makes names from the fields inside a value, and the problems quote those names.
+  if (splitsValues(names)) return { reason: 'the keys cannot be made into variables; see the log' }
+  const [problem] = error.problems
   if (problem?.keys.length !== 1) return objectionOf(error)
   return { key: Buffer.from(problem.keys[0] ?? ''), reason: problem.reason }
 }

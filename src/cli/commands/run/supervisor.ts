@@ -37,6 +37,8 @@ export interface SupervisorOptions {
   readonly report: (message: string) => void
   /** The program was started with this offer, was signaled about it, or already has its variables. */
   readonly onApplied?: (environment: Environment) => void
+  /** The program is about to be stopped for a restart. */
+  readonly onRestart?: () => void
 }
 
 export const stopRequests: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
@@ -106,7 +108,7 @@ export class Supervisor {
   }
 
   #apply(): void {
-    const { onChange, report, onApplied } = this.#options
+    const { onChange, report, onApplied, onRestart } = this.#options
     const program = this.#program
     if (program === undefined) return
     this.#wanted = this.#offered
@@ -124,6 +126,7 @@ export class Supervisor {
       report(`not restarting after ${this.#stoppedBy}: changed ${names}`)
     } else {
       report(`restarting: changed ${names}`)
+      onRestart?.()
       this.#terminate(program, true)
     }
   }
