@@ -98,7 +98,7 @@ const table: Record<string, Record<string, Sample>> = {
   'metastore.v1.History': {
     List: ['reader', appKeys],
     Info: ['reader', { keys: [secretKey] }],
-    Revision: ['unrelated', { revision: 1 }, /compacted/],
+    Revision: ['reader', { revision: 2 }],
     Resolve: ['removed', { time_ms: 1 }, /time/],
     Diff: ['reader', { ...appKeys, from_revision: 1 }],
     Rollback: ['writer', { key, target_revision: 1 }],
