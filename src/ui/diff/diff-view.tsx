@@ -74,7 +74,8 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
 function RowValues({ diff }: { readonly diff: KeyDiff }) {
   // The tag of a conflict does not say whether the key is added or deleted.
   const missing = diff.isConflict ? '(deleted)' : undefined
-  const { before = missing, after = missing } = useMemo(() => rowValues(diff.key, diff), [diff])
+  const values = useMemo(() => rowValues(diff.key, diff), [diff.key, diff.before, diff.after])
+  const { before = missing, after = missing } = values
   return (
     <span class="row-values">
       {before !== undefined && <span class="old">{before}</span>}
