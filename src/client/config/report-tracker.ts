@@ -3,6 +3,7 @@
 import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { type InstanceReport, stateOf } from '../../base/instances/instance-report.js'
+import { isSameMark } from '../../base/instances/instance-state.js'
 import { hasSameContents, type PrefixEntry, type PrefixSnapshot } from './prefix-snapshot.js'
 
 /** Why a snapshot is not used. */
@@ -134,8 +135,8 @@ function hasSameValue(a: PrefixEntry | undefined, b: PrefixEntry | undefined): b
 }
 
 function hasSameMarks(a: PrefixSnapshot, b: PrefixSnapshot): boolean {
-  const marksOf = (snapshot: PrefixSnapshot): string => JSON.stringify(stateOf(snapshot).marks)
-  return marksOf(a) === marksOf(b)
+  const { marks } = stateOf(b)
+  return stateOf(a).marks.every((mark, at) => isSameMark(mark, marks[at]))
 }
 
 /** False if they are from different histories, as after a restore, which reuses revisions. */
