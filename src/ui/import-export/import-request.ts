@@ -94,7 +94,7 @@ export async function previewImport(
   }
 }
 
-/** Whoever restores an export does not expect its keys to move to the open folder. */
+/** Warns if the open folder replaces an export's prefix, which the user did not ask for. */
 function moveWarnings({ movedFrom, prefix = '' }: ImportFile): string[] {
   if (movedFrom === undefined) return []
   const [from, to] = [movedFrom, prefix].map((each) => excerpt(each, maxShownKeyBytes))
