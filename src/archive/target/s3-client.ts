@@ -1,5 +1,6 @@
 import type { S3Client, S3ClientConfig } from '@aws-sdk/client-s3'
 import { configurationError } from '../../base/errors/errors.js'
+import { parseUrl } from '../../base/url.js'
 import type { S3Sdk } from './s3-sdk.js'
 
 /** Holds the SDK's client, which keeps credentials that have no expiry for as long as it lives. */
@@ -102,7 +103,7 @@ function credentialsOf(client: S3Client): Promise<string | undefined> {
 async function configuredEndpoint(config: S3Client['config']): Promise<URL | undefined> {
   const text = await config.serviceConfiguredEndpoint?.()
   if (!text) return undefined
-  const url = URL.canParse(text) ? new URL(text) : undefined
+  const url = parseUrl(text)
   // The text is not quoted, because it may contain credentials.
   if (url === undefined || !/^https?:$/.test(url.protocol) || /[@?#]/.test(text)) {
     throw configurationError(

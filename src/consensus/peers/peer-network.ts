@@ -3,6 +3,7 @@ import { type CancelSignal, type CancelSource, withLinkedSource } from '../../ba
 import { quote } from '../../base/encoding/quoting.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { parseSocketUrl, serverNameOf } from '../../base/socket-url.js'
+import { parseUrl } from '../../base/url.js'
 import type { Route } from '../../net/rpc/method.js'
 import type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from '../driver/index.js'
 import type { MemberId } from '../raft/index.js'
@@ -278,7 +279,6 @@ const zonePattern = /%25([\w.~-]{1,64})(?=\])/
 
 export function isPeerUrl(url: string): boolean {
   if (parseSocketUrl(url) !== undefined) return true
-  const plain = url.replace(zonePattern, '')
-  const parsed = URL.canParse(plain) ? new URL(plain) : undefined
+  const parsed = parseUrl(url.replace(zonePattern, ''))
   return parsed !== undefined && /^https?:$/.test(parsed.protocol) && parsed.hostname !== ''
 }

@@ -15,6 +15,7 @@ import {
 import { packagePath } from '../../base/disk/package-files.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import { systemClock } from '../../base/time/clock.js'
+import { parseUrl } from '../../base/url.js'
 import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import type { Http2Settings } from '../../net/rpc/http2-server.js'
@@ -200,7 +201,7 @@ function ownNames(configuration: MemberConfiguration): Set<string> {
     ...initialAdvertisePeerUrls,
     ...listened.map(({ text }) => text),
   ]
-  const webUrls = urls.filter((url) => /^https?:/i.test(url) && URL.canParse(url))
+  const webUrls = urls.filter((url) => /^https?:/i.test(url) && parseUrl(url) !== undefined)
   return new Set(webUrls.map((url) => new URL(url).hostname))
 }
 

@@ -2,6 +2,7 @@ import { excerpt, quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, toHexId } from '../../base/ids.js'
 import { parseSocketUrl } from '../../base/socket-url.js'
+import { parseUrl } from '../../base/url.js'
 import type { MemberInfo } from './members.js'
 
 /** The leader's view of the cluster, used to validate a membership change. */
@@ -209,7 +210,8 @@ const peerUrlFormat = /^https?:\/\/(?:\[[0-9a-f:.]+\]|[^\s/:?#@[\]]+):\d{1,5}$/i
 export function checkedPeerUrls(urls: readonly string[]): string[] {
   const trimmed = urls.map((url) => url.trim())
   const valid = trimmed.every(
-    (url) => (peerUrlFormat.test(url) && URL.canParse(url)) || parseSocketUrl(url) !== undefined,
+    (url) =>
+      (peerUrlFormat.test(url) && parseUrl(url) !== undefined) || parseSocketUrl(url) !== undefined,
   )
   if (trimmed.length === 0 || !valid) throw new MetastoreError('member-urls-invalid')
   return trimmed.sort()
