@@ -330,7 +330,7 @@ test('a rotation rejects steps out of order, and a repeated step changes nothing
   await rotate(['start'])
   await expectUnchanged('cert rotate start', 'ca.crt peer-ca.crt  to fd00::1')
   await expectUnchanged('cert rotate finish', 'run "metastore cert rotate keys"')
-  await expectUnchanged('cert client ann', 'the CAs are being replaced')
+  await expectUnchanged('cert member c=j', 'the CAs are being replaced')
   renameSync(pathOf('.shop'), pathOf('shop'))
   await expectUnchanged('cert rotate keys', 'run "metastore cert rotate start"')
   await rotate(['start', 'keys'])

@@ -1,7 +1,8 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { platformFiles } from '../../src/base/disk/platform-files.js'
 import { checkRotation } from '../../src/cli/commands/setup/rotation-check.js'
-import { renewCertificate } from '../../src/net/tls/certificates.js'
+import { issueCertificate, renewCertificate } from '../../src/net/tls/certificates.js'
 import { CertificateStatus, MemberStatus } from '../../src/wire/index.js'
 import { Authority, daysFromNow } from '../support/certificates.js'
 import { createCluster, sourced } from '../support/init-cluster.js'
@@ -78,6 +79,77 @@ test('the check fails after each rotation step until every member has its files'
   }
   expect([await reception('a'), await reception('b')]).toEqual(['closed', 'closed'])
 }, 120_000)
+
+test('a client folder from any moment of a rotation works from then on', async () => {
+  const cluster = await createCluster(['a'])
+  const { read, copy, expectClear } = await deploy(cluster, ['a'])
+  const oldCa = { cert: read('admin/ca.crt'), key: read('admin/ca.key') }
+  const reception = (tls: object) => connectTls(cluster.port, { host: cluster.host('a'), ...tls })
+  const filesOf = (user: string) => ({
+    ca: read(`${user}/ca.crt`),
+    cert: read(`${user}/client.crt`),
+    key: read(`${user}/client.key`),
+  })
+  // The clients keep the files as they were issued.
+  const clients = new Map<string, ReturnType<typeof filesOf>>()
+  const issueAndConnect = async (user: string) => {
+    await cluster.setUp(`cert client ${user}`)
+    clients.set(user, filesOf(user))
+    for (const [name, tls] of clients) {
+      expect(await reception(tls), `${name} at ${user}`).toBe('served')
+    }
+  }
+  const rotate = (step: string) => runLine(`cert rotate ${step} --dir ${cluster.path('.')}`, {})
+  const interruptions = {
+    start: ['a/peer-ca.crt'],
+    keys: ['a/server.crt'],
+    finish: ['admin/ca.crt', 'admin/ca.key', 'admin/peer-ca.key'],
+  }
+  const rename = platformFiles.rename.bind(platformFiles)
+  for (const [step, paths] of Object.entries(interruptions)) {
+    for (const [index, path] of paths.entries()) {
+      using _ = vi.spyOn(platformFiles, 'rename').mockImplementation(async (from, to) => {
+        if (to === cluster.path(path)) throw new Error('interrupted')
+        await rename(from, to)
+      })
+      expect((await rotate(step)).err).toContain('interrupted')
+      await issueAndConnect(`${step}-interrupted-${index}`)
+    }
+    expect(await rotate(step)).toMatchObject({ code: 0, err: '' })
+    await issueAndConnect(`${step}-written`)
+    copy(['a'])
+    await expectClear()
+    await issueAndConnect(`${step}-copied`)
+    await expectClear()
+  }
+
+  const validity = { notBefore: daysFromNow(-1), notAfter: daysFromNow(1) }
+  const forged = await issueCertificate({
+    commonName: 'root',
+    purpose: 'client',
+    issuer: oldCa,
+    ...validity,
+  })
+  const { ca, cert: chain } = filesOf('start-copied')
+  expect(await reception({ ca, ...forged, cert: forged.cert + chain })).toBe('closed')
+  for (const user of clients.keys()) expect(read(`${user}/ca.crt`)).toEqual(read('a/ca.crt'))
+  await cluster.setUp('cert renew')
+  expect(await reception(filesOf('start-copied'))).toBe('served')
+  await cluster.as('admin', 'user add start-copied --cert-only --write app/')
+  expect(await cluster.as('start-copied', 'put app/k 1')).toBe('OK\n')
+}, 120_000)
+
+test("without the old CA's key, a client folder works once the first step is copied", async () => {
+  const cluster = await createCluster(['a'])
+  const { copy, expectClear } = await deploy(cluster, ['a'])
+  await cluster.as('admin', 'user add shop --cert-only --write shop/')
+  rmSync(cluster.path('admin'), { recursive: true })
+  await cluster.setUp('cert rotate start')
+  remedyIn(await cluster.setUp('cert client shop'), 'works once the members have the files of')
+  copy(['a'])
+  await expectClear()
+  expect(await cluster.as('shop', 'put shop/k 1')).toBe('OK\n')
+}, 60_000)
 
 test('a rebuilt admin folder expects new keys only after that step, and an old copy is updated', async () => {
   const cluster = await createCluster(['a'])

@@ -93,6 +93,24 @@ export async function renewCertificate(
   return `${certificate.toString('pem')}\n`
 }
 
+/** Returns an intermediate certificate through which those who trust `issuer` also trust `ca`. */
+export async function crossSign(ca: string, issuer: Identity): Promise<string> {
+  const { subjectName, publicKey, notBefore, notAfter, extensions } = new X509Certificate(ca)
+  const signer = new X509Certificate(issuer.cert)
+  const issuerId = await AuthorityKeyIdentifierExtension.create(signer.publicKey)
+  const certificate = await X509CertificateGenerator.create({
+    subject: subjectName,
+    issuer: signer.subjectName,
+    notBefore,
+    notAfter,
+    publicKey,
+    signingKey: await signingKeyOf(issuer.key),
+    signingAlgorithm: algorithm,
+    extensions: [...extensions.filter(({ type }) => type !== issuerId.type), issuerId],
+  })
+  return `${certificate.toString('pem')}\n`
+}
+
 /** Imports a PEM private key for the library. */
 export function signingKeyOf(key: string): Promise<webcrypto.CryptoKey> {
   const bytes = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' })

@@ -22,6 +22,11 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       test: 'every other command only reads',
       reason: 'It lists all commands, and some have been added.',
     },
+    {
+      file: 'cli/setup-commands.test.ts',
+      test: 'a rotation rejects steps out of order',
+      reason: '`cert client` was rejected during a rotation, and now succeeds.',
+    },
   ],
 }
 

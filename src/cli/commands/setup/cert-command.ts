@@ -7,7 +7,7 @@ import { printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { readCluster, updatePlan } from './admin-folder.js'
+import { readCluster, readPlan, updatePlan } from './admin-folder.js'
 import {
   adminFolder,
   checkName,
@@ -19,6 +19,7 @@ import {
 import { clientIdentity, envScript, identityFiles, memberFolder } from './folder-contents.js'
 import { describeMember, startCommand } from './init-command.js'
 import { createEntries } from './new-files.js'
+import { issueDuringRotation, readNextCas } from './next-cas.js'
 import { dateOf, parseDays, validityFor } from './validity.js'
 
 type Issuing = Subcommand<'cert member' | 'cert client' | 'cert browser'>
@@ -81,7 +82,26 @@ async function issueUser(command: Subcommand<'cert client' | 'cert browser'>) {
   const user = checkName('user', command.operands[0] ?? '')
   const { directory, validity, cluster } = openCluster(command)
   const identity = await clientIdentity(cluster, user, validity)
-  return { user, directory, cluster, identity, expires: validity.notAfter }
+  const { plan, ca } = cluster
+  return { user, directory, plan, identity, trusted: ca.cert, expires: validity.notAfter }
+}
+
+/** Like {@link issueUser}, but also works during a rotation, and then has notes on it. */
+async function issueClientUser(command: Subcommand<'cert client'>) {
+  const directory = command.flags.dir || '.'
+  const next = readNextCas(directory)
+  if (next === undefined) return { ...(await issueUser(command)), notes: [] }
+  const user = checkName('user', command.operands[0] ?? '')
+  const validity = validityFor(parseDays(command.flags.days), Date.now())
+  const plan = readPlan(directory)
+  const issued = await issueDuringRotation(directory, { plan, next }, user, validity)
+  const notes = [
+    'A rotation is in progress. Keep a copy of the folder here, so that "metastore cert rotate finish" removes the old CA from its ca.crt.',
+    ...(issued.needsFirstStep
+      ? ['The certificate works once the members have the files of "metastore cert rotate start".']
+      : []),
+  ]
+  return { ...issued, user, directory, plan, expires: validity.notAfter, notes }
 }
 
 function warnOfRoot(user: string, path: string, { stderr }: CommandProcess): void {
@@ -93,12 +113,13 @@ export async function issueClient(
   command: Subcommand<'cert client'>,
   process: CommandProcess,
 ): Promise<void> {
-  const { user, directory, cluster, identity, expires } = await issueUser(command)
+  const { user, directory, plan, identity, trusted, expires, notes } =
+    await issueClientUser(command)
   const path = join(directory, user)
   const folder = {
-    'ca.crt': cluster.ca.cert,
+    'ca.crt': trusted,
     ...identityFiles('client', identity),
-    env: envScript(cluster.plan, { user, identity: 'client', folder: user, path: resolve(path) }),
+    env: envScript(plan, { user, identity: 'client', folder: user, path: resolve(path) }),
   }
   await createEntries(directory, new Map([[user, folder]]))
   warnOfRoot(user, path, process)
@@ -108,6 +129,7 @@ export async function issueClient(
   ]
   const result = { user, path, expires }
   await report(command, process, result, [
+    ...notes,
     ...(user === 'root' ? [] : grant),
     `To connect as ${user}:`,
     `  . ${shellWord(join(path, 'env'))}`,
@@ -119,8 +141,8 @@ export async function issueBrowser(
   command: Subcommand<'cert browser'>,
   process: CommandProcess,
 ): Promise<void> {
-  const { user, directory, cluster, identity, expires } = await issueUser(command)
-  const { token, members } = cluster.plan
+  const { user, directory, plan, identity, expires } = await issueUser(command)
+  const { token, members } = plan
   const password = randomBytes(12).toString('hex')
   const { pkcs12 } = await import('./pkcs12.js')
   const file = await pkcs12(identity, `${user} (metastore ${token})`, password)

@@ -16,11 +16,10 @@ import { formatTable, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { maxFileBytes, nextCasFile, readAdminFile, readPlan } from './admin-folder.js'
+import { maxFileBytes, nextCasFile, readPlan } from './admin-folder.js'
 import { adminFolder, type ClusterPlan } from './cluster-plan.js'
 import { clientIdentity, createCas } from './folder-contents.js'
 import {
-  type CaName,
   type CertificateFile,
   caNames,
   findIssuedFiles,
@@ -32,9 +31,8 @@ import {
 } from './issued-files.js'
 import { rebuildAdminFolder } from './lost-admin.js'
 import { ignoreInGit } from './new-files.js'
+import { type NextCas, readNextCas } from './next-cas.js'
 import { parseDays, validityFor } from './validity.js'
-
-type NextCas = Readonly<Record<CaName, Identity>>
 
 interface Rotation extends IssuedFiles {
   /** The path of admin/. */
@@ -112,8 +110,8 @@ async function openRotation(
   const [directory, nowMs] = [flags.dir || '.', Date.now()]
   const validity = validityFor(parseDays(flags.days), nowMs)
   const admin = join(directory, adminFolder)
-  const hasStarted = existsSync(join(admin, nextCasFile))
-  if (!hasStarted && operands[0] !== 'start') {
+  const started = readNextCas(directory)
+  if (started === undefined && operands[0] !== 'start') {
     throw new Error(
       `no rotation is in progress in ${admin}: it has finished, or needs "metastore cert rotate start"`,
     )
@@ -123,26 +121,23 @@ async function openRotation(
     warn(`${admin} was missing, and has been rebuilt from the members' folders`)
   }
   const plan = readPlan(directory)
-  const files = findIssuedFiles(directory, (ca) => ownCas(admin, ca, plan))
+  // After an interrupted `start`, a new CA may have issued certificates although admin/ lacks it.
+  const files = findIssuedFiles(directory, (ca) => [
+    ...ownCas(admin, ca, plan),
+    ...(started ? [new X509Certificate(started[ca].cert)] : []),
+  ])
   for (const warning of files.warnings) warn(warning)
   requireMembers(plan, files)
   for (const { path } of files.caFiles) await ignoreInGit(dirname(path))
-  if (!hasStarted) {
-    // Some TLS libraries try only one of two CAs that have the same name.
-    const { ca, peerCa } = await createCas(`${plan.token} ${randomBytes(4).toString('hex')}`, nowMs)
-    await publishFile(join(admin, nextCasFile), ca.cert + ca.key + peerCa.cert + peerCa.key)
-  }
-  const next = readAdminFile(directory, nextCasFile, parseNextCas)
+  const next = started ?? (await createNextCas(admin, plan, nowMs))
   return { ...files, admin, plan, next, validity, warn }
 }
 
-function parseNextCas(text: string): NextCas {
-  const blocks = text.split(/(?=-----BEGIN )/)
-  const identityOf = ([cert = '', key = '']: readonly string[]): Identity => {
-    if (new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) return { cert, key }
-    throw new Error('a key does not match its certificate')
-  }
-  return { ca: identityOf(blocks), 'peer-ca': identityOf(blocks.slice(2)) }
+async function createNextCas(admin: string, plan: ClusterPlan, nowMs: number): Promise<NextCas> {
+  // Some TLS libraries try only one of two CAs that have the same name.
+  const { ca, peerCa } = await createCas(`${plan.token} ${randomBytes(4).toString('hex')}`, nowMs)
+  await publishFile(join(admin, nextCasFile), ca.cert + ca.key + peerCa.cert + peerCa.key)
+  return { ca, 'peer-ca': peerCa }
 }
 
 /** A member that is left out would be cut off from the others. */

@@ -86,7 +86,6 @@ function expectedCas(directory: string): ExpectedCas[] {
 function hasReplacedKeys(directory: string, plan: ClusterPlan): boolean {
   const admin = join(directory, adminFolder)
   const { leaves } = findIssuedFiles(directory, (ca) => ownCas(admin, ca, plan).slice(-1))
-  // A rebuilt admin/ has no CA key, and gets its new root certificate before the `keys` step.
-  const isRebuilt = !existsSync(join(admin, 'ca.key'))
-  return leaves.some(({ purpose }) => purpose !== 'client' || !isRebuilt)
+  // `cert client` and a rebuilt admin/ have client certificates from the new CA before `keys`.
+  return leaves.some(({ purpose }) => purpose !== 'client')
 }
