@@ -1,3 +1,4 @@
+import { redactUrlsIn } from '../base/encoding/redact-url.js'
 import { hasCode, messageOf } from '../base/errors/errors.js'
 import { readConfigText } from '../member/configuration/index.js'
 import { loadHandler } from './handlers.js'
@@ -20,7 +21,8 @@ export async function runCommand(process: CommandProcess): Promise<number> {
     })
     if (invocation.kind === 'subcommand') return await runSubcommand(invocation, process)
   } catch (error) {
-    printProblem(stderr, messageOf(error))
+    // A URL that was given instead of a path comes back in errors of the file system.
+    printProblem(stderr, redactUrlsIn(messageOf(error)))
     const isMisconfigured = hasCode(error, 'configuration-invalid')
     return isMisconfigured ? exitCodes.misconfigured : exitCodes.failed
   }

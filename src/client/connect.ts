@@ -1,4 +1,5 @@
 import { quote } from '../base/encoding/quoting.js'
+import { redactUrl } from '../base/encoding/redact-url.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { parseSocketUrl, type SocketUrl, serverNameOf } from '../base/socket-url.js'
 import { systemClock } from '../base/time/clock.js'
@@ -159,10 +160,22 @@ function splitEndpoints(endpoints: string | readonly string[] | undefined): stri
     )
   })
   const nonEmpty = parts.filter((part) => part !== '')
+  rejectCredentials(nonEmpty)
   if (nonEmpty.length > 0) return nonEmpty
   throw configurationError(
     `endpoints is ${endpoints === undefined ? 'undefined' : 'empty'}: pass at least one, such as "127.0.0.1:2379"; ` +
       'if it comes from an environment variable such as METASTORE_ENDPOINTS, check that the variable is set',
+  )
+}
+
+/**
+ * Looks at the whole list, because a comma in a password splits it, and its first half can pass for
+ * a port. Past this check, endpoints are safe to print.
+ */
+function rejectCredentials(endpoints: readonly string[]): void {
+  if (!endpoints.some((each) => each.includes('@') && parseSocketUrl(each) === undefined)) return
+  throw configurationError(
+    `invalid endpoint ${quote(redactUrl(endpoints.join()))}: it must not contain credentials; pass the user and password separately`,
   )
 }
 

@@ -1,4 +1,5 @@
 import { abridge, maxQuotedBytes } from '../encoding/quoting.js'
+import { redactUrlsIn } from '../encoding/redact-url.js'
 import { MetastoreError } from '../errors/errors.js'
 import { isError } from '../realm.js'
 import type { LogFields } from './logger.js'
@@ -23,7 +24,7 @@ const maxSentenceBytes = 4096
 
 const unchanged: TextFilter = (text) => text
 
-/** Converts errors to text and limits string length, array length and nesting depth. */
+/** Converts errors to text, hides passwords in URLs, and limits lengths and nesting depth. */
 export function boundFields(fields: LogFields, filter = unchanged, depth = 0): LogFields {
   const entries = Object.entries(fields).map(([name, value]) => {
     const maxBytes = sentenceFields.has(name) ? maxSentenceBytes : maxQuotedBytes
@@ -33,7 +34,7 @@ export function boundFields(fields: LogFields, filter = unchanged, depth = 0): L
 }
 
 function boundValue(value: unknown, maxBytes: number, filter: TextFilter, depth: number): unknown {
-  if (typeof value === 'string') return filter(abridge(value, maxBytes))
+  if (typeof value === 'string') return filter(abridge(redactUrlsIn(value), maxBytes))
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return value
   if (isError(value)) return describeError(value, filter)
   if (depth === maxDepth) return '...'
@@ -47,7 +48,8 @@ function boundValue(value: unknown, maxBytes: number, filter: TextFilter, depth:
 /** Returns the message of an expected error and the stack of any other. */
 function describeError(error: Error, filter: TextFilter): string {
   const isExpected = error instanceof MetastoreError && error.code !== 'invariant-violated'
-  const message = filter(abridge(String(error.message), isExpected ? maxSentenceBytes : undefined))
+  const text = redactUrlsIn(String(error.message))
+  const message = filter(abridge(text, isExpected ? maxSentenceBytes : undefined))
   if (isExpected || typeof error.stack !== 'string') return message
   const stack = error.stack.replace(error.message, () => message)
   return abridge(stack, maxSentenceBytes).split('\n').map(filter).join('\n')

@@ -1,6 +1,7 @@
 // A repeated --endpoints either overrides a default or adds a member. The member list tells which.
 
 import { quote } from '../../base/encoding/quoting.js'
+import { redactUrl } from '../../base/encoding/redact-url.js'
 import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
@@ -54,10 +55,13 @@ export async function chooseEndpoints(
   )
   if (!cluster?.includes(last)) {
     const outcome = cluster
-      ? `reading from ${quote(cluster.join())}, which may be another cluster`
+      ? `reading from ${quote(redactUrl(cluster.join()))}, which may be another cluster`
       : 'ignoring the earlier --endpoints, which may be another cluster'
     const advice = 'separate the members of one cluster with commas'
-    printProblem(stderr, `--endpoints ${quote(last)} is unavailable: ${outcome}; ${advice}`)
+    printProblem(
+      stderr,
+      `--endpoints ${quote(redactUrl(last))} is unavailable: ${outcome}; ${advice}`,
+    )
   }
   return cluster?.join() ?? last
 }

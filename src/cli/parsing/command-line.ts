@@ -1,5 +1,6 @@
 import { Command, CommanderError, Option } from 'commander'
 import { excerpt, quote } from '../../base/encoding/quoting.js'
+import { redactUrl } from '../../base/encoding/redact-url.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
 import {
@@ -151,7 +152,7 @@ function withoutServerCommand(words: readonly string[]): readonly string[] {
   const [first, second = '-'] = words
   if (first !== serverCommand) return words
   if (second.startsWith('-')) return words.slice(1)
-  throw configurationError(`${serverCommand}: unexpected argument ${quote(second)}`)
+  throw configurationError(`${serverCommand}: unexpected argument ${quote(redactUrl(second))}`)
 }
 
 function isCommand(word: string): boolean {
@@ -174,7 +175,7 @@ function strayError(word: string, environment: InvocationSources['environment'])
       ? 'unexpected argument (with npm start, put -- before the flags)'
       : (etcdctlAdvice(word) ??
         unknownCommand(word, [...subcommands.map(({ name }) => name), serverCommand]))
-  return configurationError(`${quote(word)}: ${problem}`)
+  return configurationError(`${quote(redactUrl(word))}: ${problem}`)
 }
 
 function misplacedError(command: string): Error {
@@ -243,7 +244,7 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
     if (operands[0] === undefined) return printHelp(command)
     const names = command.commands.map((each) => each.name())
     const problem = etcdctlAdvice(`${name} ${operands[0]}`) ?? unknownCommand(operands[0], names)
-    throw configurationError(`${name} ${excerpt(operands[0])}: ${problem}`)
+    throw configurationError(`${name} ${excerpt(redactUrl(operands[0]))}: ${problem}`)
   }
   const definition = definitionsOf(path).at(-1)
   for (const [index, [, description, rule]] of (definition?.operands ?? []).entries()) {
@@ -259,7 +260,7 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
   const ignore = (argument: string) => warnings.push(`warning: ${name} ignores ${argument}`)
   for (const stray of expected.at(-1)?.variadic ? [] : operands.slice(expected.length)) {
     if (stray === '' && definition?.ignoresEmptyOperands) ignore('an empty argument')
-    else throw fail(`unexpected argument ${excerpt(stray) || '""'}`)
+    else throw fail(`unexpected argument ${excerpt(redactUrl(stray)) || '""'}`)
   }
   const parser = (path.length > 1 && command.parent) || command
   for (const given of givenFlagsOf(parser).keys()) {

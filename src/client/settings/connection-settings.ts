@@ -187,12 +187,16 @@ export class ConnectionSettings<Own extends string = never> {
   }
 }
 
-/** etcdctl also takes CSV quotes, a scheme in any case, a URL path and a port without a host. */
+/**
+ * etcdctl also takes CSV quotes, a scheme in any case, a URL path and a port without a host. What
+ * looks like a path but contains `@` may be the rest of a password, so it stays to be rejected.
+ */
 function fromEtcdctlEndpoint(field: string): string {
   return field
     .trim()
     .replace(/^"|"$/g, '')
-    .replace(/^(https?)(:\/\/[^/?#]*).*/i, (_, scheme: string, host) => scheme.toLowerCase() + host)
+    .replace(/^https?(?=:\/\/)/i, (scheme) => scheme.toLowerCase())
+    .replace(/^(https?:\/\/[^/?#]*)[/?#][^@]*$/, '$1')
     .replace(/^(https?:\/\/)?(?=:\d+$)/, '$1localhost')
 }
 

@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { quote } from '../../base/encoding/quoting.js'
+import { redactUrl } from '../../base/encoding/redact-url.js'
 import { configurationError } from '../../base/errors/errors.js'
 import type { CompactionRetention } from '../../store/index.js'
 import type { Setting } from './settings/setting.js'
@@ -65,7 +66,7 @@ export class Checks {
     const text = this.#raw.get(name)?.text ?? defaultText
     const read = readValue(schema, text)
     if ('value' in read) return read.value
-    this.#add(name, `${read.problem}, not ${quote(text)}`)
+    this.#add(name, `${read.problem}, not ${quote(redactUrl(text))}`)
     return fallback()
   }
 

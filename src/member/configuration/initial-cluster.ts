@@ -1,4 +1,5 @@
 import { quote } from '../../base/encoding/quoting.js'
+import { redactUrl } from '../../base/encoding/redact-url.js'
 import type { SettingValues } from './settings/settings.js'
 import { differingUrls, type InitialMember, parseInitialMembers } from './syntax/urls.js'
 
@@ -28,7 +29,7 @@ export function readInitialCluster(values: SettingValues, origin: string): Initi
     ownUrls: advertised,
     problem,
   })
-  const describe = (problem: string) => `${origin}: ${problem}, in ${quote(text)}`
+  const describe = (problem: string) => `${origin}: ${problem}, in ${quote(redactUrl(text))}`
   if (text === '' || (text === etcdDefault && name !== 'default')) return alone()
   const members = parseInitialMembers(text)
   if (typeof members === 'string') return alone({ message: describe(members) })

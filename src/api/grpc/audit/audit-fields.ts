@@ -1,8 +1,10 @@
 // What an audit line says about a request. Only the fields named here are ever read, so values,
 // passwords and tokens cannot reach the log, not even through a new method.
+
 import { isUtf8 } from 'node:buffer'
 import { asBuffer, fromByteString, prefixEnd, toByteString } from '../../../base/encoding/bytes.js'
 import { abridge } from '../../../base/encoding/quoting.js'
+import { redactUrl } from '../../../base/encoding/redact-url.js'
 import { toHexId } from '../../../base/ids.js'
 import type {
   KeyChange,
@@ -93,7 +95,7 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
     targetMember: hexOf(
       request.brokerId ?? request.targetId ?? request.memberId ?? (isLease ? undefined : id),
     ),
-    peerUrls: request.peerUrls && listOf(request.peerUrls, withoutCredentials),
+    peerUrls: request.peerUrls && listOf(request.peerUrls, (url) => redactUrl(url, '')),
     isLearner: request.isLearner,
     alarm: request.alarm === undefined ? undefined : ['none', 'nospace', 'corrupt'][request.alarm],
     operation: operations[action]?.[request.action ?? 0],
@@ -190,11 +192,6 @@ function bytesFields(name: string, bytes: Uint8Array): AuditFields {
 
 function listOf<Item>(items: readonly Item[], textOf: (item: Item) => string): string[] {
   return items.slice(0, maxListItems).map((item) => abridge(textOf(item), maxNameBytes))
-}
-
-function withoutCredentials(url: string): string {
-  const at = url.lastIndexOf('@')
-  return at < 0 ? url : `${/^\w{1,5}:\/\//.exec(url)?.[0] ?? ''}${url.slice(at + 1)}`
 }
 
 function hexOf(id: bigint | undefined): string | undefined {

@@ -1,4 +1,5 @@
 import { quote, shellWord } from '../../../base/encoding/quoting.js'
+import { redactUrl } from '../../../base/encoding/redact-url.js'
 import { isUnavailable } from '../../../base/errors/error-kinds.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
@@ -48,13 +49,13 @@ export function addMember(
   const [name = ''] = command.operands
   if (/[=,]/.test(name)) {
     throw configurationError(
-      `member add: invalid name ${quote(name)}: it cannot contain "=" or ","; pass the address in --peer-urls`,
+      `member add: invalid name ${quote(redactUrl(name))}: it cannot contain "=" or ","; pass the address in --peer-urls`,
     )
   }
   const peerUrls = (command.flags['peer-urls'] ?? '').split(',').map((url) => url.trim())
-  if (!peerUrls.every((url) => /^(https?:\/\/[^/]+:\d+$|unixs?:)/.test(url))) {
+  if (!peerUrls.every((url) => /^(https?:\/\/[^/@]+:\d+$|unixs?:)/.test(url))) {
     throw configurationError(
-      'member add: --peer-urls needs URLs with a port, such as https://10.0.0.4:2380',
+      'member add: --peer-urls needs URLs with a port and no credentials, such as https://10.0.0.4:2380',
     )
   }
   peerUrls.sort()

@@ -3,6 +3,7 @@
 import { isIP } from 'node:net'
 import { endpointOf } from '../../../base/address.js'
 import { quote } from '../../../base/encoding/quoting.js'
+import { redactUrl } from '../../../base/encoding/redact-url.js'
 import { configurationError } from '../../../base/errors/errors.js'
 
 export interface PlannedMember {
@@ -46,7 +47,9 @@ export function checkName(kind: 'member' | 'user', name: string): string {
 export function parseMember(text: string): PlannedMember {
   const [, name, address] = /^([^=]*)=(.+)$/s.exec(text) ?? []
   if (name === undefined || address === undefined) {
-    throw configurationError(`invalid member ${quote(text)}: use NAME=HOST, such as a=10.0.0.1`)
+    throw configurationError(
+      `invalid member ${quote(redactUrl(text))}: use NAME=HOST, such as a=10.0.0.1`,
+    )
   }
   if (name.toLowerCase() === adminFolder) {
     throw configurationError(`invalid member name ${quote(name)}: it is the administrator's folder`)
@@ -76,7 +79,7 @@ function parseHost(text: string): string {
   const isIpv6 = isIP(address) === 6 && !address.includes('%')
   if (!isIpv6 && isIP(text) !== 4 && !isDnsName(text)) {
     throw configurationError(
-      `invalid host ${quote(text)}: use a DNS name or an IP address, without a scheme`,
+      `invalid host ${quote(redactUrl(text))}: use a DNS name or an IP address, without a scheme`,
     )
   }
   const host = isIpv6 ? new URL(`https://[${address}]`).hostname.slice(1, -1) : text.toLowerCase()

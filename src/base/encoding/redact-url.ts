@@ -1,0 +1,26 @@
+// Keeps the credentials that users write into URLs out of errors, logs and status reports.
+
+/**
+ * Replaces the user and password in a URL or a list of URLs, valid or not. A password can contain
+ * any delimiter, so everything from the first scheme to the last `@` goes. Call this before the text
+ * is split or truncated.
+ */
+export function redactUrl(text: string, replacement = '********@'): string {
+  const at = text.lastIndexOf('@')
+  const colon = text.indexOf(':')
+  if (colon < 0 || at < colon) return text
+  // A URL that was resolved as a path has only one slash left.
+  const head = /^[^:]*:\/\/?/.exec(text)?.[0] ?? ''
+  const isPath = /^\/[^:]*$/.test(text.slice(head.length, at))
+  return isPath ? text : head + replacement + text.slice(at + 1)
+}
+
+/** Applies {@link redactUrl} to the URLs in a finished message, such as one from the file system. */
+export function redactUrlsIn(message: string): string {
+  if (!message.includes('@')) return message
+  return message.replace(/\S+/g, (word) => {
+    const scheme = word.indexOf(':/')
+    const colon = word.indexOf(':', scheme + 1)
+    return scheme >= 0 && colon >= 0 && word.includes('@', colon) ? redactUrl(word) : word
+  })
+}
