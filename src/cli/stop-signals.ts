@@ -12,3 +12,9 @@ export function stopSignals(platform: NodeJS.Platform = process.platform): reado
   ]
   return platform === 'win32' ? [...common, ['SIGBREAK', 21], ['SIGHUP', 1]] : common
 }
+
+/**
+ * A repeated signal within this window is a duplicate: on Ctrl-C, the terminal signals both npm and
+ * the command, and npm forwards it as well. A later signal exits immediately.
+ */
+export const sameSignalMs = 500

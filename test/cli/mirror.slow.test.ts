@@ -121,6 +121,58 @@ test('resumes after a disconnect, and copies again if history was compacted', as
   expect(mirror.printed).toContain('copying again: ')
 })
 
+test('the switch-over in the manual leaves a complete destination, also after an outage', async () => {
+  await using source = await createMetastore({ seed: { a: '1' } })
+  await using destination = await createMetastore()
+  await using line = await Line.to(source.endpoints.join())
+  const flags = ['--from', line.endpoint, '--to', destination.endpoints.join()]
+  const caughtUp = /following: 0 revisions behind\n$/
+  await source.store.leaseGrant({ id: 1n, ttl: 600 })
+  await source.store.put({ key: bytes('lock'), lease: 1n })
+  await using first = new StartedMirror(...flags)
+  await waitFor('it has caught up', () => caughtUp.test(first.printed))
+  line.cut()
+  await source.store.leaseRevoke({ id: 1n })
+  await waitFor('it reports the outage', () => first.printed.includes('waiting: '))
+  // The second Ctrl-C does not count if it follows the first at once.
+  await waitFor('it has stopped', () => {
+    void first.stop()
+    return first.printed.includes('incomplete: stopped before catching up')
+  })
+  expect(await first.ended).toBe(0)
+
+  line.isCut = false
+  await using second = new StartedMirror(...flags, '--overwrite')
+  await waitFor('it has caught up', () => caughtUp.test(second.printed))
+  await source.client.put('last', '2')
+  void second.stop()
+  expect([await second.stop(), second.printed]).toEqual([0, expect.stringMatching(caughtUp)])
+  expect(await contentsOf(destination)).toEqual({ a: '1', last: '2' })
+})
+
+test('splits a large transaction, and stops at a value that needs a higher limit', async () => {
+  await using folder = await temporaryFolder('mirror')
+  await using source = await createMetastore()
+  const value = 'v'.repeat(40_000)
+  const flags = ({ endpoints }) => ['--from', source.endpoints.join(), '--to', endpoints.join()]
+  {
+    const options = { dataDirectory: folder.path, maxRequestBytes: 100_000 }
+    await using destination = await createMetastore(options)
+    await using mirror = new StartedMirror(...flags(destination))
+    await waitFor('it follows', () => mirror.printed.includes('following'))
+    await source.store.txn({
+      success: Array.from({ length: 30 }, (_, at) => putOp(`${at}`, value)),
+    })
+    await expectEqual(source, destination)
+    await source.client.put('large', value.repeat(3))
+    expect(await mirror.ended).toBe(1)
+    expect(mirror.printed).toMatch(/incomplete: the key large .*raise its --max-request-bytes/s)
+  }
+  await using destination = await createMetastore({ dataDirectory: folder.path })
+  await using _mirror = new StartedMirror(...flags(destination), '--overwrite')
+  await expectEqual(source, destination)
+})
+
 test('warns of the leased keys that it leaves at the destination', async () => {
   await using source = await createMetastore()
   await using destination = await createMetastore()

@@ -1,3 +1,4 @@
+import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { abridge, excerpt } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
@@ -9,7 +10,8 @@ import { counted, printLine, printProblem } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
-import { ClientFlags, stopSignal } from './client-flags.js'
+import { sameSignalMs, stopSignals } from '../stop-signals.js'
+import { ClientFlags } from './client-flags.js'
 
 /**
  * Runs `metastore mirror` until interrupted.
@@ -42,20 +44,41 @@ export async function runMirror(
     range: prefixRange(toByteString(Buffer.from(flags.get('prefix') ?? ''))),
     mayOverwrite: command.flags.overwrite,
     clock: systemClock,
-    signal: stopSignal(process),
+    ...signalsOf(process),
     onProgress: (progress) => report.show(progress, mirror.leased.count),
   })
+  let isComplete = false
   const work: Promise<Preview | undefined> = isDryRun
     ? previewOf(mirror)
-    : mirror.run().then(() => undefined)
+    : mirror.run().then((result) => {
+        isComplete = result
+        return undefined
+      })
   // Client sockets do not keep the process alive.
   const preview = await new ProcessRef().during(work).finally(() => {
     source.close()
     destination.close()
     report.end()
     warnOfLeasedKeys(mirror, isDryRun, process.stderr)
+    // Scripts read the last status, which has not changed if the mirror had caught up before.
+    if (isComplete && process.stderr.isTTY) process.stderr.write('the destination is complete\n')
   })
   if (preview !== undefined) await printPreview(preview, command, process)
+}
+
+/** The first signal stops the mirror, and a second one skips its final copy. */
+function signalsOf(process: CommandProcess): { signal: CancelSignal; forceSignal: CancelSignal } {
+  const [signal, forceSignal] = [new CancelSource(), new CancelSource()]
+  let firstMs: number | undefined
+  for (const [name] of stopSignals()) {
+    process.on(name, () => {
+      firstMs ??= systemClock.nowMs()
+      const isSecond = systemClock.nowMs() - firstMs >= sameSignalMs
+      const source = isSecond ? forceSignal : signal
+      source.abort(name)
+    })
+  }
+  return { signal, forceSignal }
 }
 
 async function previewOf(mirror: Mirror): Promise<Preview> {
@@ -89,7 +112,7 @@ class Report {
   readonly #isTerminal: boolean
   readonly #line: ProgressLine
   readonly #isJson: boolean
-  #kind: MirrorProgress['kind'] | undefined
+  #state: MirrorProgress['kind'] | 'caught-up' | undefined
   #text = ''
   #printed = ''
   #printedAtMs = 0
@@ -106,8 +129,10 @@ class Report {
   show(progress: MirrorProgress, leasedKeys: number): void {
     if (leasedKeys > 0) this.#warnOnce()
     this.#text = this.#isJson ? jsonOf(progress) : textOf(progress)
-    const isNews = progress.kind !== this.#kind
-    this.#kind = progress.kind
+    const isCaughtUp = progress.kind === 'following' && progress.behind === 0
+    const state = isCaughtUp ? 'caught-up' : progress.kind
+    const isNews = state !== this.#state
+    this.#state = state
     const isDue = systemClock.nowMs() - this.#printedAtMs >= lineIntervalMs
     if (isNews || (isDue && (this.#isJson || !this.#isTerminal))) this.#print()
     const leased = leasedKeys > 0 ? `, ${counted(leasedKeys, 'leased key')}` : ''
@@ -155,5 +180,7 @@ function textOf(progress: MirrorProgress): string {
       return `waiting: ${abridge(progress.error.message)}`
     case 'restarting':
       return `copying again: ${abridge(progress.error.message)}`
+    case 'incomplete':
+      return `incomplete: ${abridge(progress.error.message)}`
   }
 }

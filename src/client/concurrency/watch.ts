@@ -53,11 +53,6 @@ export class Watch implements WatchListener {
     return batch?.events
   }
 
-  /** Whether events are buffered for {@link next}. */
-  get hasWaiting(): boolean {
-    return !this.#queue.isEmpty
-  }
-
   get unreadBytes(): number {
     return this.#queue.waitingBytes
   }

@@ -1,5 +1,5 @@
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { Event, WatchResponse } from '../../wire/index.js'
+import type { Event, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
 import type { StoreCalls, WatchControl, WatchListener } from '../concurrency/index.js'
 import { errorOfCancel, WatchQueue } from '../concurrency/index.js'
 import type { KeyRange } from '../keys.js'
@@ -23,7 +23,11 @@ export class LiveFeed implements WatchListener {
   #isCreated = false
 
   /** @throws MetastoreError if the store or client is closed */
-  constructor(calls: StoreCalls, range: KeyRange, onFailure: (error: MetastoreError) => void) {
+  constructor(
+    calls: StoreCalls,
+    range: KeyRange & Partial<Pick<WatchCreateRequest, 'startRevision'>>,
+    onFailure: (error: MetastoreError) => void,
+  ) {
     this.#range = range
     this.#onFailure = onFailure
     this.#control = calls.watch(this)
@@ -40,6 +44,11 @@ export class LiveFeed implements WatchListener {
       if (batch !== undefined) return batch
       await this.#queue.wait()
     }
+  }
+
+  /** Whether batches are buffered for {@link next}. */
+  get hasWaiting(): boolean {
+    return !this.#queue.isEmpty
   }
 
   /** Asks for an empty batch with the member's revision. A busy member may ignore it. */

@@ -1,15 +1,11 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import { type CancelSignal, CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { keyAfter } from '../../base/encoding/bytes.js'
 import { excerpt } from '../../base/encoding/quoting.js'
-import { isTemporary } from '../../base/errors/error-kinds.js'
 import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { systemRandom } from '../../base/random.js'
 import { isReservedKey } from '../../base/reserved-keys.js'
-import { backoffMs } from '../../base/time/backoff.js'
-import { type Clock, pause } from '../../base/time/clock.js'
+import type { Clock } from '../../base/time/clock.js'
 import { TopicsService } from '../../wire/generated/services.js'
 import {
-  DeleteRangeRequest,
   deleteOp,
   type Event,
   EventType,
@@ -18,12 +14,14 @@ import {
   type RangeRequest,
   type RangeResponse,
   type RequestOp,
-  type ResponseHeader,
 } from '../../wire/index.js'
-import { byRevision } from '../by-revision.js'
-import { readPages, type StoreCalls, Watch } from '../concurrency/index.js'
+import { readPages, type StoreCalls } from '../concurrency/index.js'
+import { Retries } from '../concurrency/retries.js'
+import { LiveSession, type Position, type Read } from '../live/live-session.js'
 import type { RemoteStore } from '../transport/remote-store.js'
 import { LeasedKeys } from './leased-keys.js'
+import { MirrorBatch } from './mirror-batch.js'
+import { RecentWrites } from './recent-writes.js'
 
 export interface KeyRange {
   readonly key: Buffer
@@ -43,26 +41,31 @@ export interface MirrorOptions {
   /** The destination's limit on operations per transaction. */
   readonly maxOperations: number
   readonly clock: Clock
-  /** Stops the mirror. */
+  /**
+   * Stops the mirror, which first catches up for at most {@link finalCopyMs}. A full copy stops
+   * immediately, because it may be deleting the keys of the wrong destination.
+   */
   readonly signal: CancelSignal
+  /** Stops the mirror without catching up. */
+  readonly forceSignal?: CancelSignal
   readonly onProgress: (progress: MirrorProgress) => void
 }
 
 export type MirrorProgress =
   | { readonly kind: 'copying'; readonly keys: number }
-  /** `behind` is the number of source revisions not yet copied. */
+  /** At most `behind` revisions are missing. It is 0 only if a read has just confirmed that. */
   | { readonly kind: 'following'; readonly behind: number }
   /** A server is not responding, and the request is being retried. */
   | { readonly kind: 'waiting'; readonly error: Error }
   /** The full comparison and copy is restarting. */
   | { readonly kind: 'restarting'; readonly error: Error }
+  /** The mirror has stopped without confirming that the destination has everything. */
+  | { readonly kind: 'incomplete'; readonly error: Error }
 
 type Difference = 'added' | 'changed' | 'deleted'
 
-/** Per transaction. Servers accept 1.5 MiB by default. */
-const maxBatchBytes = 1024 * 1024
-const backoff = { firstMs: 50, maxMs: 1000 }
-const sourceCheckIntervalMs = 1000
+/** Less than the 10 seconds after which Docker kills a container. */
+const finalCopyMs = 8000
 
 /**
  * Replicates keys from one store to another: a full comparison first, then a watch. Source
@@ -71,19 +74,30 @@ const sourceCheckIntervalMs = 1000
  */
 export class Mirror {
   readonly #options: MirrorOptions
-  readonly #batch: Batch
+  readonly #batch: MirrorBatch
   /** The clusters whose keys under `__metastore/` are known to be topic metadata. */
   readonly #withTopics = new Set<RemoteStore>()
   #leased = new LeasedKeys()
   #sourceCluster: bigint | undefined
-  /** The latest known source revision. */
-  #sourceRevision = 0
-  /** Changes up to this source revision are copied or batched. */
-  #copiedRevision = 0
+  /** The source's changes up to here are copied or batched. */
+  #position: Position = { revision: 0, keyCount: 0 }
+  #recent = new RecentWrites()
+  /** Cancels all requests. */
+  readonly #halted = new CancelSource()
+  #isFollowing = false
+  /** Whether a request is being retried, which says more than the lag does. */
+  #isRetrying = false
+  #lastProgress: MirrorProgress | undefined
 
   constructor(options: MirrorOptions) {
     this.#options = options
-    this.#batch = new Batch(options.maxOperations, (operations) => this.#write(operations))
+    // Safe to retry, because the mirror is the only writer.
+    const repeatable = { signal: this.#halted, repeatable: true }
+    this.#batch = new MirrorBatch({
+      maxOperations: options.maxOperations,
+      write: (success) => this.#retry(() => options.destination.txn({ success }, repeatable)),
+      onFlushed: () => this.#leased.confirm(),
+    })
   }
 
   /** The copied keys that have a lease at the source. After a preview, those that would be copied. */
@@ -92,41 +106,95 @@ export class Mirror {
   }
 
   /**
-   * Resolves after the signal aborts.
+   * Resolves after the signal aborts, with whether the destination has everything that the source
+   * had at that moment. If not, the last progress is `incomplete`.
    * @throws MetastoreError `unreachable` if a server is down at startup, `configuration-invalid` if
    * the destination has keys, or any server error
    */
-  async run(): Promise<void> {
-    const { signal, onProgress } = this.#options
-    try {
-      await this.#requireRoom()
-      for (;;) {
-        try {
-          const leased = await this.#compare((operation) => this.#batch.add([operation]))
-          await this.#batch.flush()
-          this.#leased = leased
-          return await this.#follow()
-        } catch (error) {
-          if (!hasCode(error, 'compacted', 'cluster-mismatch')) throw error
-          this.#batch.clear()
-          onProgress({ kind: 'restarting', error })
-        }
+  run(): Promise<boolean> {
+    return this.#untilHalted(async () => {
+      let hasStarted = false
+      try {
+        await this.#requireRoom()
+        hasStarted = true
+        await this.#replicate()
+        return true
+      } catch (error) {
+        const isStopped = this.#halted.aborted || this.#options.signal.aborted
+        const cause = (this.#halted.reason ?? error) as Error
+        if (hasStarted || isStopped) this.#report({ kind: 'incomplete', error: cause })
+        if (!isStopped) throw error
+        return false
       }
-    } catch (error) {
-      if (!signal.aborted) throw error
-    }
+    })
   }
 
   /** Counts what the first copy would change in the destination, and writes nothing. */
-  async preview(): Promise<Record<Difference, number>> {
-    const counts = { added: 0, changed: 0, deleted: 0 }
-    await this.#requireRoom()
-    await this.#compare((_, difference) => counts[difference]++)
-    return counts
+  preview(): Promise<Record<Difference, number>> {
+    return this.#untilHalted(async () => {
+      const counts = { added: 0, changed: 0, deleted: 0 }
+      await this.#requireRoom()
+      await this.#compare((_, difference) => counts[difference]++)
+      return counts
+    })
+  }
+
+  /** Cancels the requests of `work` when the signals call for it. */
+  async #untilHalted<T>(work: () => Promise<T>): Promise<T> {
+    const { clock, signal, forceSignal } = this.#options
+    const halt = (): void => this.#halted.abort(this.#stoppedError())
+    let deadline: { cancel(): void } | undefined
+    const stop = (): void => {
+      if (this.#isFollowing) deadline = clock.schedule(finalCopyMs, halt)
+      else halt()
+    }
+    if (signal.aborted || forceSignal?.aborted) halt()
+    signal.addEventListener('abort', stop)
+    forceSignal?.addEventListener('abort', halt)
+    try {
+      return await work()
+    } finally {
+      deadline?.cancel()
+      signal.removeEventListener('abort', stop)
+      forceSignal?.removeEventListener('abort', halt)
+    }
+  }
+
+  #stoppedError(): MetastoreError {
+    const last = this.#lastProgress
+    const state = this.#isFollowing ? 'before catching up' : 'before all keys were compared'
+    const cause = last?.kind === 'waiting' ? `: ${last.error.message}` : ''
+    return new MetastoreError('request-canceled', `stopped ${state}${cause}`)
+  }
+
+  /** Resolves when the mirror has caught up after the signal. */
+  async #replicate(): Promise<void> {
+    const retries = this.#retries()
+    for (;;) {
+      try {
+        const leased = await this.#compare((operation) => this.#batch.add([operation]))
+        await this.#batch.flush()
+        this.#leased = leased
+        this.#isFollowing = true
+        return await this.#follow()
+      } catch (cause) {
+        const isReplaced = hasCode(cause, 'cluster-mismatch', 'future-revision')
+        const error = isReplaced
+          ? new MetastoreError('cluster-mismatch', 'the source was restored or replaced')
+          : cause
+        const needsCopy = hasCode(error, 'compacted', 'cluster-mismatch')
+        if (!needsCopy || this.#options.signal.aborted) throw error
+        this.#isFollowing = false
+        this.#batch.clear()
+        this.#report({ kind: 'restarting', error })
+        await retries.wait()
+      }
+    }
   }
 
   async #requireRoom(): Promise<void> {
-    const { destination, source, range, mayOverwrite, signal } = this.#options
+    const { destination, source, range, mayOverwrite } = this.#options
+    const signal = this.#halted
     await source.range({ ...range, limit: 1, keysOnly: true }, { signal })
     const { kvs } = await destination.range({ ...range, limit: 1, keysOnly: true }, { signal })
     if (kvs[0] !== undefined && !mayOverwrite) {
@@ -143,13 +211,13 @@ export class Mirror {
   async #compare(
     apply: (operation: RequestOp, difference: Difference) => unknown,
   ): Promise<LeasedKeys> {
-    const { source, destination, range, onProgress } = this.#options
-    const { header } = await this.#read(source, { ...range, countOnly: true })
+    const { source, destination, range } = this.#options
+    const { header, count } = await this.#read(source, { ...range, countOnly: true })
     const revision = header?.revision ?? 0
     this.#withTopics.clear()
     this.#sourceCluster = header?.clusterId
-    this.#sourceRevision = revision
-    this.#copiedRevision = revision
+    this.#position = { revision, keyCount: count }
+    this.#recent = new RecentWrites()
     const present = this.#keys(destination, 0)
     let other = await present.next()
     let keys = 0
@@ -167,7 +235,7 @@ export class Mirror {
       if (!isPresent) await apply(putOp({ key, value }), 'added')
       else if (!other.value?.value.equals(value)) await apply(putOp({ key, value }), 'changed')
       if (isPresent) other = await present.next()
-      if (++keys % 1000 === 0) onProgress({ kind: 'copying', keys })
+      if (++keys % 1000 === 0) this.#report({ kind: 'copying', keys })
     }
     for (; !other.done; other = await present.next()) {
       await apply(deleteOp({ key: other.value.key }), 'deleted')
@@ -179,40 +247,75 @@ export class Mirror {
   async *#keys(store: RemoteStore, revision: number): AsyncGenerator<KeyValue, void> {
     const read = (request: Partial<RangeRequest>) => this.#read(store, { ...request, revision })
     for await (const { kvs } of readPages(read, this.#options.range)) {
+      if (store === this.#options.source) for (const kv of kvs) this.#recent.add(kv)
       const hasMetadata =
         kvs.some(({ key }) => isReservedKey(key)) && (await this.#hasTopics(store))
       yield* hasMetadata ? kvs.filter(({ key }) => !isReservedKey(key)) : kvs
     }
   }
 
-  /** Applies subsequent changes until the signal aborts. */
+  /** Applies subsequent changes, until a session that began after the signal has caught up. */
   async #follow(): Promise<void> {
-    const { source, range, signal, onProgress } = this.#options
-    const startRevision = this.#copiedRevision + 1
-    const watch = new Watch(source, { ...range, startRevision }, { signal })
-    const checks = this.#checkSource(watch)
-    try {
-      onProgress({ kind: 'following', behind: 0 })
-      for (;;) {
-        const events = await watch.next()
-        if (events === undefined) return
-        for (const changes of byRevision(events).values()) await this.#queue(changes)
-        this.#copiedRevision = events.at(-1)?.kv.modRevision ?? this.#copiedRevision
-        if (!watch.hasWaiting) {
-          await this.#batch.flush()
-          this.#leased.confirm()
-        }
-        const behind = Math.max(this.#sourceRevision - this.#copiedRevision, 1)
-        onProgress({ kind: 'following', behind: watch.hasWaiting ? behind : 0 })
-      }
-    } finally {
-      watch.close()
-      checks.close()
+    const { signal } = this.#options
+    const retries = this.#retries()
+    for (;;) {
+      const isFinal = signal.aborted
+      const reason = await withLinkedSource(this.#halted, async (source) => {
+        const interrupt = (): void => source.abort(undefined)
+        signal.addEventListener('abort', interrupt)
+        return this.#runSession(source, isFinal ? interrupt : () => {}).finally(() =>
+          signal.removeEventListener('abort', interrupt),
+        )
+      })
+      // It may be a denial that gives no reason.
+      if (hasCode(reason, 'watch-canceled')) throw reason
+      if (reason !== undefined) await retries.after(reason)
+      else if (isFinal) return
     }
+  }
+
+  /** Resolves with the reason why `source` was aborted. */
+  async #runSession(source: CancelSource, onCaughtUp: () => void): Promise<unknown> {
+    const { source: calls, range, clock } = this.#options
+    const read: Read = (request) => calls.range(request, { signal: source })
+    const from = this.#position
+    await this.#batch.flush()
+    const session = new LiveSession({
+      calls,
+      clock,
+      range,
+      source,
+      replica: {
+        from,
+        clusterId: this.#sourceCluster,
+        verify: async () => {
+          const isSame = await this.#recent.matches(read, range, from)
+          if (!isSame) throw new MetastoreError('cluster-mismatch')
+        },
+        flush: () => this.#batch.flush(),
+        onLag: (behind) => {
+          if (!this.#isRetrying) this.#report({ kind: 'following', behind })
+        },
+      },
+      apply: (events) => this.#queue(events),
+      setInSync: (inSync) => {
+        if (inSync) {
+          this.#report({ kind: 'following', behind: 0 })
+          onCaughtUp()
+        } else {
+          const error = new MetastoreError('deadline-exceeded', 'the source is not responding')
+          this.#report({ kind: 'waiting', error })
+        }
+      },
+    })
+    const reason = await session.run()
+    this.#position = session.position
+    return reason
   }
 
   /** Adds one revision's events to the batch. */
   async #queue(events: readonly Event[]): Promise<void> {
+    for (const { kv } of events) this.#recent.add(kv)
     const changes = await this.#withoutMetadata(events)
     for (const change of changes) if (isLeased(change)) this.#leased.add(change.kv.key)
     await this.#batch.add(await this.#changing(changes))
@@ -252,7 +355,7 @@ export class Mirror {
   /** Whether the keys under `__metastore/` are topic metadata. On etcd they never are. */
   async #hasTopics(store: RemoteStore): Promise<boolean> {
     if (this.#withTopics.has(store)) return true
-    const options = { signal: this.#options.signal, repeatable: true }
+    const options = { signal: this.#halted, repeatable: true }
     try {
       const list = () => store.call(TopicsService.listBrokers, { linearizable: true }, options)
       if ((await this.#retry(list)).brokers.length > 0) this.#withTopics.add(store)
@@ -262,109 +365,31 @@ export class Mirror {
     return this.#withTopics.has(store)
   }
 
-  /**
-   * Polls the source's revision and stops the watch after a restore, when it would otherwise wait
-   * for far-future revisions.
-   */
-  #checkSource(watch: Watch): { close(): void } {
-    const { clock, source, range, signal } = this.#options
-    const check = async (): Promise<void> => {
-      const request = { key: range.key, keysOnly: true }
-      const header = await source.range(request, { signal }).then(
-        (response) => response.header,
-        // The watch reports the error if it is affected too.
-        () => undefined,
-      )
-      if (header !== undefined && !this.#isSameSource(header)) {
-        watch.ended(new MetastoreError('cluster-mismatch', 'the source was restored or replaced'))
-      }
-      if (!isClosed) timer = clock.schedule(sourceCheckIntervalMs, check)
-    }
-    let isClosed = false
-    let timer = clock.schedule(sourceCheckIntervalMs, check)
-    return {
-      close() {
-        isClosed = true
-        timer.cancel()
-      },
-    }
-  }
-
-  #isSameSource({ clusterId, revision }: ResponseHeader): boolean {
-    if (clusterId !== this.#sourceCluster || revision < this.#copiedRevision) return false
-    this.#sourceRevision = Math.max(this.#sourceRevision, revision)
-    return true
-  }
-
   #read(store: StoreCalls, request: Partial<RangeRequest>): Promise<RangeResponse> {
-    return this.#retry(() => store.range(request, { signal: this.#options.signal }))
-  }
-
-  /** Safe to retry, because the mirror is the only writer. */
-  async #write(success: readonly RequestOp[]): Promise<void> {
-    const { destination, signal } = this.#options
-    await this.#retry(() => destination.txn({ success }, { signal, repeatable: true }))
-    this.#leased.confirm()
+    return this.#retry(() => store.range(request, { signal: this.#halted }))
   }
 
   /** Retries while the server is unreachable or overloaded. */
-  async #retry<T>(call: () => Promise<T>): Promise<T> {
-    const { clock, signal, onProgress } = this.#options
-    for (let retries = 0; ; retries++) {
-      try {
-        return await call()
-      } catch (error) {
-        if (signal.aborted || !isTemporary(error)) throw error
-        onProgress({ kind: 'waiting', error: error as Error })
-      }
-      await pause(clock, backoffMs(backoff, retries, systemRandom), signal)
+  #retry<T>(call: () => Promise<T>): Promise<T> {
+    const retries = this.#retries(() => {
+      this.#isRetrying = true
+    })
+    return retries.run(call).finally(() => {
+      this.#isRetrying = false
+    })
+  }
+
+  #retries(onWaiting?: () => void): Retries {
+    const onRetry = (error: Error): void => {
+      onWaiting?.()
+      this.#report({ kind: 'waiting', error })
     }
-  }
-}
-
-/** Batches operations into transactions. */
-class Batch {
-  readonly #maxOperations: number
-  readonly #write: (operations: readonly RequestOp[]) => Promise<void>
-  #operations: RequestOp[] = []
-  #bytes = 0
-  /** A transaction can modify each key only once. */
-  readonly #keys = new Set<string>()
-
-  constructor(maxOperations: number, write: (operations: readonly RequestOp[]) => Promise<void>) {
-    this.#maxOperations = maxOperations
-    this.#write = write
+    return new Retries({ clock: this.#options.clock, onRetry }, this.#halted)
   }
 
-  /** Adds a group of related operations, preserving write order. */
-  async add(operations: readonly RequestOp[]): Promise<void> {
-    const bytes = operations.reduce((sum, operation) => sum + sizeOf(operation), 0)
-    const keys = operations.map(keyOf)
-    const isFull =
-      this.#operations.length + operations.length > this.#maxOperations ||
-      this.#bytes + bytes > maxBatchBytes ||
-      keys.some((key) => key === undefined || this.#keys.has(key))
-    if (isFull) await this.flush()
-    for (const [at, operation] of operations.entries()) {
-      if (this.#operations.length === this.#maxOperations) await this.flush()
-      this.#operations.push(operation)
-      this.#keys.add(keys[at] ?? '')
-    }
-    this.#bytes += bytes
-    // A later operation could overlap the deleted range.
-    if (keys.includes(undefined)) await this.flush()
-  }
-
-  async flush(): Promise<void> {
-    if (this.#operations.length === 0) return
-    await this.#write(this.#operations)
-    this.clear()
-  }
-
-  clear(): void {
-    this.#operations = []
-    this.#bytes = 0
-    this.#keys.clear()
+  #report(progress: MirrorProgress): void {
+    this.#lastProgress = progress
+    this.#options.onProgress(progress)
   }
 }
 
@@ -376,17 +401,6 @@ function operationOf({ type, kv }: Event): RequestOp {
   return type === EventType.PUT
     ? putOp({ key: kv.key, value: kv.value })
     : deleteOp({ key: kv.key })
-}
-
-/** Returns the key an operation modifies, or undefined for a range. */
-function keyOf({ requestPut, requestDeleteRange }: RequestOp): string | undefined {
-  if (requestDeleteRange !== undefined && requestDeleteRange.rangeEnd.length > 0) return undefined
-  return (requestPut ?? requestDeleteRange)?.key.toString('latin1')
-}
-
-function sizeOf({ requestPut, requestDeleteRange }: RequestOp): number {
-  const { key } = requestPut ?? requestDeleteRange ?? DeleteRangeRequest.create()
-  return 32 + key.length + (requestPut?.value.length ?? requestDeleteRange?.rangeEnd.length ?? 0)
 }
 
 /** Sorts changes by key and groups consecutive deletions. Each put is its own group. */

@@ -1,0 +1,365 @@
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { Mirror } from '../../../src/client/operations/mirror.js'
+import { EventType } from '../../../src/wire/index.js'
+import { FakeClock, settled } from '../../support/fake-clock.js'
+
+const contains = ({ key, rangeEnd }, other) =>
+  rangeEnd?.length ? other.compare(key) >= 0 && other.compare(rangeEnd) < 0 : other.equals(key)
+
+/** Lets the mirror react to the test's last step before time passes. */
+class SettlingClock extends FakeClock {
+  override async advance(byMs) {
+    await settled()
+    await super.advance(byMs)
+  }
+}
+
+/** A server with history, whose faults are set by the test. */
+class ScriptedServer {
+  clusterId = 1n
+  /** The events of each revision. */
+  history = [[], []]
+  compacted = 0
+  isDown = false
+  holdsEvents = false
+  maxBytes = Number.POSITIVE_INFINITY
+  maxOperations = 128
+  before = async () => {}
+  watches = new Set()
+
+  get revision() {
+    return this.history.length - 1
+  }
+
+  get contents() {
+    return Object.fromEntries(this.at(this.revision).map(({ key, value }) => [key, `${value}`]))
+  }
+
+  at(revision) {
+    const events = this.history.slice(0, revision + 1).flat()
+    const latest = new Map(events.map(({ kv }) => [`${kv.key}`, kv]))
+    return [...latest.values()].filter((kv) => kv.version > 0).sort((a, b) => a.key.compare(b.key))
+  }
+
+  /** Writes one revision, in which undefined deletes a key. */
+  write(changes) {
+    const versions = new Map(this.at(this.revision).map((kv) => [`${kv.key}`, kv.version]))
+    const events = Object.entries<string | undefined>(changes).map(([name, text]) => {
+      const [key, value] = [Buffer.from(name), Buffer.from(text ?? '')]
+      const version = text === undefined ? 0 : (versions.get(name) ?? 0) + 1
+      const kv = { key, value, version, modRevision: this.revision + 1, lease: 0n, encoded: key }
+      return { type: version > 0 ? EventType.PUT : EventType.DELETE, kv, sizeBytes: 1 }
+    })
+    this.history.push(events)
+    this.deliver()
+  }
+
+  deliver() {
+    for (const watch of this.holdsEvents ? [] : this.watches) {
+      for (; watch.next <= this.revision; watch.next++) {
+        const events = this.history[watch.next].filter(({ kv }) => contains(watch.range, kv.key))
+        if (events.length > 0) watch.listener.send({ events })
+      }
+    }
+  }
+
+  disconnect() {
+    for (const { listener } of this.watches) listener.interrupted()
+    this.watches.clear()
+  }
+
+  async admit(signal) {
+    await this.before()
+    if (signal.aborted) throw signal.reason
+    if (this.isDown) throw new MetastoreError('unreachable', 'down')
+  }
+
+  async range(request, { signal }) {
+    await this.admit(signal)
+    const revision = request.revision || this.revision
+    if (revision > this.revision) throw new MetastoreError('future-revision')
+    if (revision < this.compacted) throw new MetastoreError('compacted')
+    const all = this.at(revision).filter(({ key }) => contains(request, key))
+    const kvs = request.countOnly ? [] : all.slice(0, request.limit)
+    const header = { revision: this.revision, clusterId: this.clusterId }
+    return { header, kvs, count: all.length, more: kvs.length < all.length }
+  }
+
+  async txn({ success }, { signal }) {
+    await this.admit(signal)
+    const bytes = success.reduce((sum, { requestPut }) => sum + (requestPut?.value.length ?? 0), 0)
+    if (bytes > this.maxBytes) throw new MetastoreError('request-too-large')
+    if (success.length > this.maxOperations) throw new MetastoreError('too-many-operations')
+    const changes = success.map(({ requestPut: put, requestDeleteRange: deletion }) => [
+      (put ?? deletion).key,
+      put?.value.toString(),
+    ])
+    this.write(Object.fromEntries(changes))
+  }
+
+  watch(listener) {
+    const watch = { listener }
+    const progress = () => ({ header: { revision: this.revision }, events: [] })
+    return {
+      create: (range) => {
+        if (this.isDown) return
+        this.watches.add(Object.assign(watch, { range, next: range.startRevision }))
+        listener.send({ ...progress(), created: true })
+        this.deliver()
+      },
+      // Like etcd 3.4, this ignores pending events.
+      requestProgress: () => listener.send(progress()),
+      drained() {},
+      close: () => this.watches.delete(watch),
+    }
+  }
+}
+
+/** Starts a mirror of `a/`. The destination also has a key outside that prefix. */
+async function start(prepare = (_source, _destination) => {}) {
+  const [source, destination] = [new ScriptedServer(), new ScriptedServer()]
+  const [clock, signal, forceSignal] = [new SettlingClock(), new CancelSource(), new CancelSource()]
+  source.write({ 'a/1': 'old' })
+  destination.write({ own: 'kept' })
+  prepare(source, destination)
+  const log = []
+  const ended = new Mirror({
+    source: source as never,
+    destination: destination as never,
+    range: { key: Buffer.from('a/'), rangeEnd: Buffer.from('a0') },
+    mayOverwrite: false,
+    maxOperations: 128,
+    clock,
+    signal,
+    forceSignal,
+    onProgress: (progress) => {
+      const text = `${progress.kind}: ${progress.error?.message ?? progress.behind}`
+      if (text !== log.at(-1)) log.push(text)
+    },
+  })
+    .run()
+    .catch((error) => error)
+  onTestFinished(() => forceSignal.abort('test'))
+  await clock.advance(0)
+  const expectCaughtUp = () => {
+    const copied = Object.entries(source.contents).filter(([key]) => key.startsWith('a/'))
+    expect(destination.contents).toEqual({ ...Object.fromEntries(copied), own: 'kept' })
+    expect(log.at(-1)).toBe('following: 0')
+  }
+  const copies = () => log.filter((line) => line.startsWith('restarting')).length
+  const delay = (ms) => () => new Promise<void>((resolve) => clock.schedule(ms, resolve))
+  const stop = () => signal.abort('stop')
+  return {
+    source,
+    destination,
+    clock,
+    log,
+    ended,
+    stop,
+    forceSignal,
+    expectCaughtUp,
+    copies,
+    delay,
+  }
+}
+
+describe('the status', () => {
+  test('is not zero while the source is cut off, and a reconnect copies nothing again', async () => {
+    const { source, destination, clock, log, expectCaughtUp, copies } = await start()
+    source.write({ 'a/1': undefined, 'a/2': 'x' })
+    await clock.advance(0)
+    source.isDown = true
+    source.disconnect()
+    source.write({ 'a/3': 'x' })
+    destination.write({ 'a/foreign': 'x' })
+    await clock.advance(20_000)
+    expect(log.slice(1).join()).toMatch(/^waiting: [^,]*,waiting: down$/)
+    source.isDown = false
+    await clock.advance(3000)
+    expect([copies(), destination.contents['a/foreign']]).toEqual([0, 'x'])
+    destination.write({ 'a/foreign': undefined })
+    expectCaughtUp()
+  })
+
+  test('is not zero while the source is silent', async () => {
+    const { source, clock, log, delay } = await start()
+    source.before = delay(60_000)
+    await clock.advance(4000)
+    expect(log.at(-1)).toBe('waiting: the source is not responding')
+  })
+
+  test('stays zero for a quiet prefix, which survives compactions', async () => {
+    const { source, clock, log, expectCaughtUp, copies } = await start()
+    for (let round = 0; round < 5; round++) {
+      source.write({ other: `${round}` })
+      await clock.advance(3000)
+    }
+    expect(log).toEqual(['following: 0'])
+    source.compacted = source.revision
+    source.disconnect()
+    await clock.advance(3000)
+    expectCaughtUp()
+    expect(copies()).toBe(0)
+  })
+
+  test.each([[{ 'a/1': 'new' }], [{ 'a/1': undefined }]])(
+    'is not zero while the watch withholds %j, and a stuck watch is replaced',
+    async (changes) => {
+      const { source, clock, log, expectCaughtUp } = await start()
+      source.holdsEvents = true
+      source.write(changes)
+      await clock.advance(20_000)
+      expect(log).toEqual(['following: 0', 'following: 1'])
+      source.holdsEvents = false
+      await clock.advance(20_000)
+      expectCaughtUp()
+    },
+  )
+
+  test('is not zero before the destination has stored a change', async () => {
+    const { source, destination, clock, log, expectCaughtUp } = await start()
+    destination.isDown = true
+    source.write({ 'a/2': 'x' })
+    await clock.advance(10_000)
+    expect(log).toEqual(['following: 0', 'waiting: down'])
+    destination.isDown = false
+    await clock.advance(3000)
+    expectCaughtUp()
+  })
+
+  test('counts down while a slow destination catches up', async () => {
+    const { source, destination, clock, log, expectCaughtUp, delay } = await start()
+    destination.before = delay(1000)
+    for (let index = 0; index < 60; index++) source.write({ 'a/1': `${index}` })
+    await clock.advance(59_000)
+    expect(log.slice(1).join('\n')).toMatch(/^(following: [1-9]\d*\n?){20,}$/)
+    await clock.advance(3000)
+    expectCaughtUp()
+  })
+})
+
+describe('copies again, within the prefix,', () => {
+  const [x, y] = [{ 'a/1': 'x' }, { 'a/1': 'y' }]
+  const beat = { 'a/beat': 'same' }
+  const many = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`a/many/${at}`, 'x']))
+
+  test.each([
+    ['an earlier revision', [x, y], []],
+    ['another value', [x], [y]],
+    ['the same last write', [x, beat], [y, beat]],
+    ['a lost deletion', [{ 'a/2': 'x' }, { 'a/2': undefined }], [{ 'a/2': 'x' }, x]],
+    ['writes where the prefix was quiet', [{ other: 'x' }], [x]],
+    ['a missing key before many equal writes', [{ 'a/2': 'x' }, many], [{ other: 'x' }, many]],
+  ])('after a restore with %s', async (_name, lost, written) => {
+    const { source, clock, log, expectCaughtUp, copies } = await start()
+    for (const changes of lost) source.write(changes)
+    await clock.advance(3000)
+    source.disconnect()
+    source.history.length = 3
+    for (const changes of written) source.write(changes)
+    await clock.advance(3000)
+    expect(log).toContain('restarting: the source was restored or replaced')
+    expect(copies()).toBe(1)
+    expectCaughtUp()
+  })
+
+  test('after a proxy has moved to another cluster', async () => {
+    const { source, clock, expectCaughtUp } = await start()
+    source.clusterId = 2n
+    source.history.length = 2
+    source.write(x)
+    await clock.advance(3000)
+    expectCaughtUp()
+  })
+
+  test('after missed changes were compacted', async () => {
+    const { source, clock, expectCaughtUp, copies } = await start()
+    source.disconnect()
+    source.write({ 'a/1': undefined, 'a/2': 'x' })
+    source.compacted = source.revision
+    await clock.advance(3000)
+    expect(copies()).toBe(1)
+    expectCaughtUp()
+  })
+})
+
+describe('a stop', () => {
+  test('copies what the watch has not delivered yet', async () => {
+    const { source, clock, ended, stop, expectCaughtUp } = await start()
+    source.holdsEvents = true
+    source.write({ 'a/2': 'x' })
+    source.holdsEvents = false
+    stop()
+    await clock.advance(1000)
+    expect([await ended, clock.timerCount, source.watches.size]).toEqual([true, 0, 0])
+    expectCaughtUp()
+  })
+
+  test.each(['source', 'destination'])('gives up if the %s stays down', async (side) => {
+    const mirror = await start()
+    mirror[side].isDown = true
+    mirror.source.write({ 'a/2': 'x' })
+    mirror.stop()
+    await mirror.clock.advance(8000)
+    expect(await mirror.ended).toBe(false)
+    expect(mirror.log.at(-1)).toBe('incomplete: stopped before catching up: down')
+  })
+
+  test('can be forced', async () => {
+    const { source, clock, log, ended, stop, forceSignal } = await start()
+    source.isDown = true
+    stop()
+    await clock.advance(1000)
+    forceSignal.abort('again')
+    expect([await ended, log.at(-1)]).toEqual([false, expect.stringMatching(/^incomplete/)])
+  })
+
+  test('neither continues nor starts a full copy, which deletes keys', async () => {
+    const copying = await start((_source, destination) => {
+      destination.txn = (_request, { signal }) =>
+        destination.admit({
+          aborted: true,
+          reason: signal.reason ?? new MetastoreError('no-leader'),
+        })
+    })
+    copying.stop()
+    expect(await copying.ended).toBe(false)
+
+    const { source, destination, clock, log, ended, stop } = await start()
+    source.history.length = 2
+    stop()
+    await clock.advance(1000)
+    expect([await ended, destination.contents['a/1']]).toEqual([false, 'old'])
+    expect(log).toEqual(['following: 0', 'incomplete: the source was restored or replaced'])
+  })
+})
+
+describe('a large revision', () => {
+  const keys = (prefix, count, bytes) =>
+    Object.fromEntries(Array.from({ length: count }, (_, at) => [prefix + at, 'v'.repeat(bytes)]))
+
+  test.each([
+    ['stays whole if it fits', {}, keys('a/', 2, 600_000), 1],
+    ['is split by size', { maxBytes: 1000 }, keys('a/', 8, 500), 4],
+    ['is split by count', {}, keys('a/', 256, 1), 2],
+    ['is split by a lower count than configured', { maxOperations: 10 }, keys('a/', 40, 1), 4],
+  ])('%s', async (_name, limits, changes, transactions) => {
+    const { source, destination, clock, expectCaughtUp } = await start()
+    const before = Object.assign(destination, limits).revision
+    source.write(changes)
+    await clock.advance(3000)
+    expectCaughtUp()
+    expect(destination.revision - before).toBe(transactions)
+  })
+
+  test('that the mirror has merged is split between source transactions', async () => {
+    const { source, destination, clock } = await start()
+    destination.maxBytes = 300
+    source.write(keys('a/x', 1, 100))
+    source.write(keys('a/y', 3, 100))
+    await clock.advance(0)
+    expect(destination.history.slice(-2).map((events) => events.length)).toEqual([1, 3])
+  })
+})
