@@ -162,7 +162,7 @@ export class HistoryList {
 
   /** Looks up the latest change of a key between two revisions in the key index. */
   async #lastOfKey(first: number, last: number): Promise<Slice> {
-    const { key, keysOnly, deletionsOnly, skipLeased } = this.#request
+    const { key, keysOnly, deletionsOnly } = this.#request
     const { state } = this.#parts
     const { caller, signal } = this.#options
     if (signal?.aborted) throw readCanceledError(signal.reason)
@@ -172,8 +172,7 @@ export class HistoryList {
     const changedAt = state.keyValues.lastChange(key, revision)
     const revisions = new Map<number, Revision>()
     if (changedAt < first || changedAt > last) return { first, revisions, stoppedAt: 0 }
-    // A keys-only range omits the lease.
-    const request = RangeRequest.create({ key, revision, keysOnly: keysOnly && !skipLeased })
+    const request = RangeRequest.create({ key, revision, keysOnly })
     const [put] = (await state.readsOf(caller).range(request)).keyValues
     const event = put === undefined ? deletionEvent(key, changedAt) : new Event(EventType.PUT, put)
     const isWanted = (put === undefined || !deletionsOnly) && !(await this.#isSkipped(event))
@@ -189,7 +188,7 @@ export class HistoryList {
     const { state } = this.#parts
     const { key, modRevision } = event.kv
     if (modRevision <= state.keyValues.compactedRevision) return isLeasedChange(event, undefined)
-    const request = RangeRequest.create({ key, revision: modRevision - 1 })
+    const request = RangeRequest.create({ key, revision: modRevision - 1, keysOnly: true })
     const [previous] = (await state.readsOf(this.#options.caller).range(request)).keyValues
     return isLeasedChange(event, previous)
   }

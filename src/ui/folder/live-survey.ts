@@ -103,9 +103,7 @@ export class LiveSurvey {
       const newer = await read({ min_mod_revision: markOf(known).modRevision + 1, limit: 1 })
       if (newer.kvs === undefined && Number(newer.count ?? 0) === known.length) return known
     }
-    // As in etcd, a range without values has the leases only if it is sorted by value.
-    const byValue = { sort_target: 'VALUE', sort_order: 'ASCEND', limit: maxKeysPerScope }
-    const { kvs = [], more } = await read(byValue)
+    const { kvs = [], more } = await read({ limit: maxKeysPerScope })
     if (more) throw new Error(`an instance follows more than ${formatCount(maxKeysPerScope)} keys`)
     return kvs.map(({ key, mod_revision, lease }) => ({
       key: fromBase64(key),

@@ -1,10 +1,4 @@
-import {
-  type Event,
-  type HashKVRequest,
-  type RangeRequest,
-  SortTarget,
-  type TxnRequest,
-} from '../../../src/wire/index.js'
+import type { Event, HashKVRequest, RangeRequest } from '../../../src/wire/index.js'
 import type { Comparable } from './comparable.js'
 import type { KnownState, KnownWatch } from './known-state.js'
 import type { Call } from './operation.js'
@@ -46,14 +40,6 @@ const malformedPrefix = 'grpc: error unmarshalling request: '
 
 /** Known differences in unary responses. */
 export const knownDifferences: readonly KnownDifference[] = [
-  {
-    name: 'keys-only-drops-lease',
-    reason: '3.4 includes the lease in a keys_only range; 3.7 omits it along with the value',
-    corrected: (call, answer) =>
-      call.name === 'range' || call.name === 'txn'
-        ? withResponse(answer, (response) => withoutLeases(call.request, response))
-        : answer,
-  },
   {
     name: 'unknown-sort-order',
     reason: '3.4 ignores an unknown sort order; 3.7 rejects it',
@@ -192,31 +178,4 @@ function withHashRevision({ request }: Call, response: Tree): Comparable {
 function withResponse(answer: Comparable, change: (response: Tree) => Comparable): Comparable {
   const response = responseOf(answer)
   return response === undefined ? answer : { response: change(response) }
-}
-
-function withoutLeases(request: unknown, response: Tree): Comparable {
-  if ('succeeded' in response) return branchWithoutLeases(request as TxnRequest, response)
-  const { keysOnly, sortTarget } = request as RangeRequest
-  if (!keysOnly || sortTarget === SortTarget.VALUE) return response
-  const pairs = response.kvs as readonly Tree[]
-  return { ...response, kvs: pairs.map((pair) => ({ ...pair, lease: '0' })) }
-}
-
-function branchWithoutLeases(request: TxnRequest, response: Tree): Comparable {
-  const branch = response.succeeded ? request.success : request.failure
-  const answers = response.responses as readonly Tree[]
-  return {
-    ...response,
-    responses: answers.map((answer, index) => {
-      const { requestRange, requestTxn } = branch[index] ?? {}
-      const { responseRange, responseTxn } = answer
-      if (requestRange && responseRange) {
-        return { responseRange: withoutLeases(requestRange, responseRange as Tree) }
-      }
-      if (requestTxn && responseTxn) {
-        return { responseTxn: branchWithoutLeases(requestTxn, responseTxn as Tree) }
-      }
-      return answer
-    }),
-  }
 }

@@ -30,6 +30,7 @@ const noLeader = 'A write fails with this error after 5 s without a leader. It w
 const endedWatches =
   'A watch is cancelled when its user loses read permission; etcd keeps it running.'
 const sorts = 'RangeStream supports every sort order; etcd rejects custom ones.'
+const keysOnly = 'A keys-only range includes leases, as in etcd 3.4 to 3.6. etcd 3.7.1 omits them.'
 const ownWords = 'JSON decoding errors are worded differently.'
 const brokenStreams = 'A streaming request with invalid JSON is rejected; etcd does not respond.'
 const snapshotSize = 'The snapshot file is larger, so it is sent in several messages.'
@@ -122,6 +123,16 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       String.raw`stdout[8]: expected "\"DBSizeQuota\" : 2147483648", got "\"DBSizeQuota\" : 0"`,
     ],
     reason: noQuota,
+  },
+  {
+    steps: { 'kv-01-range': [85] },
+    differences: ['ok.kvs[0].lease: expected nothing, got "7"'],
+    reason: keysOnly,
+  },
+  {
+    steps: { 'random-lease-3': [89] },
+    differences: ['ok.kvs[0].lease: expected nothing, got "44661"'],
+    reason: keysOnly,
   },
   {
     steps: { 'kv-08-range-stream': [25] },

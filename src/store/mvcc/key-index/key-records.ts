@@ -22,6 +22,9 @@ const keyBytesWord = 14
 const headUnits = 8
 const headWords = headUnits * 2
 
+/** Joins a lease's words without intermediate bigints, since a list does so for every key. */
+const leaseHalves = new DataView(new ArrayBuffer(8))
+
 /** Metadata of a key's latest change. */
 export interface KeyChange {
   /** The revision. `sub` is the change's position within it. */
@@ -224,8 +227,9 @@ export class KeyRecords {
 
   lease(record: number): bigint {
     if (!this.hasLease(record)) return 0n
-    const high = BigInt(this.#word(record, leaseWord + 1))
-    return BigInt.asIntN(64, (high << 32n) | BigInt(this.#word(record, leaseWord)))
+    leaseHalves.setUint32(0, this.#word(record, leaseWord + 1))
+    leaseHalves.setUint32(4, this.#word(record, leaseWord))
+    return leaseHalves.getBigInt64(0)
   }
 
   /** The key's newest version in {@link PastVersions}, or 0 if there is none. */

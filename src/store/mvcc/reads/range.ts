@@ -2,7 +2,6 @@ import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import {
   type EncodedKeyValues,
   KeyValue,
-  type KeyValueFields,
   type RangeRequest,
   SortOrder,
   SortTarget,
@@ -92,7 +91,7 @@ export function rangeOfKey(
   const keyValue = readKey(reader, request.key, revision)
   if (keyValue === undefined) return { keyValues: [], more: false, count: 0 }
   const isWanted = !request.countOnly && (!isFiltered(request) || passes(request)(keyValue))
-  const shown = request.keysOnly ? keysOnly(request)(keyValue) : keyValue
+  const shown = request.keysOnly ? keyValue.withoutValue() : keyValue
   if (isWanted) reader.share?.take(shown.encoded.length)
   return { keyValues: isWanted ? [shown] : [], more: false, count: 1 }
 }
@@ -116,7 +115,7 @@ function* chosenRange(
   if (isSorted) keyValues = yield* sortInTurns(keyValues, comparator(request), reader.pause)
   const more = request.limit > 0 && keyValues.length > request.limit
   if (more) keyValues = keyValues.slice(0, request.limit)
-  if (request.keysOnly && isByValue) keyValues = keyValues.map(keysOnly(request))
+  if (request.keysOnly && isByValue) keyValues = keyValues.map((each) => each.withoutValue())
   return { keyValues, more, count }
 }
 
@@ -129,16 +128,17 @@ function* readNames(
   const { records } = reader.index
   const keyValues: KeyValue[] = []
   const rest = yield* walkKeys(reader, span, take, (record, version) => {
-    const keyValue = withoutValueAndLease(
+    const keyValue =
       version > 0
-        ? readVersion(reader, record, version)
-        : {
+        ? readVersion(reader, record, version).withoutValue()
+        : KeyValue.of({
             key: records.key(record),
+            value: emptyBuffer,
             createRevision: records.createRevision(record),
             modRevision: records.main(record),
             version: records.version(record),
-          },
-    )
+            lease: records.lease(record),
+          })
     reader.share?.take(keyValue.encoded.length + keyOverheadBytes)
     keyValues.push(keyValue)
   })
@@ -203,18 +203,6 @@ function compareBy(target: number): (left: KeyValue, right: KeyValue) => number 
     default:
       return (left, right) => left.key.compare(right.key)
   }
-}
-
-/** etcd serves keys-only ranges from its index, so leases are omitted unless sorting by value. */
-function keysOnly(request: RangeRequest): (keyValue: KeyValue) => KeyValue {
-  return request.sortTarget === SortTarget.VALUE
-    ? (keyValue) => keyValue.withoutValue()
-    : withoutValueAndLease
-}
-
-function withoutValueAndLease(fields: Omit<KeyValueFields, 'value' | 'lease'>): KeyValue {
-  const { key, createRevision, modRevision, version } = fields
-  return KeyValue.of({ key, value: emptyBuffer, createRevision, modRevision, version, lease: 0n })
 }
 
 type Compare = (left: KeyValue, right: KeyValue) => number
