@@ -1,3 +1,4 @@
+import '../base/missing-globals.js'
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import type { MetastoreError } from '../base/errors/errors.js'
 import { type Event, EventType, type KeyValue } from '../wire/index.js'

@@ -1,5 +1,5 @@
 // Must stay first: any other import may load classic-level.
-import '../base/encoding/text-globals.js'
+import '../base/missing-globals.js'
 import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { endpointOf } from '../base/address.js'

@@ -69,7 +69,16 @@ test.each([
 
 test('works in Jest, with the node and jsdom environments and fake timers', async () => {
   const output = await project.run('npx', 'jest', '--config', 'jest/jest.config.cjs', '--runInBand')
-  expect(output).toMatch(/Test Suites: +4 passed, 4 total/)
+  expect(output).toMatch(/Test Suites: +8 passed, 8 total/)
+})
+
+test('works in Jest 29, whose jsdom environment lacks more of the web APIs', async () => {
+  await using older = await emptyProject()
+  const jest = ['jest@29', 'jest-environment-jsdom@29']
+  await older.run('npm', 'install', '--prefer-offline', inject('tarball'), ...jest)
+  older.add('runners')
+  const output = await older.run('npx', 'jest', '--config', 'jest/jest.config.cjs', '--runInBand')
+  expect(output).toMatch(/Test Suites: +8 passed, 8 total/)
 })
 
 test('works in Vitest, with fake timers', async () => {

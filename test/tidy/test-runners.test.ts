@@ -13,6 +13,14 @@ test('built-in types are checked with base/realm.ts, which works in the Jest san
   expect(violations).toEqual([])
 })
 
+test("nothing calls what Jest 29's jsdom environment lacks and missing-globals.ts does not add", () => {
+  const missing = /\b(?:URL\.(?:canParse|parse)|AbortSignal\.timeout|structuredClone)\(/g
+  const violations = sources.flatMap(({ path, text }) =>
+    [...text.matchAll(missing)].map(([use]) => `${path}: ${use}`),
+  )
+  expect(violations).toEqual([])
+})
+
 test('timers come from base/time/timers.ts, which fake timers do not affect', () => {
   const timersPath = 'src/base/time/timers.ts'
   const fakedGlobals = [

@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs'
-import '../encoding/text-globals.js'
+import '../missing-globals.js'
 import { decodeText } from '../encoding/text-decoding.js'
 
 /**

@@ -103,6 +103,29 @@ module.exports = (library, { afterEach, beforeEach, describe, expect, test }, mo
       await expect(stranger.get('key')).rejects.toThrow('authentication failed')
     })
 
+    test('a campaign, a registration and a topic work, and a signal cancels a wait', async () => {
+      const server = closing(await Metastore.create())
+      const client = closing(connect(server.endpoints))
+      expect(await client.campaign('leader', 'me', () => client.leader('leader'))).toBe('me')
+
+      const registration = await client.register('services/a', 'url')
+      expect([...closing(await client.live('services/')).values()]).toEqual(['url'])
+      expect(typeof Symbol.asyncDispose).toBe('symbol')
+      await registration[Symbol.asyncDispose]()
+      expect(await client.get('services/a')).toBeUndefined()
+
+      await client.topics.create('visits')
+      await closing(client.topics.producer('visits')).send('home')
+      const consumer = closing(client.topics.consumer('visits', { name: 'statistics' }))
+      expect((await consumer.next()).value).toMatchObject({ value: 'home' })
+
+      await client.lock('lock')
+      const controller = new AbortController()
+      const waiting = client.lock('lock', { signal: controller.signal })
+      controller.abort(new Error('no longer wanted'))
+      await expect(waiting).rejects.toThrow('no longer wanted')
+    })
+
     test('a request to a stopped server times out in real time', async () => {
       const server = await Metastore.create()
       const client = closing(connect(server.endpoints, { timeoutMs: 200 }))
