@@ -1,5 +1,5 @@
 import { abortable, type CancelSource } from '../../base/cancel-signal.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import { turnIfDue } from '../../base/time/time-slice.js'
 import {
@@ -228,10 +228,15 @@ export class LiveSession {
     const startMs = clock.nowMs()
     if (startMs < this.#nextScanMs) return false
     const { revision: since, keyCount } = this.position
-    const isSame = await isUnchangedInPages(this.#readAt(revision), range, since, keyCount)
+    const isSame = await isUnchangedInPages(this.#readAt(revision), range, since, keyCount).catch(
+      (error: unknown) => {
+        // Only this read needed that history. The watch is still intact.
+        if (!hasCode(error, 'compacted')) throw error
+      },
+    )
     const endMs = clock.nowMs()
     this.#nextScanMs = endMs + scanPauseFactor * (endMs - startMs)
-    if (!this.#isIdleAt(since)) return false
+    if (isSame === undefined || !this.#isIdleAt(since)) return false
     if (isSame) {
       this.#moveTo({ revision, keyCount })
       return true

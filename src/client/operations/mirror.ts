@@ -1,6 +1,7 @@
 import { type CancelSignal, CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { keyAfter } from '../../base/encoding/bytes.js'
 import { excerpt } from '../../base/encoding/quoting.js'
+import { isTemporary } from '../../base/errors/error-kinds.js'
 import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { isReservedKey } from '../../base/reserved-keys.js'
 import type { Clock } from '../../base/time/clock.js'
@@ -42,7 +43,7 @@ export interface MirrorOptions {
   readonly maxOperations: number
   readonly clock: Clock
   /**
-   * Stops the mirror, which first catches up for at most {@link finalCopyMs}. A full copy stops
+   * Stops the mirror, which first catches up for a limited time. A full copy stops
    * immediately, because it may be deleting the keys of the wrong destination.
    */
   readonly signal: CancelSignal
@@ -64,8 +65,13 @@ export type MirrorProgress =
 
 type Difference = 'added' | 'changed' | 'deleted'
 
-/** Less than the 10 seconds after which Docker kills a container. */
-const finalCopyMs = 8000
+/**
+ * The time limit for catching up after a stop. It starts below the 10 seconds after which Docker
+ * kills a container, and grows because confirming a prefix can take a scan of its keys.
+ */
+function finalCopyMs(keyCount: number): number {
+  return 8000 + 1000 * Math.floor(keyCount / 25_000)
+}
 
 /**
  * Replicates keys from one store to another: a full comparison first, then a watch. Source
@@ -81,6 +87,7 @@ export class Mirror {
   #sourceCluster: bigint | undefined
   /** The source's changes up to here are copied or batched. */
   #position: Position = { revision: 0, keyCount: 0 }
+  #session: LiveSession | undefined
   #recent = new RecentWrites()
   /** Cancels all requests. */
   readonly #halted = new CancelSource()
@@ -145,7 +152,8 @@ export class Mirror {
     const halt = (): void => this.#halted.abort(this.#stoppedError())
     let deadline: { cancel(): void } | undefined
     const stop = (): void => {
-      if (this.#isFollowing) deadline = clock.schedule(finalCopyMs, halt)
+      const { keyCount } = this.#session?.position ?? this.#position
+      if (this.#isFollowing) deadline = clock.schedule(finalCopyMs(keyCount), halt)
       else halt()
     }
     if (signal.aborted || forceSignal?.aborted) halt()
@@ -280,6 +288,11 @@ export class Mirror {
     const read: Read = (request) => calls.range(request, { signal: source })
     const from = this.#position
     await this.#batch.flush()
+    // A session ends only after its last write, which can take long.
+    source.addEventListener('abort', () => {
+      if (this.#halted.aborted || !isTemporary(source.reason)) return
+      this.#report({ kind: 'waiting', error: source.reason as Error })
+    })
     const session = new LiveSession({
       calls,
       clock,
@@ -308,6 +321,7 @@ export class Mirror {
         }
       },
     })
+    this.#session = session
     const reason = await session.run()
     this.#position = session.position
     return reason

@@ -190,6 +190,26 @@ describe('the status', () => {
     expect(log.at(-1)).toBe('waiting: the source is not responding')
   })
 
+  test('reports a disconnect during a slow write', async () => {
+    const { source, destination, clock, log, delay } = await start()
+    destination.before = delay(60_000)
+    source.write({ 'a/2': 'x' })
+    await clock.advance(0)
+    source.disconnect()
+    expect(log.at(-1)).toMatch(/^waiting/)
+  })
+
+  test('recovers without a copy if a compaction overtakes a check', async () => {
+    const { source, clock, expectCaughtUp, copies } = await start()
+    source.write({ other: '1' })
+    await clock.advance(2100)
+    source.write({ other: '2' })
+    source.compacted = source.revision
+    await clock.advance(5000)
+    expectCaughtUp()
+    expect(copies()).toBe(0)
+  })
+
   test('stays zero for a quiet prefix, which survives compactions', async () => {
     const { source, clock, log, expectCaughtUp, copies } = await start()
     for (let round = 0; round < 5; round++) {
