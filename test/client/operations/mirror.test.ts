@@ -190,13 +190,30 @@ describe('the status', () => {
     expect(log.at(-1)).toBe('waiting: the source is not responding')
   })
 
-  test('reports a disconnect during a slow write', async () => {
-    const { source, destination, clock, log, delay } = await start()
-    destination.before = delay(60_000)
-    source.write({ 'a/2': 'x' })
+  test('reports a disconnect during a slow write, which later writes do not overtake', async () => {
+    const { source, destination, clock, log, delay, expectCaughtUp } = await start()
+    destination.before = delay(5000)
+    source.write({ 'a/2': 'first' })
     await clock.advance(0)
+    destination.before = async () => {}
     source.disconnect()
     expect(log.at(-1)).toMatch(/^waiting/)
+    source.write({ 'a/2': 'second' })
+    await clock.advance(8000)
+    expectCaughtUp()
+  })
+
+  test('keeps its position if a change arrives during a scan', async () => {
+    const { source, clock, delay, expectCaughtUp, copies } = await start()
+    source.before = delay(300)
+    source.write({ other: 'x' })
+    await clock.advance(2900)
+    source.write({ 'a/2': 'x' })
+    await clock.advance(300)
+    source.disconnect()
+    await clock.advance(5000)
+    expectCaughtUp()
+    expect(copies()).toBe(0)
   })
 
   test('recovers without a copy if a compaction overtakes a check', async () => {
@@ -270,7 +287,8 @@ describe('copies again, within the prefix,', () => {
     ['another value', [x], [y]],
     ['the same last write', [x, beat], [y, beat]],
     ['a lost deletion', [{ 'a/2': 'x' }, { 'a/2': undefined }], [{ 'a/2': 'x' }, x]],
-    ['writes where the prefix was quiet', [{ other: 'x' }], [x]],
+    ['writes where the prefix was quiet', [many, { other: 'x' }], [many, x]],
+    ['another key', [{ 'a/2': 'x' }], [{ 'a/3': 'x' }]],
     ['a missing key before many equal writes', [{ 'a/2': 'x' }, many], [{ other: 'x' }, many]],
   ])('after a restore with %s', async (_name, lost, written) => {
     const { source, clock, log, expectCaughtUp, copies } = await start()
@@ -325,6 +343,22 @@ describe('a stop', () => {
     await mirror.clock.advance(8000)
     expect(await mirror.ended).toBe(false)
     expect(mirror.log.at(-1)).toBe('incomplete: stopped before catching up: down')
+  })
+
+  test('has more time for more keys', async () => {
+    const { source, clock, log, stop } = await start((server) => {
+      const range = server.range.bind(server)
+      server.range = async (request, options) => ({
+        ...(await range(request, options)),
+        ...(request.countOnly && { count: 50_000 }),
+      })
+    })
+    source.isDown = true
+    stop()
+    await clock.advance(9999)
+    expect(log.at(-1)).toBe('waiting: down')
+    await clock.advance(1)
+    expect(log.at(-1)).toMatch(/^incomplete/)
   })
 
   test('can be forced', async () => {
