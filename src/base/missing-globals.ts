@@ -9,7 +9,8 @@ addMissing(Symbol, { asyncDispose: Symbol.for('nodejs.asyncDispose') })
 addMissing(AbortSignal, { any })
 addMissing(AbortSignal.prototype, { throwIfAborted })
 
-function addMissing(target: object, members: Record<string, unknown>): void {
+/** Defines those of `members` that `target` lacks. */
+export function addMissing(target: object, members: Record<string, unknown>): void {
   for (const [name, value] of Object.entries(members)) {
     if (name in target) continue
     Object.defineProperty(target, name, { value, writable: true, configurable: true })

@@ -2,7 +2,9 @@ import { collectDefaultMetrics, type Metric, Registry, register } from 'prom-cli
 import type { Histogram } from '../../base/histogram.js'
 import { toHexId } from '../../base/ids.js'
 import { logCounts } from '../../base/logging/logger.js'
+import { addMissing } from '../../base/missing-globals.js'
 import { systemClock } from '../../base/time/clock.js'
+import { setImmediate } from '../../base/time/timers.js'
 import type { CallCounts } from '../../net/rpc/call-counts.js'
 import type { CallStarter, CountedMethod } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -524,6 +526,9 @@ export class MetricsEndpoint {
  * share them, because the library cannot stop collecting once it has started.
  */
 function processMetrics(): Registry {
+  // The library needs this global, which Jest's jsdom environment lacks. It is added only on a
+  // scrape, because React and others schedule their work differently once it exists.
+  addMissing(globalThis, { setImmediate })
   if (register.getSingleMetric('process_cpu_seconds_total') === undefined) collectDefaultMetrics()
   return register
 }

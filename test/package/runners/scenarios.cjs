@@ -1,4 +1,5 @@
 const { mkdtemp, rm } = require('node:fs/promises')
+const { get } = require('node:http')
 const { tmpdir } = require('node:os')
 const { join } = require('node:path')
 
@@ -124,6 +125,13 @@ module.exports = (library, { afterEach, beforeEach, describe, expect, test }, mo
       const waiting = client.lock('lock', { signal: controller.signal })
       controller.abort(new Error('no longer wanted'))
       await expect(waiting).rejects.toThrow('no longer wanted')
+    })
+
+    test('a server reports its metrics', async () => {
+      const { endpoints } = closing(await Metastore.create())
+      const url = `http://${endpoints[0]}/metrics`
+      const response = await new Promise((resolve) => get(url, { agent: false }, resolve))
+      expect(response.resume().statusCode).toBe(200)
     })
 
     test('a request to a stopped server times out in real time', async () => {
