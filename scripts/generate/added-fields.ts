@@ -10,7 +10,15 @@ const addedFields: Record<string, readonly string[]> = {
   AddedMember: ['membershipId'],
   AppendRequest: ['topicId'],
   BackupStatus: ['overdue'],
-  BrokerRequest: ['acceptLoss', 'exportRecords', 'impairments', 'roomBytes', 'wait'],
+  BrokerRequest: [
+    'acceptLoss',
+    'admission',
+    'exportRecords',
+    'impairments',
+    'roomBytes',
+    'topic',
+    'wait',
+  ],
   CertificateStatus: ['caValidFrom', 'caValidUntil', 'trusted', 'validFrom'],
   CommandHeader: [
     'allRights',

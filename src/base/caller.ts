@@ -11,6 +11,8 @@ export interface Caller {
   readonly authRevision?: number | undefined
   /** Revalidates the token after users or roles have changed. */
   readonly refresh?: (() => Caller) | undefined
+  /** The user was identified by a client certificate, which outlives a password change. */
+  readonly byCertificate?: boolean | undefined
   /** Bypasses authorization. Set for members and the embedding program. */
   readonly bypassesAuth?: boolean | undefined
   /** Can also modify topic metadata; see `base/reserved-keys.ts`. */
@@ -19,7 +21,7 @@ export interface Caller {
   readonly bypassesQuota?: boolean | undefined
   /** Why the token is invalid. Thrown by any operation that requires a permission. */
   readonly tokenError?: MetastoreError | undefined
-  /** The client certificate's name. Recorded as the author if there is no user; grants nothing. */
+  /** The client certificate's name. Recorded as the author if there is no user; grants nothing on this member. */
   readonly certificateName?: string | undefined
   /** The client's IP address, without the port. */
   readonly address?: string | undefined
@@ -31,6 +33,7 @@ export const anonymous: Caller = {
   user: undefined,
   authRevision: undefined,
   refresh: undefined,
+  byCertificate: undefined,
   bypassesAuth: undefined,
   keepsTopics: undefined,
   bypassesQuota: undefined,

@@ -5,6 +5,7 @@ import type { CancelSignal } from '../base/cancel-signal.js'
 import type { RequestTiming } from '../base/time/request-timing.js'
 import type { RaftStatus } from '../consensus/driver/raft-node.js'
 import type {
+  Admission,
   AlarmMember,
   AlarmRequest,
   AlarmResponse,
@@ -160,6 +161,17 @@ export interface Auth {
    * the root role
    */
   require(permission: RequiredPermission, options: CallerOptions): void
+  /**
+   * Describes a caller that has just passed {@link require}, for the member that serves its request.
+   * Undefined if the caller bypasses authorization.
+   */
+  admissionOf(caller: Caller): Admission | undefined
+  /**
+   * Authorizes a caller again if this member knows changes that its admission did not consider.
+   * A member that lags behind the admitting one accepts its decision.
+   * @throws MetastoreError like {@link require}
+   */
+  confirm(admission: Admission, permission: RequiredPermission): void
 }
 
 /** Membership changes. Each method resolves with the resulting member list. */

@@ -2,6 +2,7 @@ import { anonymous, type Caller, program } from '../../base/caller.js'
 import { abortable, writeCanceledError } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
+  type Admission,
   AuthenticateRequest,
   AuthenticateResponse,
   AuthRoleGetResponse,
@@ -19,6 +20,7 @@ import type { StoreContext } from '../context.js'
 import type { AuthListener, AuthTable, RequiredPermission } from '../mvcc/index.js'
 import { refreshed } from '../proposer.js'
 import type { Auth, CallerOptions, Credentials } from '../store.js'
+import { admissionOf, confirmAdmission } from './admissions.js'
 import { ChangeQueue } from './change-queue.js'
 import type { JsonWebTokens } from './json-web-tokens.js'
 import { Logins } from './logins.js'
@@ -64,7 +66,8 @@ export class AuthService implements Auth, AuthListener {
     const { token, commonName } = credentials()
     if (token !== undefined) return this.#callerWith(token)
     if (!commonName) return anonymous
-    return { ...anonymous, user: commonName, refresh: () => this.identify(credentials) }
+    const refresh = () => this.identify(credentials)
+    return { ...anonymous, user: commonName, byCertificate: true, refresh }
   }
 
   identifyStream(credentials: () => Credentials): Caller {
@@ -144,6 +147,14 @@ export class AuthService implements Auth, AuthListener {
 
   require(permission: RequiredPermission, { caller }: CallerOptions): void {
     this.#table.require(caller, permission)
+  }
+
+  admissionOf(caller: Caller): Admission | undefined {
+    return admissionOf(this.#table, caller)
+  }
+
+  confirm(admission: Admission, permission: RequiredPermission): void {
+    confirmAdmission(this.#table, admission, permission)
   }
 
   async change(init: Partial<ChangeAuth>, options: CallerOptions): Promise<ChangeAuthResponse> {

@@ -104,7 +104,11 @@ async function readWhenLed(
   await within(clock, timeoutMs, signal, async (limited) => {
     while (found === undefined) {
       try {
-        found = await partitions.read(request, { signal: limited, caller: program })
+        found = await partitions.read(request, {
+          signal: limited,
+          caller: program,
+          admission: undefined,
+        })
       } catch (error) {
         if (!hasCode(error, 'partition-data-lost', 'partition-leaderless')) throw error
         await pause(clock, retryDelayMs, limited)

@@ -1,8 +1,7 @@
 import { topicController } from '../../base/caller.js'
-import { prefixEnd, prefixRange, toByteString } from '../../base/encoding/bytes.js'
+import { prefixEnd, prefixRange } from '../../base/encoding/bytes.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { CallerOptions, ReplicatedStore } from '../../store/index.js'
-import { singleKey } from '../../store/mvcc/index.js'
 import {
   Broker,
   type DescribeTopicRequest,
@@ -19,6 +18,7 @@ import {
   Topic,
   TopicConfig,
 } from '../../wire/index.js'
+import { topicPermission } from './access.js'
 import { brokerRanges, readBrokers } from './metadata/brokers.js'
 import { rangeMetadata, readMetadata } from './metadata/metadata-reads.js'
 import {
@@ -58,12 +58,14 @@ export class Catalog {
     this.#store = store
   }
 
-  /**
-   * Permissions on a topic's metadata key govern access to the topic and its records.
-   * @throws MetastoreError `permission-denied` or an authentication error
-   */
+  /** @throws MetastoreError `permission-denied` or an authentication error */
   require(access: 'read' | 'write', name: string, options: CallerOptions): void {
-    this.#store.auth.require({ access, keys: singleKey(toByteString(topicKey(name))) }, options)
+    this.#store.auth.require(topicPermission(access, name), options)
+  }
+
+  /** Like {@link require}, after a linearizable read, which may have revealed that the token is revoked. */
+  requireCurrent(access: 'read' | 'write', name: string, { caller }: CallerOptions): void {
+    this.require(access, name, { caller: caller.refresh?.() ?? caller })
   }
 
   /** @throws MetastoreError `topic-not-found` */
@@ -86,7 +88,9 @@ export class Catalog {
       throw new MetastoreError('invalid-topic', 'a topic name or ID is required')
     }
     const found = await this.find(wanted, linearizable, options)
-    this.require(access, found?.stored.name ?? wanted.name, options)
+    const name = found?.stored.name ?? wanted.name
+    if (linearizable) this.requireCurrent(access, name, options)
+    else this.require(access, name, options)
     if (found === undefined) throw topicNotFound(wanted.name || `with ID ${wanted.topicId}`)
     return found
   }

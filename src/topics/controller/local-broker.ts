@@ -4,6 +4,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import {
+  type Admission,
   AppendResponse,
   BrokerDone,
   type BrokerRequest,
@@ -14,9 +15,11 @@ import {
   ImpairmentsResponse,
   ReadResponse,
   ReplicaStatus,
+  type WaitRequest,
   WaitResponse,
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
+import { confirmAccess, mayRead, whileRunning } from './access.js'
 import type { BrokerContext } from './context.js'
 import { HealthMonitor } from './health/health-monitor.js'
 import { Heartbeat } from './health/heartbeat.js'
@@ -28,7 +31,7 @@ import { StrandedPartitions } from './placement/stranded-partitions.js'
 import { startCleaner } from './retention.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './routing/broker-calls.js'
 import { needsConfirmation, readAsLeader } from './routing/leader-reads.js'
-import { waitAsLeader } from './routing/record-waits.js'
+import { indexesOf, waitAsLeader } from './routing/record-waits.js'
 
 /** Transports to the other members. */
 export interface BrokerNetwork {
@@ -204,9 +207,24 @@ export class LocalBroker {
     return ExportRecordsResponse.encode(ExportRecordsResponse.create(page))
   }
 
+  /** A forbidden topic is ready, so that its reader gets the error from a Read. */
+  async #wait(
+    wait: WaitRequest,
+    admission: Admission | undefined,
+    signal: CancelSignal,
+  ): Promise<Buffer> {
+    const { store, clock } = this.#context
+    const denied = indexesOf(wait.partitions, ({ topic }) => !mayRead(store.auth, admission, topic))
+    const ready = denied.length > 0 ? denied : await waitAsLeader(this.groups, clock, wait, signal)
+    return WaitResponse.encode({ ready })
+  }
+
   async #handle(request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
-    const { append, read, targetId, started, stopped, groupId = 0n } = request
+    const { append, read, targetId, started, stopped, admission, groupId = 0n } = request
     const { groups, reconciler } = this
+    const { auth } = this.#context.store
+    if (request.wait !== undefined) return this.#wait(request.wait, admission, signal)
+    confirmAccess(auth, request)
     if (append !== undefined) {
       const { records, producerId, sequence } = append
       const origin = { producerId, sequence }
@@ -215,11 +233,10 @@ export class LocalBroker {
     }
     if (read !== undefined) {
       const { roomBytes = 0 } = request
-      return ReadResponse.encode(await readAsLeader(groups, { groupId, read, roomBytes }, signal))
-    }
-    if (request.wait !== undefined) {
-      const ready = await waitAsLeader(groups, this.#context.clock, request.wait, signal)
-      return WaitResponse.encode({ ready })
+      const found = await readAsLeader(groups, { groupId, read, roomBytes }, signal)
+      // Access may have ended while the read waited.
+      confirmAccess(auth, { ...request, admission: whileRunning(admission) })
+      return ReadResponse.encode(found)
     }
     if (request.exportRecords !== undefined)
       return this.#export(groupId, request.exportRecords, signal)

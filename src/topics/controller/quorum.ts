@@ -1,8 +1,8 @@
 import { messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Clock } from '../../base/time/clock.js'
-import type { CallerOptions } from '../../store/index.js'
 import { DescribeQuorumResponse, type ReplicaStatus } from '../../wire/index.js'
+import { type AdmittedOptions, isDenial } from './access.js'
 import type { LocalBroker } from './local-broker.js'
 import { allHostsOf, type TopicMetadata } from './metadata/metadata-schema.js'
 import { within } from './within.js'
@@ -14,7 +14,7 @@ export async function describeQuorum(
   topic: TopicMetadata,
   broker: LocalBroker,
   clock: Clock,
-  options: CallerOptions,
+  options: AdmittedOptions,
 ): Promise<DescribeQuorumResponse> {
   const replicas: ReplicaStatus[] = []
   const failures: string[] = []
@@ -23,11 +23,15 @@ export async function describeQuorum(
     if (!broker.reaches(id)) return fail('unreachable')
     const quorum = { topicId: topic.id, revision: topic.modRevision }
     return within(clock, timeoutMs, options.signal, async (signal) => {
-      const response = await broker.ask(id, { quorum }, signal)
+      const request = { quorum, topic: topic.name, admission: options.admission }
+      const response = await broker.ask(id, request, signal)
       replicas.push(...DescribeQuorumResponse.decode(response).replicas)
     }).then(
       (isDone) => isDone || fail('request timed out'),
-      (error: unknown) => fail(messageOf(error)),
+      (error: unknown) => {
+        if (isDenial(error)) throw error
+        return fail(messageOf(error))
+      },
     )
   })
   await Promise.all(asked)

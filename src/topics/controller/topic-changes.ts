@@ -89,8 +89,7 @@ export class TopicChanges {
     const { catalog } = this.#parts
     checkTopic(request)
     const existing = await catalog.find({ name: request.name, topicId: 0 }, true, options)
-    // After the linearizable read, so that the permissions are current.
-    catalog.require('write', request.name, options)
+    catalog.requireCurrent('write', request.name, options)
     if (existing !== undefined) {
       requireSame(existing.stored, request)
       await this.#untilLed(existing.stored, deadlineMs, options)

@@ -20,6 +20,7 @@ import type {
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
 import { acceptLoss } from './accept-loss.js'
+import type { AdmittedOptions } from './access.js'
 import { Catalog } from './catalog.js'
 import { startSweeper } from './deletions.js'
 import type { HealthMonitor } from './health/health-monitor.js'
@@ -125,9 +126,10 @@ export class Topics {
   async quorum(request: DescribeQuorumRequest, options: CallerOptions) {
     const wanted = { name: request.name, topicId: 0 }
     const { stored } = await this.catalog.get(wanted, 'read', options)
+    const admitted = this.#admitted(options)
     const { broker } = await this.#begin()
     const { clock, store } = this.#options
-    const quorum = await describeQuorum(stored, broker, clock, options)
+    const quorum = await describeQuorum(stored, broker, clock, admitted)
     return { ...quorum, header: store.header() }
   }
 
@@ -137,14 +139,16 @@ export class Topics {
     options: CallerOptions & OrderOptions,
   ): Promise<AppendResponse> {
     this.catalog.require('write', request.topic, options)
+    const admitted = this.#admitted(options)
     const { partitions } = await this.#begin()
-    return this.#appendOrder.append(request, () => partitions.append(request, options), options)
+    return this.#appendOrder.append(request, () => partitions.append(request, admitted), options)
   }
 
   /** See {@link PartitionCalls.read}. */
   async read(request: ReadRequest, options: CallerOptions): Promise<ReadResponse> {
     this.catalog.require('read', request.topic, options)
-    const found = await (await this.#begin()).partitions.read(request, options)
+    const admitted = this.#admitted(options)
+    const found = await (await this.#begin()).partitions.read(request, admitted)
     this.#requireStillReadable(request.topic, options)
     return found
   }
@@ -152,7 +156,8 @@ export class Topics {
   /** See {@link PartitionCalls.follow}. */
   async *follow(request: ReadRequest, options: CallerOptions): AsyncGenerator<ReadResponse, void> {
     this.catalog.require('read', request.topic, options)
-    for await (const found of (await this.#begin()).partitions.follow(request, options)) {
+    const admitted = this.#admitted(options)
+    for await (const found of (await this.#begin()).partitions.follow(request, admitted)) {
       this.#requireStillReadable(request.topic, options)
       if (found.records.length > 0) yield found
     }
@@ -172,7 +177,8 @@ export class Topics {
     if (denied.size > 0 || request.partitions.length === 0) {
       return { ready: indexesOf(request.partitions, ({ topic }) => denied.has(topic)) }
     }
-    return { ready: await (await this.#begin()).partitions.wait(request, options) }
+    const admitted = this.#admitted(options)
+    return { ready: await (await this.#begin()).partitions.wait(request, admitted) }
   }
 
   /** See {@link PartitionCalls.exportRecords}. As for a snapshot, the API requires the root role. */
@@ -180,7 +186,8 @@ export class Topics {
     request: ExportRecordsRequest,
     options: CallerOptions,
   ): Promise<ExportRecordsResponse> {
-    return (await this.#begin()).partitions.exportRecords(request, options)
+    const admitted = this.#admitted(options)
+    return (await this.#begin()).partitions.exportRecords(request, admitted)
   }
 
   /** Takes this broker offline and stops its partitions. Idempotent. */
@@ -202,6 +209,11 @@ export class Topics {
       const { changes } = await this.#begin()
       return methodOf(changes).call(changes, request, options)
     }
+  }
+
+  /** Call this right after authorizing the caller: it records which users and roles decided. */
+  #admitted(options: CallerOptions): AdmittedOptions {
+    return { ...options, admission: this.#options.store.auth.admissionOf(options.caller) }
   }
 
   /** Like a watch, a running request outlives its token but still requires read permission. */

@@ -893,6 +893,8 @@ export interface BrokerRequest {
   wait?: WaitRequest | undefined
   groupId: bigint
   roomBytes: number
+  admission?: Admission | undefined
+  topic?: string | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -913,6 +915,8 @@ export const BrokerRequest: BrokerRequestCodec = {
     wait: init.wait,
     groupId: init.groupId ?? 0n,
     roomBytes: init.roomBytes ?? 0,
+    admission: init.admission,
+    topic: init.topic,
   }),
   encode: (message: BrokerRequest) => {
     const writer = messageWriter.begin()
@@ -937,6 +941,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
   let wait: WaitRequest | undefined
   let groupId = 0n
   let roomBytes = 0
+  let admission: Admission | undefined
+  let topic: string | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1102,6 +1108,16 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
       case 128:
         roomBytes = reader.uint32()
         break
+      case 186: {
+        const outer = reader.enter()
+        reader.once(admission)
+        admission = readAdmission(reader)
+        reader.leave(outer)
+        break
+      }
+      case 194:
+        topic = reader.string()
+        break
       default:
         reader.skip(tag)
     }
@@ -1119,10 +1135,18 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
     wait,
     groupId,
     roomBytes,
+    admission,
+    topic,
   }
 }
 
 function writeBrokerRequest(message: BrokerRequest, writer: Writer): void {
+  if (message.topic !== undefined) writer.string(194, message.topic)
+  if (message.admission !== undefined) {
+    const mark = writer.mark()
+    writeAdmission(message.admission, writer)
+    writer.message(186, mark)
+  }
   if (message.wait !== undefined) {
     const mark = writer.mark()
     WaitRequest.write(message.wait, writer)
@@ -1171,6 +1195,126 @@ function writeBrokerRequest(message: BrokerRequest, writer: Writer): void {
     AppendRequest.write(message.append, writer)
     writer.message(10, mark)
   }
+}
+
+export interface Admission {
+  user: string
+  authRevision: number
+  authEnabled: boolean
+  token: AdmittedToken | undefined
+}
+
+export const Admission: MessageCodec<Admission> = {
+  name: 'metastore.v1.Admission',
+  create: (init = {}) => ({
+    user: init.user ?? '',
+    authRevision: init.authRevision ?? 0,
+    authEnabled: init.authEnabled ?? false,
+    token: init.token,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeAdmission(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readAdmission(new Reader(bytes)),
+  read: readAdmission,
+  write: writeAdmission,
+}
+
+function readAdmission(reader: Reader): Admission {
+  let user = ''
+  let authRevision = 0
+  let authEnabled = false
+  let token: AdmittedToken | undefined
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        user = reader.string()
+        break
+      case 16:
+        authRevision = reader.uint64()
+        break
+      case 24:
+        authEnabled = reader.bool()
+        break
+      case 34: {
+        const outer = reader.enter()
+        reader.once(token)
+        token = readAdmittedToken(reader)
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    user,
+    authRevision,
+    authEnabled,
+    token,
+  }
+}
+
+function writeAdmission(message: Admission, writer: Writer): void {
+  if (message.token !== undefined) {
+    const mark = writer.mark()
+    writeAdmittedToken(message.token, writer)
+    writer.message(34, mark)
+  }
+  if (message.authEnabled) writer.bool(24, message.authEnabled)
+  if (message.authRevision !== 0) writer.uint64(16, message.authRevision)
+  if (message.user !== '') writer.string(10, message.user)
+}
+
+export interface AdmittedToken {
+  passwordChecksum: number
+  authRevision: number
+}
+
+export const AdmittedToken: MessageCodec<AdmittedToken> = {
+  name: 'metastore.v1.AdmittedToken',
+  create: (init = {}) => ({
+    passwordChecksum: init.passwordChecksum ?? 0,
+    authRevision: init.authRevision ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeAdmittedToken(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readAdmittedToken(new Reader(bytes)),
+  read: readAdmittedToken,
+  write: writeAdmittedToken,
+}
+
+function readAdmittedToken(reader: Reader): AdmittedToken {
+  let passwordChecksum = 0
+  let authRevision = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        passwordChecksum = reader.uint32()
+        break
+      case 16:
+        authRevision = reader.uint64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    passwordChecksum,
+    authRevision,
+  }
+}
+
+function writeAdmittedToken(message: AdmittedToken, writer: Writer): void {
+  if (message.authRevision !== 0) writer.uint64(16, message.authRevision)
+  if (message.passwordChecksum !== 0) writer.uint32(8, message.passwordChecksum)
 }
 
 export interface TopicAt {

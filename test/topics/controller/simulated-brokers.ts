@@ -248,6 +248,7 @@ function asObject(groups: PartitionGroups): PartitionGroups {
     status: (...args) => groups.status(...args),
     append: (...args) => groups.append(...args),
     read: (...args) => groups.read(...args),
+    exportRecords: (...args) => groups.exportRecords(...args),
     removeOld: (...args) => groups.removeOld(...args),
     confirmLeadership: (...args) => groups.confirmLeadership(...args),
     transferLeadership: (...args) => groups.transferLeadership(...args),

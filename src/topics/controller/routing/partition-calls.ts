@@ -15,6 +15,7 @@ import {
   type ReadResponse,
   type WaitRequest,
 } from '../../../wire/index.js'
+import { type AdmittedOptions, isDenial, whileRunning } from '../access.js'
 import type { LocalBroker } from '../local-broker.js'
 import { groupIdOf } from '../metadata/metadata-schema.js'
 import { type AskLeader, BudgetedReads, type SendRead } from './budgeted-reads.js'
@@ -75,13 +76,14 @@ export class PartitionCalls {
    * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `sequence-out-of-order`, or
    * `leader-failed` (outcome unknown)
    */
-  async append(request: AppendRequest, options: CallerOptions): Promise<AppendResponse> {
+  async append(request: AppendRequest, options: AdmittedOptions): Promise<AppendResponse> {
     const append = AppendRequest.create({ ...request, topic: '', partition: 0, topicId: 0 })
-    const { producerId } = request
+    const { producerId, topic } = request
+    const { admission } = options
     let mayBeAppended = false
     const ask = async (leader: bigint, groupId: bigint, signal: CancelSignal) => {
       try {
-        return await this.#parts.broker.ask(leader, { append, groupId }, signal)
+        return await this.#parts.broker.ask(leader, { append, groupId, topic, admission }, signal)
       } catch (error) {
         if (!signal.aborted && !hasCode(error, ...outcomeIsUnknown)) throw error
         mayBeAppended = true
@@ -91,9 +93,9 @@ export class PartitionCalls {
     try {
       return AppendResponse.decode(await this.#askLeader(calledBy(request), options, ask))
     } catch (error) {
-      throw mayBeAppended && hasCode(error, 'partition-leaderless', 'no-space')
-        ? leaderFailed(request)
-        : error
+      const impliesNotAppended =
+        hasCode(error, 'partition-leaderless', 'no-space') || isDenial(error)
+      throw mayBeAppended && impliesNotAppended ? leaderFailed(request) : error
     }
   }
 
@@ -101,31 +103,37 @@ export class PartitionCalls {
    * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `offset-out-of-range`,
    * `too-many-requests`
    */
-  read(request: ReadRequest, options: CallerOptions): Promise<ReadResponse> {
+  read(request: ReadRequest, options: AdmittedOptions): Promise<ReadResponse> {
     return this.#readsOf(request, options).read()
   }
 
   /** Reads until the signal aborts or the topic is deleted. Yields empty responses while idle. */
-  follow(request: ReadRequest, options: CallerOptions): AsyncGenerator<ReadResponse, void> {
+  follow(request: ReadRequest, options: AdmittedOptions): AsyncGenerator<ReadResponse, void> {
     return this.#readsOf(request, options).follow()
   }
 
   /** See {@link waitForRecords}. */
-  wait(request: WaitRequest, { signal }: CallerOptions): Promise<number[]> {
+  wait(request: WaitRequest, { signal, admission }: AdmittedOptions): Promise<number[]> {
     const leaderOf = (wanted: PartitionOffset): bigint => {
       const leader = this.#leaderOf(wanted, groupIdOf(wanted.topicId, wanted.partition))
       return this.#parts.broker.reaches(leader) ? leader : 0n
     }
     const { broker, clock } = this.#parts
-    return waitForRecords({ broker, clock, leaderOf }, request, signal)
+    return waitForRecords({ broker, clock, admission, leaderOf }, request, signal)
   }
 
-  #readsOf(request: ReadRequest, options: CallerOptions): BudgetedReads {
+  #readsOf(request: ReadRequest, options: AdmittedOptions): BudgetedReads {
+    const { topic } = request
+    let { admission } = options
     const called = calledBy(request)
     const askLeader: AskLeader = (attempt, waitMs) => {
       const ask = (leader: bigint, groupId: bigint, signal: CancelSignal) => {
-        const send: SendRead = (read, roomBytes) =>
-          this.#parts.broker.ask(leader, { read, groupId, roomBytes }, signal)
+        const send: SendRead = async (read, roomBytes) => {
+          const sent = { read, groupId, roomBytes, topic, admission }
+          const response = await this.#parts.broker.ask(leader, sent, signal)
+          admission = whileRunning(admission)
+          return response
+        }
         return attempt(send)
       }
       return this.#askLeader(called, options, ask, waitMs)
@@ -136,7 +144,7 @@ export class PartitionCalls {
   /** Reads a page of batches for a backup. @throws MetastoreError `partition-leaderless` */
   async exportRecords(
     request: ExportRecordsRequest,
-    options: CallerOptions,
+    options: AdmittedOptions,
   ): Promise<ExportRecordsResponse> {
     const { topic, topicId, partition } = request
     const { broker, refresh } = this.#parts
@@ -147,7 +155,11 @@ export class PartitionCalls {
         { topic, topicId, partition },
         options,
         (leader, groupId, signal) =>
-          broker.ask(leader, { exportRecords: request, groupId }, signal),
+          broker.ask(
+            leader,
+            { exportRecords: request, groupId, admission: options.admission },
+            signal,
+          ),
       )
       return ExportRecordsResponse.decode(response)
     } catch (error) {

@@ -5,7 +5,12 @@ import {
 } from '../../../base/cancel-signal.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { type Clock, pause } from '../../../base/time/clock.js'
-import { type PartitionOffset, type WaitRequest, WaitResponse } from '../../../wire/index.js'
+import {
+  type Admission,
+  type PartitionOffset,
+  type WaitRequest,
+  WaitResponse,
+} from '../../../wire/index.js'
 import type { PartitionGroups } from '../../partitions/index.js'
 import type { HealthMonitor } from '../health/health-monitor.js'
 import type { Metadata } from '../metadata/metadata.js'
@@ -24,6 +29,7 @@ interface Broker extends Pick<BrokerCalls, 'ask'> {
 interface WaitParts {
   readonly broker: Broker
   readonly clock: Clock
+  readonly admission: Admission | undefined
   /** Returns 0 unless the partition has a leader that this member can reach. */
   readonly leaderOf: (partition: PartitionOffset) => bigint
 }
@@ -34,7 +40,7 @@ interface WaitParts {
  * @throws MetastoreError `unimplemented` if a leader runs 0.3.0 or earlier
  */
 export async function waitForRecords(
-  { broker, clock, leaderOf }: WaitParts,
+  { broker, clock, admission, leaderOf }: WaitParts,
   { partitions, waitMs }: WaitRequest,
   signal: CancelSignal | undefined,
 ): Promise<number[]> {
@@ -57,12 +63,9 @@ export async function waitForRecords(
   const limitMs = Math.min(Math.max(waitMs, recheckMs), maxWaitMs)
 
   const ask = async (leader: bigint, indexes: number[], stop: CancelSignal): Promise<number[]> => {
-    const wait = {
-      partitions: indexes.map((index) => ({ ...at(index), topic: '' })),
-      waitMs: limitMs,
-    }
+    const wait = { partitions: indexes.map(at), waitMs: limitMs }
     try {
-      const { ready } = WaitResponse.decode(await broker.ask(leader, { wait }, stop))
+      const { ready } = WaitResponse.decode(await broker.ask(leader, { wait, admission }, stop))
       return ready.map((index) => indexes[index] as number)
     } catch (error) {
       if (hasCode(error, 'unimplemented')) throw error
