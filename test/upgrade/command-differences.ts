@@ -55,6 +55,12 @@ const differences: readonly Difference[] = [
     line: /^status --json$/,
     rewrite: ['}]}\n', ',"metastoreVersion":"<version>"}],"findings":[]}\n'],
   },
+  // A leased key was listed as if it had no lease.
+  {
+    releases: ['cf88cca', 'e39657e', '2a4e7de', '5ce3919'],
+    line: /^ls --json$/,
+    rewrite: [/(?<="key":"seed\/leased"[^}]*)\}/, ',"lease":"0000000000000007"}'],
+  },
   // A wrong result.
   {
     releases: ['cf88cca'],
