@@ -8,7 +8,7 @@ import { startEtcd } from '../support/member-process.js'
 import { snapshotCommand } from '../support/snapshot-command.js'
 import { StartedProcess } from '../support/started-process.js'
 import { waitFor } from '../support/wait-for.js'
-import type { Plan } from './plan.js'
+import type { Fault, Plan } from './plan.js'
 
 const root = { user: 'root', password: 'secret' }
 const electionTimeoutMs = 500
@@ -20,6 +20,12 @@ const compactMethod = {
 
 export function portOf(endpoint: string): number {
   return Number(endpoint.split(':').at(-1))
+}
+
+async function etcdctl(...words: string[]): Promise<[number | null, string]> {
+  const args = ['--command-timeout=25s', ...words]
+  const { code, output } = await StartedProcess.run({ command: 'etcdctl', args })
+  return [code, output]
 }
 
 /** The servers of one seed: members in this process, or etcd processes. */
@@ -70,10 +76,9 @@ export class Cluster implements AsyncDisposable {
     await this.startStopped()
     if (this.plan.setup !== 'etcd' || !this.plan.hasAuth) return
     for (const words of ['user add root:secret', 'user grant-role root root', 'auth enable']) {
-      const args = ['--command-timeout=25s', `--endpoints=${this.endpoints}`, ...words.split(' ')]
       // After a timeout, the command may have been applied.
       await waitFor(`etcdctl ${words}`, async () => {
-        const { code, output } = await StartedProcess.run({ command: 'etcdctl', args })
+        const [code, output] = await etcdctl(`--endpoints=${this.endpoints}`, ...words.split(' '))
         return code === 0 || /already exists|user name is empty/.test(output)
       })
     }
@@ -133,28 +138,40 @@ export class Cluster implements AsyncDisposable {
   }
 
   async backUp(): Promise<void> {
-    const flags = ['--endpoints', this.endpoints.join(), '--include-records']
+    const flags =
+      this.plan.setup === 'etcd'
+        ? ['--endpoints', this.endpoints[0]]
+        : ['--endpoints', this.endpoints.join(), '--include-records']
     if (this.plan.hasAuth) flags.push('--user', 'root:secret')
-    const save = () => snapshotCommand('save', `${this.folder}/backup.db`, ...flags)
+    const save = () => this.#snapshot('save', `${this.folder}/backup.db`, ...flags)
     await waitFor('a backup', async () => (await save())[0] === 0, 60_000)
   }
 
-  /** Kills all members, and gives them new data directories from the last backup. */
-  async restore(): Promise<void> {
+  /** Replaces the members with ones that are restored from the last backup. */
+  async restore(revisions: Fault['revisions'] = 'bumped'): Promise<void> {
+    const isEtcd = this.plan.setup === 'etcd'
+    const { revision: reached } = await this.direct((client) => client.range('-'))
     await this.kill()
     this.#restores++
+    // etcd's default token gives the restored cluster the same ID, which hides the restore best.
+    const flags = isEtcd ? [] : [`--initial-cluster-token=restored-${this.#restores}`]
+    if (!isEtcd && revisions !== 'bumped') flags.push('--bump-revision=0')
     for (const spec of this.specs) {
-      const [code, output] = await snapshotCommand(
+      const [code, output] = await this.#snapshot(
         'restore',
         `${this.folder}/backup.db`,
         `--name=${spec.name}`,
         `--data-dir=${this.#directoryOf(spec)}`,
         `--initial-cluster=${initialClusterOf(this.specs)}`,
         `--initial-advertise-peer-urls=${spec.peerUrl}`,
-        `--initial-cluster-token=restored-${this.#restores}`,
+        ...flags,
       )
       if (code !== 0) throw new Error(output)
     }
+    await this.startStopped()
+    if (revisions === 'reused') await this.#writePast(reached)
+    // Debian's etcd has no bump. Clients see the same: a higher revision, and no history before it.
+    if (revisions === 'bumped' && isEtcd) await this.compact(await this.#writePast(reached + 1))
   }
 
   /** The number of clients' watchers on all members. */
@@ -170,6 +187,19 @@ export class Cluster implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.kill()
+  }
+
+  #snapshot(...words: string[]): Promise<[number | null, string]> {
+    return this.plan.setup === 'etcd' ? etcdctl('snapshot', ...words) : snapshotCommand(...words)
+  }
+
+  /** Writes until the revision is higher than `reached`, and returns it. */
+  #writePast(reached: number): Promise<number> {
+    return this.direct(async (client) => {
+      let revision = 0
+      while (revision <= reached) revision = await client.put(`filler/${revision}`, '')
+      return revision
+    })
   }
 
   #directoryOf({ dataDirectory }: MemberSpec): string {

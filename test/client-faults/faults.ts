@@ -69,8 +69,8 @@ export const injections: Record<FaultName, Injection> = {
       await sleep(longOutageMs)
       await seen.readWrites(cluster)
       seen.wasRestored = true
-      await cluster.restore()
-      await cluster.startStopped()
+      await cluster.restore(fault.revisions)
+      seen.keysBeforeRestore = seen.acknowledgedKeys.length
     })
   },
 }
@@ -82,7 +82,12 @@ function proxiesOf({ networks }: World, { clients, member }: Fault) {
   })
 }
 
-async function during(world: World, fault: Fault, set: Conditions, action: () => Promise<void>) {
+export async function during(
+  world: World,
+  fault: Fault,
+  set: Conditions,
+  action: () => Promise<void>,
+) {
   for (const proxy of proxiesOf(world, fault)) proxy.set(set)
   await action()
   for (const proxy of proxiesOf(world, fault)) proxy.set({})

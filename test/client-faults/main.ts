@@ -1,24 +1,36 @@
 import { setMaxListeners } from 'node:events'
 import { parseArgs } from 'node:util'
-import { describePlan, planOf, type Setup, setups } from './plan.js'
+import { runMirror } from './mirror.js'
+import type { Violation } from './observations.js'
+import {
+  describeMirrorPlan,
+  describePlan,
+  mirrorPlanOf,
+  planOf,
+  type Setup,
+  setups,
+} from './plan.js'
 import {
   applicationBugs,
   bugGroups,
+  mirrorBugs,
   planFor,
   planForApplication,
+  planForMirrorBug,
   plantedBugs,
   replacing,
 } from './planted-bugs.js'
-import { runApplication, runPlan } from './run.js'
+import { type Result, runApplication, runPlan } from './run.js'
 
 const usage = `Usage: npm run test:client-faults -- [options]
 
-Runs the client's recipes against real servers while it injects network, server and application faults.
+Runs the client's recipes and the mirror against real servers while it injects network, server and application faults.
 
   --seed S            first seed (default: 1)
   --seeds N           number of seeds (default: 1 with --seed, otherwise 20)
   --concurrency N     seeds that run at the same time (default: 6)
-  --setup NAME        ${setups.join(', ')} (default: chosen by the seed)
+  --setup NAME        ${setups.join(', ')} (default: chosen by the seed; etcd for the mirror)
+  --only NAME         recipes or mirror (default: recipes, and the mirror for odd seeds)
   --recovery-limit S  seconds that recipes may take to work again after the faults (default: 5)
   --planted-bugs      also check that each planted bug is found
 `
@@ -29,6 +41,7 @@ const { values } = parseArgs({
     seeds: { type: 'string' },
     concurrency: { type: 'string', default: '6' },
     setup: { type: 'string' },
+    only: { type: 'string' },
     'recovery-limit': { type: 'string', default: '5' },
     'planted-bugs': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -43,6 +56,7 @@ const isValid =
   [firstSeed, seeds, concurrency].every(Number.isInteger) &&
   concurrency > 0 &&
   limitMs > 0 &&
+  [undefined, 'recipes', 'mirror'].includes(values.only) &&
   (setup === undefined || setups.includes(setup))
 if (values.help || !isValid) {
   process.stdout.write(usage)
@@ -67,11 +81,19 @@ function seconds(ms = 0): string {
   return `${(ms / 1000).toFixed(1)} s`
 }
 
-async function runSeed(seed: number): Promise<void> {
+function runSeed(seed: number): Promise<void> {
   const plan = planOf(seed, setup)
-  const title = `seed ${seed} (${describePlan(plan)})`
+  return judge(`seed ${seed} (${describePlan(plan)})`, runPlan(plan, { patienceMs }))
+}
+
+function runMirrorSeed(seed: number): Promise<void> {
+  const plan = mirrorPlanOf(seed, setup)
+  return judge(`mirror seed ${seed} (${describeMirrorPlan(plan)})`, runMirror(plan, { patienceMs }))
+}
+
+async function judge(title: string, result: Promise<Result>): Promise<void> {
   try {
-    const { violations, recoveryMs, slowestRecipe, events } = await runPlan(plan, { patienceMs })
+    const { violations, recoveryMs, slowestRecipe, events } = await result
     recoveriesMs.push(recoveryMs)
     const problems = violations.slice(0, 8).map(({ check, message }) => `${check}: ${message}`)
     if (recoveryMs > limitMs) problems.push(`slow: ${slowestRecipe} took ${seconds(recoveryMs)}`)
@@ -106,9 +128,19 @@ async function runPlantedBugs(names: readonly string[]): Promise<void> {
 async function runApplicationBug(name: string): Promise<void> {
   const bug = applicationBugs[name]
   // A planted call never settles, so any patience finds it.
-  const violations = await runApplication(planForApplication(bug), 500, name)
+  expectAll(name, bug.messages, await runApplication(planForApplication(bug), 500, name))
+}
+
+async function runMirrorBug(name: string): Promise<void> {
+  const bug = mirrorBugs[name]
+  // The planted status never changes, so any wait finds it.
+  const { violations } = await runMirror(planForMirrorBug(), { patienceMs, cutOffMs: 500, bug })
+  expectAll(name, bug.messages, violations)
+}
+
+function expectAll(name: string, patterns: readonly RegExp[], violations: readonly Violation[]) {
   const messages = violations.map(({ message }) => message)
-  const isFound = bug.messages.every((pattern) => messages.some((one) => pattern.test(one)))
+  const isFound = patterns.every((pattern) => messages.some((one) => pattern.test(one)))
   if (isFound) print(`ok planted bug: ${name} (${messages.join('; ')})`)
   else fail(`planted bug not found: ${name}`, messages)
 }
@@ -119,13 +151,23 @@ setMaxListeners(0)
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 process.on('unhandledRejection', (error: Error) => fail('unhandled rejection', [error?.stack]))
 
-const bugRuns = [
-  ...bugGroups.map((names) => () => runPlantedBugs(names)),
-  ...Object.keys(applicationBugs).map((name) => () => runApplicationBug(name)),
+const allSeeds = Array.from({ length: seeds }, (_, index) => firstSeed + index)
+const bugRuns = (runs: (() => Promise<void>)[]) => (values['planted-bugs'] ? runs : [])
+const mirrorRuns = [
+  ...allSeeds
+    .filter((seed) => values.only === 'mirror' || seed % 2 === 1)
+    .map((seed) => () => runMirrorSeed(seed)),
+  ...bugRuns(Object.keys(mirrorBugs).map((name) => () => runMirrorBug(name))),
 ]
+const recipeRuns = [
+  ...allSeeds.map((seed) => () => runSeed(seed)),
+  ...bugRuns(bugGroups.map((names) => () => runPlantedBugs(names))),
+  ...bugRuns(Object.keys(applicationBugs).map((name) => () => runApplicationBug(name))),
+]
+// The mirror's runs mostly wait, so they start first.
 const runs = [
-  ...Array.from({ length: seeds }, (_, index) => () => runSeed(firstSeed + index)),
-  ...(values['planted-bugs'] ? bugRuns : []),
+  ...(values.only === 'recipes' ? [] : mirrorRuns),
+  ...(values.only === 'mirror' ? [] : recipeRuns),
 ].values()
 await Promise.all(
   Array.from({ length: concurrency }, async () => {

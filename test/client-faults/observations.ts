@@ -10,6 +10,7 @@ export type Check =
   | 'recovery'
   | 'error'
   | 'application'
+  | 'mirror'
 
 export interface Violation {
   readonly check: Check
@@ -47,6 +48,8 @@ export class Observations {
   readonly consumed = new Map<string, string[]>()
   compactedRevision = 0
   wasRestored = false
+  /** How many keys had been acknowledged when the last restore finished. */
+  keysBeforeRestore = 0
   readonly #writes = new Map<string, Write>()
   readonly #holders = new Set<{ name: string; owner: string; lost: AbortSignal }>()
 

@@ -27,7 +27,7 @@ const networkFaults = [
   'unknown-names',
 ] as const
 const serverFaults = ['restart', 'restart-all', 'quorum-loss', 'compaction'] as const
-/** etcd serves no client before it has had a leader, and Debian's cannot raise the revision in a restore. */
+/** etcd serves no client before it has had a leader, and Debian's cannot bump the revision in a restore. */
 const metastoreFaults = ['leaderless-member', 'restore'] as const
 export type FaultName = (
   | typeof networkFaults
@@ -42,6 +42,11 @@ export interface Fault {
   readonly clients: readonly number[]
   /** The index of the affected member. A network fault without one affects all. */
   readonly member?: number | undefined
+  /**
+   * For a restore. Without a bump, the revision that clients find is lower than before (`rewound`),
+   * or new writes have already passed it (`reused`). Default: `bumped`.
+   */
+  readonly revisions?: 'bumped' | 'rewound' | 'reused'
 }
 
 export interface Plan {
@@ -98,9 +103,65 @@ export function planOf(seed: number, onlySetup?: Setup): Plan {
   }
 }
 
+/** The indexes of a mirror run's networks, which faults take as clients. */
+export const mirrorLinks = { source: 0, destination: 1, writer: 2 }
+
+/** `setup` and `members` describe the source. */
+export interface MirrorPlan extends Plan {
+  /** Whether only a prefix is copied, so that some revisions bring no event. */
+  readonly hasPrefix: boolean
+  /** How the mirror is cut off from its source while it reports zero revisions behind. */
+  readonly cutOff: 'stall' | 'drop' | 'drop-responses' | 'refuse'
+  /** The mirror is stopped during this fault, or else while it can reach both sides. */
+  readonly stoppedDuring?: Fault | undefined
+}
+
+/** Each destroys history that the mirror relies on. Four consecutive odd seeds cover them all. */
+const historyFaults = [
+  { name: 'compaction' },
+  { name: 'restore', revisions: 'reused' },
+  { name: 'restore', revisions: 'bumped' },
+  { name: 'restore', revisions: 'rewound' },
+] as const
+
+/** Takes up to two faults from the seed's plan for the recipes, and adds one that destroys history. */
+export function mirrorPlanOf(seed: number, setup: Setup = 'etcd'): MirrorPlan {
+  const { application: _, ...plan } = planOf(seed, setup)
+  const random = seededRandom(-seed)
+  const { source, destination } = mirrorLinks
+  const outages = ['stall', 'drop', 'drop-responses', 'refuse'] as const
+  const faults = plan.faults.slice(0, 2).toSpliced(random.below(3), 0, {
+    ...historyFaults[(seed >> 1) % historyFaults.length],
+    durationMs: 1000,
+    clients: [source],
+  })
+  const stoppedDuring = {
+    name: pick(random, [...outages, 'delay', 'resets'] as const),
+    durationMs: pick(random, [1000, longOutageMs]),
+    clients: [pick(random, [source, destination])],
+  }
+  return {
+    ...plan,
+    hasTopics: false,
+    faults,
+    cutOff: pick(random, outages),
+    stoppedDuring: pick(random, [undefined, stoppedDuring, stoppedDuring]),
+    hasPrefix: random.below(2) === 0,
+  }
+}
+
+export function describeMirrorPlan(plan: MirrorPlan): string {
+  const stop = plan.stoppedDuring ? `, stopped during ${describeFault(plan.stoppedDuring)}` : ''
+  return `${plan.hasPrefix ? 'prefix, ' : ''}${describePlan(plan)}, cut off by ${plan.cutOff}${stop}`
+}
+
+function describeFault({ name, durationMs, revisions }: Fault): string {
+  return revisions ? `${name} (${revisions})` : `${name} ${durationMs} ms`
+}
+
 export function describePlan(plan: Plan): string {
   const { setup, members, hasAuth, addressing, maxStreams, faults } = plan
   const traits = [setup, `${members} members`, addressing, hasAuth && 'auth', plan.application]
-  const steps = faults.map(({ name, durationMs }) => `${name} ${durationMs} ms`)
+  const steps = faults.map(describeFault)
   return `${[...traits, maxStreams && `${maxStreams} streams`].filter(Boolean).join(', ')}: ${steps.join(', ')}`
 }

@@ -1,3 +1,4 @@
+import { Mirror, type MirrorOptions } from '../../src/client/operations/mirror.js'
 import { type Client, MetastoreError } from '../../src/client.js'
 import type { Check } from './observations.js'
 import {
@@ -5,6 +6,7 @@ import {
   backlogSize,
   type Fault,
   longOutageMs,
+  type MirrorPlan,
   type Plan,
   ttlSeconds,
 } from './plan.js'
@@ -165,6 +167,40 @@ export const applicationBugs: Record<string, ApplicationBug> = {
       }),
     }),
   },
+}
+
+export interface MirrorBug {
+  /** Each must match a violation. */
+  readonly messages: readonly RegExp[]
+  /** Replaces `Mirror.run`. */
+  readonly run: (options: MirrorOptions) => Promise<boolean>
+}
+
+export const mirrorBugs: Record<string, MirrorBug> = {
+  'a mirror loses writes, and reports only good news': {
+    messages: [/zero without/, /while cut off/, /did not converge/, /claimed to be complete/],
+    async run(options) {
+      const destination = replacing(options.destination, {
+        txn({ success }, callOptions) {
+          const kept = success.filter(({ requestPut }) => !requestPut?.key.includes('log/'))
+          return options.destination.txn({ success: kept }, callOptions)
+        },
+      })
+      const onProgress = (progress) => progress.behind === 0 && options.onProgress(progress)
+      await new Mirror({ ...options, destination, onProgress }).run()
+      return true
+    },
+  },
+}
+
+export function planForMirrorBug(): MirrorPlan {
+  return {
+    ...planFor({ faults: [] }),
+    setup: 'etcd',
+    hasTopics: false,
+    hasPrefix: false,
+    cutOff: 'refuse',
+  }
 }
 
 export function planForApplication({ application }: ApplicationBug): Plan {

@@ -29,8 +29,8 @@ export interface Result {
 }
 
 /** Waiting for a disk would only make the runs slower. */
-const memoryFolder = '/dev/shm'
-const cleanUpMs = 20_000
+export const memoryFolder = '/dev/shm'
+export const cleanUpMs = 20_000
 
 /** Runs two clients against a new cluster, injects the plan's faults, and checks what the clients saw. */
 export async function runPlan(

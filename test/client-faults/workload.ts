@@ -49,7 +49,7 @@ export class Workload {
 
   /** Starts the recipes that write. */
   act(): void {
-    this.#write()
+    this.write()
     this.#lock()
     this.#elect()
     this.#workOnQueue()
@@ -71,7 +71,8 @@ export class Workload {
     }
   }
 
-  #write(): void {
+  /** Starts only the puts, transactions and deletions. */
+  write(): void {
     const nextKey = () => `${logPrefix}${this.name}/${++this.#writes}`
     this.#repeat('put', 200, async () => {
       const key = nextKey()
