@@ -1,9 +1,10 @@
 import { once } from 'node:events'
 import { networkInterfaces } from 'node:os'
+import { resolve } from 'node:path'
 import { endpointOf } from '../../base/address.js'
 import { invariant } from '../../base/errors/errors.js'
 import type { Host } from '../../net/rpc/host.js'
-import { allAddresses, Listeners } from '../../net/rpc/listeners.js'
+import { allAddresses, isPortFree, isSocketPathFree, Listeners } from '../../net/rpc/listeners.js'
 import type { HostUrl, ListenUrl, MemberConfiguration, SocketUrl } from '../configuration/index.js'
 import type { ListenerOptions } from '../environment.js'
 
@@ -99,7 +100,8 @@ function sharesAddress(url: ListenUrl, urls: readonly ListenUrl[]): boolean {
 
 /**
  * Checks that all listen addresses can be bound, so that a port conflict fails startup before any
- * data is modified.
+ * data is modified. Scripts take an open port for a member that serves, so only an address in doubt
+ * is listened on, which leaves the verdict and its reason to the operating system.
  * @throws MetastoreError `address-unusable`
  */
 export async function checkAddresses(configuration: MemberConfiguration): Promise<void> {
@@ -108,14 +110,37 @@ export async function checkAddresses(configuration: MemberConfiguration): Promis
     onError: () => {},
     reusesPorts: configuration.reusesPorts,
   })
+  const places = requiredUrls(configuration).map(
+    (url): Place =>
+      'path' in url ? url : { host: boundAddressOf(url, configuration), port: url.port },
+  )
   try {
-    for (const url of requiredUrls(configuration)) {
-      if ('path' in url) await listeners.listenOnSocket(url.path)
-      else await listeners.listen(boundAddressOf(url, configuration), url.port)
+    for (const [at, place] of places.entries()) {
+      const isAlone = places.every((other, index) => index === at || !overlap(place, other))
+      if (isAlone && (await isFree(place))) continue
+      if ('path' in place) await listeners.listenOnSocket(place.path)
+      else await listeners.listen(place.host, place.port)
     }
   } finally {
     await listeners.close()
   }
+}
+
+type Place = Pick<HostUrl, 'host' | 'port'> | Pick<SocketUrl, 'path'>
+
+function isFree(place: Place): Promise<boolean> {
+  return 'path' in place ? isSocketPathFree(place.path) : isPortFree(place.host, place.port)
+}
+
+function overlap(a: Place, b: Place): boolean {
+  if ('path' in a) return 'path' in b && resolve(a.path) === resolve(b.path)
+  if ('path' in b || a.port !== b.port) return false
+  return covers(a.host, b.host) || covers(b.host, a.host)
+}
+
+function covers(host: string, other: string): boolean {
+  if (host === '0.0.0.0') return !other.includes(':')
+  return host === other || host === '::' || host === allAddresses
 }
 
 /** Replaces 0.0.0.0 or [::] in a URL with an address of this machine, so that others can use the URL. */

@@ -1,7 +1,10 @@
-import { lstat, unlink } from 'node:fs/promises'
+import { lookup } from 'node:dns/promises'
+import { access, constants, lstat, unlink } from 'node:fs/promises'
 import { connect, createServer, type ListenOptions, type Server, type Socket } from 'node:net'
+import { dirname } from 'node:path'
 import { endpointOf, tcpKeepaliveMs } from '../../base/address.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { nextTurn } from '../../base/time/timers.js'
 
 /** Returns why `path` cannot be a socket on this platform, or undefined if it can. */
 export function socketPathProblem(path: string, platform: NodeJS.Platform): string | undefined {
@@ -88,16 +91,9 @@ export class Listeners implements ListenerSource {
     const listenOn = async (host: string) =>
       this.#inherit(asked, accept) ??
       this.#listen(asked, { host, port, ...(reusePort && { reusePort }) }, accept)
-    const first = host === allAddresses ? '::' : host
-    const server = await listenOn(first)
-      .catch((error: NodeJS.ErrnoException) => {
-        if (first === '::' && noIpv6Codes.includes(error.code ?? '')) return listenOn('0.0.0.0')
-        if (host === allAddresses && error.code === 'EADDRINUSE') return listenOn('0.0.0.0')
-        throw error
-      })
-      .catch((error: NodeJS.ErrnoException) => {
-        throw unusable(endpointOf({ host: host === allAddresses ? '0.0.0.0' : host, port }), error)
-      })
+    const server = await withIpv4Fallback(host, listenOn).catch((error: NodeJS.ErrnoException) => {
+      throw unusable(endpointOf({ host: host === allAddresses ? '0.0.0.0' : host, port }), error)
+    })
     const address = server.address()
     return typeof address === 'object' && address !== null ? address.port : port
   }
@@ -178,6 +174,53 @@ export class Listeners implements ListenerSource {
       onError(error)
     }
   }
+}
+
+function withIpv4Fallback<T>(host: string, bind: (host: string) => Promise<T>): Promise<T> {
+  const first = host === allAddresses ? '::' : host
+  return bind(first).catch((error: NodeJS.ErrnoException) => {
+    if (first === '::' && noIpv6Codes.includes(error.code ?? '')) return bind('0.0.0.0')
+    if (host === allAddresses && error.code === 'EADDRINUSE') return bind('0.0.0.0')
+    throw error
+  })
+}
+
+/** Whether {@link Listeners.listen} can bind the address. No client can connect to it meanwhile. */
+export function isPortFree(host: string, port: number): Promise<boolean> {
+  return withIpv4Fallback(host, (host) => bindBriefly(host, port)).then(
+    () => true,
+    () => false,
+  )
+}
+
+/**
+ * Node binds without listening only for an outgoing connection. This one goes to port 0 of the same
+ * address, where nothing can listen.
+ */
+async function bindBriefly(host: string, port: number): Promise<void> {
+  const { address } = await lookup(host)
+  const socket = connect({ host: address, port: 0, localAddress: address, localPort: port })
+  socket.on('error', () => {})
+  // The bind is done by then, while the connection attempt may hang in a firewall.
+  await nextTurn()
+  const error: NodeJS.ErrnoException | null = socket.errored
+  socket.destroy()
+  if (error?.syscall === 'bind') throw error
+}
+
+/** Whether {@link Listeners.listenOnSocket} can create the socket. Changes no file. */
+export async function isSocketPathFree(path: string): Promise<boolean> {
+  if (socketPathProblem(path, process.platform) !== undefined) return false
+  try {
+    await access(dirname(path), constants.W_OK | constants.X_OK)
+  } catch {
+    return false
+  }
+  const isMissing = await lstat(path).then(
+    () => false,
+    (error: NodeJS.ErrnoException) => error.code === 'ENOENT',
+  )
+  return isMissing || isAbandonedSocket(path)
 }
 
 /** Whether the path is a socket file without a listener. */
