@@ -6,7 +6,7 @@ import { freePort } from '../../src/embed/testing/free-ports.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
 import { KvService } from '../../src/wire/generated/services.js'
-import { PutRequest } from '../../src/wire/index.js'
+import { PutRequest, RangeRequest } from '../../src/wire/index.js'
 import { methodRows } from '../../src/wire/methods.js'
 import { configurationOf } from '../sim/world/machine.js'
 import { allocateMemberSpecs, clusterFlags } from '../support/cluster-processes.js'
@@ -85,6 +85,7 @@ const post = async (endpoint: string, route: string, body = {}) =>
 /** Like etcd's clients, it does not ask for a leader. */
 const putRequest = (key: string) =>
   PutRequest.create({ key: Buffer.from(key), value: Buffer.from('value') })
+const rangeRequest = RangeRequest.create({ key: Buffer.from('key') })
 
 test.each([
   ['--grpc-server=own', '--io-threads=0'],
@@ -127,6 +128,7 @@ test.each([
     // etcd's clients do not resend a write, so it waits for the store.
     const written = client.unary(KvService.put, putRequest('key'), 50_000)
     const invalid = client.unary(KvService.put, putRequest(''), 50_000)
+    const read = client.unary(KvService.range, rangeRequest, 50_000)
     // The revision below shows that these two never run.
     expect(await client.unary(KvService.put, putRequest('late'), 50)).toMatchObject({
       failure: { code: 'DEADLINE_EXCEEDED' },
@@ -135,6 +137,7 @@ test.each([
     expect(await post(endpoint, 'kv/range', { key: btoa('key') })).toContain(noLeader)
     await Promise.all([start(1), started])
     expect(await written).toMatchObject({ response: { header: { revision: 2 } } })
+    expect(await read).toHaveProperty('response.header')
     expect((await invalid).failure.message).toContain('key is not provided')
     expect((await runLine(`get key --endpoints ${endpoint}`, {})).out).toBe('value')
     await waitFor(
@@ -204,7 +207,7 @@ test('with TLS and --initial-auth, status explains the wait, and a held write ne
   expect(await status()).not.toContain('member-unreachable')
 }, 60_000)
 
-test("while a peer has data, etcd's clients are sent on with their writes", async () => {
+test("while a peer has data, etcd's clients are sent on with their reads and writes", async () => {
   const { path, endpoint, lines, start } = await pair()
   const [first] = await Promise.all([start(0), start(1)])
   await first.close()
@@ -218,4 +221,5 @@ test("while a peer has data, etcd's clients are sent on with their writes", asyn
   onTestFinished(() => client.close())
   const { failure } = await client.unary(KvService.put, putRequest('key'))
   expect(failure.message).toContain('not supported for learner')
+  expect((await client.unary(KvService.range, rangeRequest)).failure.message).toBe(noLeader)
 }, 60_000)

@@ -8,6 +8,8 @@ import { partitionedNetwork } from '../../src/embed/testing/partitions.js'
 import { connect, Metastore } from '../../src/index.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
+import { KvService } from '../../src/wire/generated/services.js'
+import { RangeRequest } from '../../src/wire/index.js'
 import { methodRows } from '../../src/wire/methods.js'
 import { configurationOf } from '../sim/world/machine.js'
 import {
@@ -64,6 +66,14 @@ test.each([
     await using member = await startAlone(await allocateMemberSpecs(folder.path), flags)
     const client = new RawClient(member.endpoint)
     onTestFinished(() => client.close())
+    // All of these wait for the request timeout, so they run together.
+    const socket = new WebSocket(`ws://${member.endpoint}/v3/watch`)
+    socket.once('open', () => socket.send('{"create_request":{"key":"YQ=="}}'))
+    const others = Promise.all([
+      once(socket, 'message'),
+      post(member, 'cluster/member/list', { linearizable: true }),
+      post(member, 'kv/range', { key: btoa('a'), serializable: true }),
+    ])
     await Promise.all(
       [...methodRows].map(async ([path, { routes }]) => {
         const stream = client.open({ path, request: unparsed, response: unparsed }, new Metadata())
@@ -81,13 +91,9 @@ test.each([
         for (const body of bodies) expect(body, path).toContain(noLeader)
       }),
     )
-    expect(await post(member, 'cluster/member/list', { linearizable: true })).toContain(noLeader)
-    expect(JSON.parse(await post(member, 'metastore/cluster/status')).members).toHaveLength(1)
-
-    const socket = new WebSocket(`ws://${member.endpoint}/v3/watch`)
-    socket.once('open', () => socket.send('{"create_request":{"key":"YQ=="}}'))
-    expect(String(await once(socket, 'message'))).toContain(noLeader)
+    for (const body of await others) expect(String(body)).toContain(noLeader)
     socket.close()
+    expect(JSON.parse(await post(member, 'metastore/cluster/status')).members).toHaveLength(1)
 
     const statusOf = async (page) => (await fetch(`http://${member.endpoint}/${page}`)).status
     for (const page of ['livez', 'metrics', 'health?serializable=true'])
@@ -126,6 +132,7 @@ test('clients move on from a joiner, and status explains its wait', async () => 
     },
   )
   onTestFinished(() => member.close())
+  const untilOpen = vi.spyOn(member.store.gate, 'untilOpen')
   const endpoints = [joiner.endpoint, full.endpoint]
   await using client = connect(endpoints)
   await client.put('key', 'value')
@@ -133,6 +140,8 @@ test('clients move on from a joiner, and status explains its wait', async () => 
   expect(await save(joiner.endpoint)).toEqual([1, expect.stringContaining(noLeader)])
   expect(await save(endpoints)).toEqual([0, expect.stringContaining('revision 2')])
   expect(await post(joiner, 'cluster/member/list')).toContain(noLeader)
+  expect(await post(joiner, 'kv/range', { key: btoa('key') })).toContain(noLeader)
+  expect(untilOpen).not.toHaveBeenCalled()
   for (const asked of [joiner.endpoint, endpoints]) {
     expect(JSON.stringify(await runLine(`status --endpoints ${asked}`, {}))).toContain(
       'member-waiting',
@@ -143,12 +152,75 @@ test('clients move on from a joiner, and status explains its wait', async () => 
   await post(full, 'auth/user/add', { name: 'root', password: 'secret' })
   await post(full, 'auth/user/grant', { user: 'root', role: 'root' })
   await post(full, 'auth/enable')
-  const untilOpen = vi.spyOn(member.store.gate, 'untilOpen')
   const held = post(joiner, 'metastore/brokers/unregister')
   await waitFor('the request', () => untilOpen.mock.calls.length > 0)
   isConnected = true
   expect(await held).toContain('user name is empty')
 }, 60_000)
+
+test.each([false, true])(
+  "reads on a new cluster's first member wait for the leader (authentication: %s)",
+  async (hasAuth) => {
+    await using folder = await temporaryFolder('first')
+    const specs = (await allocateMemberSpecs(folder.path)).slice(0, 2)
+    const start = async (spec) => {
+      const configuration = configurationOf([
+        ...clusterFlags(spec, specs),
+        `--name=${spec.name}`,
+        `--data-dir=${spec.dataDirectory}`,
+        `--listen-client-urls=http://${spec.endpoint}`,
+        `--advertise-client-urls=http://${spec.endpoint}`,
+        '--wait-cluster-ready-timeout=1ms',
+        '--io-threads=0',
+      ])
+      const environment = {
+        logger: silentLogger,
+        onFatal() {},
+        tuning: { requestTimeoutMs: 50_000 },
+      }
+      const member = await Member.start(configuration, { ...system, ...environment })
+      return { store: member.store, [Symbol.asyncDispose]: () => member.close() }
+    }
+    const [first] = specs
+    await using member = await start(first)
+    const { gate } = member.store
+    const untilOpen = vi.spyOn(gate, 'untilOpen')
+    const client = new RawClient(first.endpoint)
+    onTestFinished(() => client.close())
+    for (const value of ['true', 'false']) {
+      const metadata = new Metadata()
+      metadata.set('hasleader', value)
+      const stream = client.open({ ...KvService.range, request: unparsed }, metadata)
+      stream.send(Buffer.alloc(0))
+      stream.end()
+      await stream.until(() => stream.ended !== undefined)
+      expect(stream.ended.message).toBe(noLeader)
+    }
+    expect(untilOpen).not.toHaveBeenCalled()
+
+    gate.awaitSetup()
+    const reads = Promise.all([
+      post(first, 'kv/range', { key: btoa('key') }),
+      post(first, 'cluster/member/list', { linearizable: true }),
+      client
+        .unary(KvService.range, RangeRequest.create({ key: Buffer.from('key') }), 50_000)
+        .then(({ response, failure }) => failure?.message ?? Object.keys(response).join()),
+    ])
+    await waitFor('the reads', () => untilOpen.mock.calls.length === 3)
+    await using second = await start(specs[1])
+    await waitFor('the data', () => second.store.gate.isOpen)
+    if (hasAuth) {
+      await post(specs[1], 'auth/user/add', { name: 'root', password: 'secret' })
+      await post(specs[1], 'auth/user/grant', { user: 'root', role: 'root' })
+      await post(specs[1], 'auth/enable')
+      await member.store.health.read()
+    }
+    gate.finishSetup()
+    for (const body of await reads)
+      expect(body).toContain(hasAuth ? 'user name is empty' : 'header')
+  },
+  60_000,
+)
 
 test.each(engineNames)(
   'a restored member serves without a quorum (%s)',

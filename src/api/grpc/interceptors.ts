@@ -31,32 +31,42 @@ export function memberInterceptors(options: MemberInterceptorsOptions): Intercep
 }
 
 /**
- * Holds back requests until the member has its data. A client that can try another endpoint is
- * rejected at once. Other writes wait, because etcd's clients do not resend them.
+ * Holds back requests until the member has its data, for as long as they would wait for a leader.
+ * A client that is better off at another endpoint is rejected at once.
  */
 export function dataRequirement(store: Store): Interceptor {
-  const { gate } = store
   return ({ path }) => {
-    const row = methodRows.get(path)
-    if (row?.withoutData) return undefined
+    if (methodRows.get(path)?.withoutData) return undefined
     return {
-      onCall(context) {
-        if (gate.isOpen) return
-        // A rejection is counted and audited under this caller.
-        context.caller = anonymous
-        const mayRetry = isRetried(row, context)
-        // etcd's Go client resends even a write after a learner's rejection.
-        if (!mayRetry && isEtcdMethod(path)) requireNonLearner(store)
-        const canMove = mayRetry && context.peer !== inProcessPeer
-        return canMove ? gate.requireOpen() : gate.untilOpen(context.signal)
-      },
+      onCall: (context) => (store.gate.isOpen ? undefined : awaitData(store, path, context)),
     }
   }
 }
 
-/** Whether the client sends the request again after `no leader`. */
-export function isRetried(row: MethodRow | undefined, context: CallContext): boolean {
-  return row?.effect === 'read' || context.metadata('hasleader') === 'true'
+/** Applies {@link dataRequirement} to one request that has found the gate shut. */
+export function awaitData(store: Store, path: string, context: CallContext): void | Promise<void> {
+  // A rejection is counted and audited under this caller.
+  context.caller = anonymous
+  const mayRetry = isSentOn(methodRows.get(path), context, store.health.isJoining())
+  // etcd's Go client resends even a write after a learner's rejection.
+  if (!mayRetry && isEtcdMethod(path)) requireNonLearner(store)
+  const canMove = mayRetry && context.peer !== inProcessPeer
+  return canMove ? store.gate.requireOpen() : store.gate.untilOpen(context.signal)
+}
+
+/**
+ * Whether a member without data rejects the request with `no leader`, so that the client tries
+ * another. etcd's clients resend only reads, which helps only if another member has the data.
+ */
+export function isSentOn(
+  row: MethodRow | undefined,
+  context: CallContext,
+  othersHaveData: boolean,
+): boolean {
+  const needsLeader = context.metadata('hasleader')
+  if (needsLeader === 'true') return true
+  // A client that says it needs no leader, as `metastore status` does, must not wait for one.
+  return row?.effect === 'read' && (othersHaveData || needsLeader === 'false')
 }
 
 /**

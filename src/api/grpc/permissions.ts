@@ -22,7 +22,7 @@ export function identity({ auth }: Store): Interceptor {
   })
 }
 
-function identify(
+export function identify(
   auth: Store['auth'],
   { kind, path }: MethodDescriptor<unknown, unknown>,
   context: CallContext,

@@ -16,7 +16,7 @@ import {
   StatusResponse,
 } from '../../wire/index.js'
 import { methodRows } from '../../wire/methods.js'
-import { isEtcdMethod, isRetried } from './interceptors.js'
+import { isEtcdMethod, isSentOn } from './interceptors.js'
 import { withRequestLimits } from './request-limits.js'
 import { healthRoutes } from './services/health.js'
 import type { Versions } from './services/maintenance.js'
@@ -30,7 +30,7 @@ export interface WaitingState {
 
 export interface WaitingServicesOptions {
   readonly state: () => WaitingState
-  /** If undefined, writes are rejected too. */
+  /** If undefined, no request waits. */
   readonly held: HeldCalls | undefined
   readonly versions: Versions
   readonly clock: Clock
@@ -76,8 +76,9 @@ function unserved(method: Method, { state, held }: WaitingServicesOptions): Rout
     return unary(method, () => Promise.reject(new MetastoreError('no-leader')))
   const row = methodRows.get(method.path)
   return held.route(method, (context: CallContext) => {
-    if (isRetried(row, context)) throw new MetastoreError('no-leader')
-    if (isEtcdMethod(method.path) && state().hasServingPeer) {
+    const { hasServingPeer } = state()
+    if (isSentOn(row, context, hasServingPeer)) throw new MetastoreError('no-leader')
+    if (isEtcdMethod(method.path) && hasServingPeer) {
       throw new MetastoreError('learner-refuses')
     }
   })

@@ -15,7 +15,7 @@ import { bindClientUrls } from './addresses.js'
 import { errorReporting, makeHost, monitoringSettings, siteSettings } from './client-host.js'
 import { limitConnections } from './connection-limits.js'
 
-/** How long the writes that were held may take once the member has a store. */
+/** How long the requests that were held may take once the member has a store. */
 const handoverGraceMs = 60_000
 /**
  * etcd's clients use every endpoint that has completed the handshake, and do not resend a watch or,
