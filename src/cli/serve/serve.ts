@@ -15,6 +15,7 @@ import { printProblem } from '../output/printing.js'
 import { stopSignals } from '../stop-signals.js'
 import { collectWhenIdle, v8Collector } from './idle-collection.js'
 import { type LogDestination, openLogger, type ProcessLogger } from './logging.js'
+import { isSystemdService, notifySystemd } from './systemd.js'
 
 /** The parts of the running process that the command needs. */
 export type CommandProcess = Pick<
@@ -40,7 +41,7 @@ const flushTimeoutMs = { afterSignal: 1000, afterFailure: 3000 } as const
  */
 const sameSignalMs = 500
 
-/** `ok` means that a signal stopped the server. */
+/** `ok` means that a signal stopped the server, or that systemd must not restart it. */
 type Outcome = 'ok' | 'failed' | 'misconfigured'
 
 /** Serves until a signal or a fatal error. */
@@ -103,7 +104,7 @@ async function serveUntil(
   let failure: Error | undefined
   try {
     await Member.run(configuration, environment, async (member) => {
-      await announce(member, logger, process.env)
+      announce(member, logger, process.env)
       const collection = collectWhenIdle(system.clock, v8Collector, member.store)
       failure = await stopRequest.received
       collection.cancel()
@@ -114,14 +115,15 @@ async function serveUntil(
     })
     return 'ok'
   } catch (error) {
-    if (error === failure) return 'failed'
-    if (signal.aborted) return 'ok'
-    printProblem(process.stderr, describeFailure(error))
-    return isBootstrapProblem(error, configuration) ? 'misconfigured' : 'failed'
+    const isStarting = error !== failure
+    if (isStarting && signal.aborted) return 'ok'
+    if (isStarting) printProblem(process.stderr, describeFailure(error))
+    if (hasCode(error, 'member-removed')) return afterRemoval(process.env, logger)
+    return isStarting && isBootstrapProblem(error, configuration) ? 'misconfigured' : 'failed'
   }
 }
 
-async function announce(member: Member, logger: Logger, env: NodeJS.ProcessEnv): Promise<void> {
+function announce(member: Member, logger: Logger, env: NodeJS.ProcessEnv): void {
   logger.info('ready to serve client requests', {
     listenClientUrls: member.clientUrls,
     advertiseClientUrls: member.advertisedClientUrls,
@@ -129,10 +131,16 @@ async function announce(member: Member, logger: Logger, env: NodeJS.ProcessEnv):
     etcdVersion: etcdApiVersion,
     metastoreVersion,
   })
-  if (env.NOTIFY_SOCKET) {
-    const { notifySystemd } = await import('./systemd.js')
-    void notifySystemd(env, logger)
-  }
+  void notifySystemd(env, logger)
+}
+
+/** No restart can undo a removal, so under systemd it is not a failure, as in etcd. */
+async function afterRemoval(env: NodeJS.ProcessEnv, logger: Logger): Promise<Outcome> {
+  if (!isSystemdService({ env, pid: process.pid, ppid: process.ppid })) return 'failed'
+  logger.info('exiting with code 0, so that systemd does not restart this removed member')
+  // With Type=notify, any exit before READY=1 counts as a failure.
+  await notifySystemd(env, logger)
+  return 'ok'
 }
 
 /** The bootstrap flags can be judged only after reading the data directory. */

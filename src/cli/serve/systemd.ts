@@ -3,6 +3,7 @@
 // connects it and passes the descriptor back.
 import { execFile, spawn } from 'node:child_process'
 import { readdirSync, readlinkSync, writeSync } from 'node:fs'
+import { promisify } from 'node:util'
 import { messageOf } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 
@@ -27,19 +28,35 @@ channel.recv(1)
 `
 
 /**
- * Reports readiness to `NOTIFY_SOCKET`. Without Python it runs `systemd-notify`, whose message
- * counts only as root or with `NotifyAccess=all`. Never rejects.
+ * Whether this process is the one that systemd started for a unit. The children of a unit, such as
+ * a terminal's shell or a CI job, inherit its variables, so their presence alone proves nothing.
+ */
+export function isSystemdService({
+  env,
+  pid,
+  ppid,
+}: Pick<NodeJS.Process, 'env' | 'pid' | 'ppid'>): boolean {
+  if (env.SYSTEMD_EXEC_PID) return env.SYSTEMD_EXEC_PID === String(pid)
+  // systemd before 248 names no PID. A container runtime passes on only the socket.
+  return Boolean(env.NOTIFY_SOCKET) && (!env.INVOCATION_ID || ppid === 1)
+}
+
+/**
+ * Reports readiness to `NOTIFY_SOCKET`, if it is set. Without Python it runs `systemd-notify`, whose
+ * message counts only as root or with `NotifyAccess=all`. Never rejects.
  */
 export async function notifySystemd(env: NodeJS.ProcessEnv, logger: Logger): Promise<void> {
+  if (!env.NOTIFY_SOCKET) return
   try {
     await notifyFromThisProcess(env)
   } catch (cause) {
     logger.info('running systemd-notify; the unit needs NotifyAccess=all unless it runs as root', {
       reason: messageOf(cause),
     })
-    execFile('systemd-notify', ['--ready'], { env }, (error) => {
-      if (error !== null) logger.warn('failed to notify systemd of readiness', { error })
-    })
+    await promisify(execFile)('systemd-notify', ['--ready'], {
+      env,
+      timeout: helperTimeoutMs,
+    }).catch((error: unknown) => logger.warn('failed to notify systemd of readiness', { error }))
   }
 }
 
