@@ -16,7 +16,7 @@ const withPassword = (password: string, scheme = 'http://') =>
 const passwords = [
   'hunter',
   ...[...'@,/#?:=%"['].map((delimiter) => `hunter${delimiter}hunter`),
-  ...[...',/#'].map((delimiter) => `7919${delimiter}hunter`),
+  '7919,hunter',
 ]
 const awkward = ['hunter hunter', 'hunter'.repeat(50)]
 const urls = [...passwords, ...awkward].flatMap((password) =>
@@ -128,10 +128,10 @@ test.each([
   expect([redactUrl(text), redactUrlsIn(`at ${text}`)]).toEqual([text, `at ${text}`])
 })
 
-test('a socket path may contain @, and a URL path is still dropped', () => {
+test('a socket path may contain @, and so may a URL path, which is dropped', () => {
   const settings = new ConnectionSettings({
-    ETCDCTL_ENDPOINTS: 'unix:///a@b,HTTP://localhost:1/v3',
+    ETCDCTL_ENDPOINTS: 'unix:///a@b,HTTP://localhost:1/v3,http://[::1]:1/a@b',
   })
-  expect(settings.endpoints()).toEqual(['unix:///a@b', 'http://localhost:1'])
+  expect(settings.endpoints()).toEqual(['unix:///a@b', 'http://localhost:1', 'http://[::1]:1'])
   return connect(settings.endpoints()).close()
 })

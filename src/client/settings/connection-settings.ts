@@ -189,14 +189,14 @@ export class ConnectionSettings<Own extends string = never> {
 
 /**
  * etcdctl also takes CSV quotes, a scheme in any case, a URL path and a port without a host. What
- * looks like a path but contains `@` may be the rest of a password, so it stays to be rejected.
+ * follows an invalid port may be the rest of a password, so it stays, to be rejected and hidden.
  */
 function fromEtcdctlEndpoint(field: string): string {
   return field
     .trim()
     .replace(/^"|"$/g, '')
     .replace(/^https?(?=:\/\/)/i, (scheme) => scheme.toLowerCase())
-    .replace(/^(https?:\/\/[^/?#]*)[/?#][^@]*$/, '$1')
+    .replace(/^(https?:\/\/(?:\[[^\]]*\]|[^/?#:@]*)(?::\d+)?)[/?#].*/, '$1')
     .replace(/^(https?:\/\/)?(?=:\d+$)/, '$1localhost')
 }
 
