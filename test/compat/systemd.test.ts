@@ -50,7 +50,11 @@ test('a removed member stays down as a service, and fails as the child of one', 
   const launch = (servicePid: string) => ({
     command: 'sh',
     args: [
-      ...['-c', `SYSTEMD_EXEC_PID=${servicePid} exec "$@"`, 'sh', process.execPath, entryPoint],
+      '-c',
+      `SYSTEMD_EXEC_PID=${servicePid} exec "$@"`,
+      'sh',
+      process.execPath,
+      entryPoint,
       ...clusterFlags(removed, specs),
       `--name=${removed.name}`,
       `--data-dir=${removed.dataDirectory}`,
