@@ -12,7 +12,7 @@ import { system } from '../../member/system/index.js'
 import { chooseIoThreads } from '../../member/system/io-thread-count.js'
 import { warmUp } from '../../member/system/warm-up.js'
 import { printProblem } from '../output/printing.js'
-import { stopSignals } from '../stop-signals.js'
+import { sameSignalMs, stopSignals } from '../stop-signals.js'
 import { collectWhenIdle, v8Collector } from './idle-collection.js'
 import { type LogDestination, openLogger, type ProcessLogger } from './logging.js'
 import { isSystemdService, notifySystemd } from './systemd.js'
@@ -34,12 +34,6 @@ const closeTimeoutMs = 1300
  * lost.
  */
 const flushTimeoutMs = { afterSignal: 1000, afterFailure: 3000 } as const
-
-/**
- * A repeated signal within this window is a duplicate: on Ctrl-C, the terminal signals both npm and
- * the server, and npm forwards it as well. A later signal exits immediately.
- */
-const sameSignalMs = 500
 
 /** `ok` means that a signal stopped the server, or that systemd must not restart it. */
 type Outcome = 'ok' | 'failed' | 'misconfigured'
