@@ -12,12 +12,13 @@ import {
   startMember,
 } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'
-import { type DeployedLaunch, deployedLaunch } from './deployed-launch.js'
+import { type DeployedLaunch, deployedLaunch, serviceEnvironment } from './deployed-launch.js'
 import { distinctKey } from './load/messages.js'
 
 /** A server with a large data set can be slow to start or stop. */
 const timeoutMs = 600_000
 const quotaBytes = 16 * 2 ** 30
+const run = promisify(execFile)
 
 export interface RunningServer {
   readonly endpoint: string
@@ -46,7 +47,7 @@ export interface BenchSubject {
     options?: StartOptions,
   ): Promise<ServerProcess>
   /** Restores a snapshot into a data directory with the server's own tool. */
-  restore(snapshot: string, dataDirectory: string): Promise<unknown>
+  restore(snapshot: string, dataDirectory: string, flags?: readonly string[]): Promise<unknown>
   readonly hasTopics: boolean
   /** The entry point of a metastore build. */
   readonly program?: string
@@ -67,9 +68,11 @@ export function member(
 ): BenchSubject {
   const deployed = deployedLaunch(join(program, '../..'))
   const launch = { ...deployed, nodeFlags: [...deployed.nodeFlags, ...nodeFlags] }
+  const environment = serviceEnvironment(launch.environment)
   const common = {
     entryPoint: program,
-    ...launch,
+    nodeFlags: launch.nodeFlags,
+    environment,
     engine: 'level',
     readyTimeoutMs: timeoutMs,
   } as const
@@ -94,7 +97,10 @@ export function member(
         dataDirectory: spec.dataDirectory,
         flags: [...clusterFlags(spec, specs), ...flags, ...(options.flags ?? [])],
       }),
-    restore: (snapshot, dataDirectory) => restoreWith(program, snapshot, dataDirectory),
+    restore: (...what) =>
+      run(process.execPath, [...launch.nodeFlags, program, ...restoreArguments(...what)], {
+        env: { ...process.env, NODE_EXTRA_CA_CERTS: '', ...environment },
+      }),
     hasTopics: true,
     program,
     launch,
@@ -139,16 +145,20 @@ export function etcdSubject(): BenchSubject {
         initialCluster: initialClusterOf(specs),
         dataDirectory: spec.dataDirectory,
       }),
-    restore(snapshot, dataDirectory) {
+    restore(...what) {
       const tool = etcdVersion()?.includes(' 3.4.') ? 'etcdctl' : 'etcdutl'
-      return restoreWith(tool, snapshot, dataDirectory)
+      return run(tool, restoreArguments(...what))
     },
     hasTopics: false,
   }
 }
 
-function restoreWith(tool: string, snapshot: string, dataDirectory: string): Promise<unknown> {
-  return promisify(execFile)(tool, ['snapshot', 'restore', snapshot, '--data-dir', dataDirectory])
+function restoreArguments(
+  snapshot: string,
+  dataDirectory: string,
+  flags: readonly string[] = [],
+): string[] {
+  return ['snapshot', 'restore', snapshot, '--data-dir', dataDirectory, ...flags]
 }
 
 /** Returns undefined if etcd is not on the PATH. */

@@ -6,7 +6,7 @@ import { StartedProcess } from '../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { runBench } from './bench.js'
-import { type BenchSubject, member, memberColumn } from './bench-subjects.js'
+import { type BenchSubject, etcdSubject, member, memberColumn } from './bench-subjects.js'
 import { delaysObstacle } from './delays/delays.js'
 import { type Calls, messageAt } from './load/calls.js'
 import { LoadGenerator } from './load/generator.js'
@@ -278,7 +278,10 @@ describe('the benchmark', () => {
       const start: BenchSubject['start'] = async (folder) => {
         const server = await subject.start(folder)
         commands.push(await readFile(`/proc/${server.pid}/cmdline`, 'utf8'))
-        expect(await readFile(`/proc/${server.pid}/environ`, 'utf8')).toContain('MALLOC_ARENA_MAX=')
+        const variables = await readFile(`/proc/${server.pid}/environ`, 'utf8')
+        expect(variables).toContain('MALLOC_ARENA_MAX=')
+        expect(variables).not.toMatch(/=(%C|\/var\/cache)/)
+        expect(await readdir(/(?:^|\0)HOME=([^\0]*)/.exec(variables)?.[1] ?? '')).toEqual([])
         return server
       }
       const lines: string[] = []
@@ -305,6 +308,21 @@ describe('the benchmark', () => {
       const { markdown, failures } = await smallBench('level', 'growing store', 1050)
       expect(failures).toEqual([])
       expect(figures(markdown)).toEqual(Array(20).fill(expect.stringMatching(/^[\d,.]+/)))
+    },
+    longTestMs,
+  )
+
+  test(
+    'fills the rows of the CPU cost, for etcd too',
+    async () => {
+      const subjects = [member('metastore', []), etcdSubject()]
+      const { markdown, failures } = await runBench({
+        ...smallOptions('CPU cost', 1000),
+        subjects,
+        brief: true,
+      })
+      expect(failures).toEqual([])
+      expect(markdown.match(/^\| .+\) \| [\d,.]+ \| [\d,.]+ \|/gm)).toHaveLength(14)
     },
     longTestMs,
   )

@@ -1,22 +1,28 @@
 // CPU time of other processes, from /proc. Linux only.
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { durationMs, type Measurement } from './measurement.js'
 
 const tickMs = 10
 /** Field numbers in /proc/PID/stat. The matching system time follows each. */
 const userTimeField = { own: 14, children: 16 }
-const idle = { intervalMs: 100, maxCpuMs: 20, maxWaitMs: 3000 }
+const longestBackgroundMs = 60_000
+const idle = { intervalMs: 100, maxCpuMs: 20 }
 
-/** Returns the CPU time of all threads, including those that have exited, with 10 ms resolution. */
+/**
+ * Returns the CPU time of all threads. The process's own counter has a resolution of 10 ms, and
+ * the finer ones of its threads miss those that have exited, so the larger counts.
+ */
 export function cpuTimeMs(...pids: readonly number[]): number {
-  return pids.reduce((total, pid) => total + statTimeMs(pid, userTimeField.own), 0)
+  return sum(pids, (pid) => {
+    const threads = readdirSync(`/proc/${pid}/task`).map(Number)
+    const runningMs = sum(threads, (thread) => threadTimeMs(pid, thread))
+    return Math.max(runningMs, statTimeMs(pid, userTimeField.own))
+  })
 }
 
 export function mainThreadTimeMs(...pids: readonly number[]): number {
-  const nanoseconds = (pid: number) =>
-    Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'latin1'), 10)
-  return pids.reduce((total, pid) => total + nanoseconds(pid) / 1e6, 0)
+  return sum(pids, (pid) => threadTimeMs(pid, pid))
 }
 
 /** Adds the CPU time that `pids` use per operation during `measure`. */
@@ -43,13 +49,25 @@ export async function timedCommand(run: () => Promise<unknown>): Promise<Measure
   return { figure, cpuMs: statTimeMs(process.pid, userTimeField.children) - beforeMs }
 }
 
-/** Waits up to 3 s for background work to finish, so that the next measurement is not charged for it. */
-export async function untilIdle(pids: readonly number[]): Promise<void> {
-  for (let waitedMs = 0; waitedMs < idle.maxWaitMs; waitedMs += idle.intervalMs) {
+/** Waits for background work to finish, so that the next measurement is not charged for it. */
+export async function untilIdle(pids: readonly number[], maxWaitMs = 3000): Promise<void> {
+  for (let waitedMs = 0; waitedMs < maxWaitMs; waitedMs += idle.intervalMs) {
     const beforeMs = cpuTimeMs(...pids)
     await pause(idle.intervalMs)
     if (cpuTimeMs(...pids) - beforeMs <= idle.maxCpuMs) return
   }
+}
+
+/** Returns the CPU time that `pids` use for `work`, including the background work that it causes. */
+export async function cpuCostMs(
+  pids: readonly number[],
+  work: () => Promise<unknown>,
+): Promise<number> {
+  await untilIdle(pids, longestBackgroundMs)
+  const beforeMs = cpuTimeMs(...pids)
+  await work()
+  await untilIdle(pids, longestBackgroundMs)
+  return cpuTimeMs(...pids) - beforeMs
 }
 
 function statTimeMs(pid: number, field: number): number {
@@ -58,4 +76,20 @@ function statTimeMs(pid: number, field: number): number {
   const fromThird = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const [user, system] = fromThird.slice(field - 3)
   return (Number(user) + Number(system)) * tickMs
+}
+
+function threadTimeMs(pid: number, thread: number): number {
+  try {
+    return (
+      Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1'), 10) / 1e6
+    )
+  } catch (error) {
+    // Another thread can exit after it was listed.
+    if (thread === pid) throw error
+    return 0
+  }
+}
+
+function sum(ids: readonly number[], timeOf: (id: number) => number): number {
+  return ids.reduce((total, id) => total + timeOf(id), 0)
 }

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { atExit } from '../support/at-exit.js'
 
 export interface DeployedLaunch {
   readonly nodeFlags: readonly string[]
@@ -21,6 +22,23 @@ export function deployedLaunch(root: string): DeployedLaunch {
   const launcher = join(root, 'deploy/launcher.sh')
   const nodeFlags = fs.existsSync(launcher) ? launcherFlags(launcher, environment) : []
   return { nodeFlags, environment }
+}
+
+/**
+ * Returns a unit's variables with an empty home directory. A temporary folder stands in for its
+ * `CacheDirectory=`, which all starts share.
+ */
+export function serviceEnvironment(unit: DeployedLaunch['environment']): Record<string, string> {
+  const root = fs.mkdtempSync(join(tmpdir(), 'metastore-service-'))
+  atExit(() => fs.rmSync(root, { recursive: true, force: true }))
+  const [home, caches] = [join(root, 'home'), join(root, 'cache')]
+  fs.mkdirSync(home)
+  fs.mkdirSync(join(caches, 'metastore'), { recursive: true, mode: 0o700 })
+  const moved = Object.entries(unit).map(([name, value]) => [
+    name,
+    value.replace(/^(%C|\/var\/cache)/, () => caches),
+  ])
+  return { HOME: home, XDG_CACHE_HOME: '', NODE_COMPILE_CACHE: '', ...Object.fromEntries(moved) }
 }
 
 function unitEnvironment(unit: string): Record<string, string> {

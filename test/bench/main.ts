@@ -22,12 +22,13 @@ const usage = `Usage: npm run bench -- [options]
                       at least 6, and the warm-up of the everyday load; 0 skips it (default 20)
   --warm-up N         seconds of unmeasured load at the start of each measurement (default 0.5)
   --keys N            number of 256-byte values in the data set and in the growing store, which is
-                      also measured at 1% and 10% of that; 0 skips both (default 1000000)
+                      also measured at 1% and 10% of that; the jobs of "CPU cost" grow with it too;
+                      0 skips all three (default 1000000)
   --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "everyday load",
                       "empty server", "TLS and users", "I/O threads", "noisy neighbour", "data set",
-                      "growing store", "three members", "request cost", "Go clients", "topics" and
-                      "continuous backup" select a section; "Go clients" needs etcd's benchmark
-                      program on the PATH, and "request cost" needs perf
+                      "growing store", "CPU cost", "three members", "request cost", "Go clients",
+                      "topics" and "continuous backup" select a section; "Go clients" needs etcd's
+                      benchmark program on the PATH, and "request cost" needs perf
   --missed N          puts that a member misses in the catch-up benchmark (default 100000)
   --kills N           leader kills per round (default 3)
   --column L: FLAGS   add a column L for metastore started with FLAGS; repeatable

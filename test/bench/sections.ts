@@ -6,11 +6,13 @@ import { callGroups } from './rows/call-rows.js'
 import { clientGroup } from './rows/client-rows.js'
 import { type ClusterSizes, clusterGroups } from './rows/cluster-rows.js'
 import { configGroup } from './rows/config-rows.js'
+import { cpuCostGroups } from './rows/cpu-cost-rows.js'
 import { dataGroups } from './rows/data-rows.js'
 import { type EverydaySizes, everydayGroups } from './rows/everyday-rows.js'
 import { goClientGroups } from './rows/go-client-rows.js'
 import { growthGroup } from './rows/growth-rows.js'
 import { ioThreadGroup } from './rows/io-thread-rows.js'
+import { migrationGroup } from './rows/migration-rows.js'
 import { neighbourSteps } from './rows/neighbour-rows.js'
 import { requestCostGroup } from './rows/request-cost-rows.js'
 import { topicGroup } from './rows/topic-rows.js'
@@ -30,6 +32,7 @@ export function allSections(
   const largeStores = [
     { name: `data set of ${keys.toLocaleString('en-US')} keys`, groups: dataGroups(keys) },
     { name: 'growing store', groups: [growthGroup(keys)] },
+    { name: 'CPU cost', groups: [...cpuCostGroups(keys), migrationGroup(keys)] },
   ]
   return [
     { name: 'everyday load', groups: everydayGroups(sizes.everyday) },

@@ -1,8 +1,5 @@
-import { createWriteStream } from 'node:fs'
 import { join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
 import { setTimeout as pause } from 'node:timers/promises'
-import { readSnapshot } from '../../../src/client/index.js'
 import { KvService, MaintenanceService } from '../../../src/wire/generated/services.js'
 import {
   CompactionRequest,
@@ -10,7 +7,7 @@ import {
   HashKVRequest,
   RangeRequest,
 } from '../../../src/wire/index.js'
-import { RawClient } from '../../support/raw-client.js'
+import type { RawClient } from '../../support/raw-client.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { cpuTimeMs, timed, timedCommand } from '../cpu-time.js'
 import { closedLoopOf, durationOf, fillOf, openLoopOf } from '../load/jobs.js'
@@ -18,10 +15,10 @@ import { distinctKey } from '../load/messages.js'
 import type { Measurement, Outcome, RunTime, Step } from '../measurement.js'
 import { bareDiskStep } from './bare-disk-row.js'
 import { type DataSet, timedStart } from './data-set.js'
+import { longestJobMs, saveSnapshot, withClient } from './direct-calls.js'
 import { memoryGrowthMib } from './process-usage.js'
 
 const putsPerSecond = 500
-const longestJobMs = 3_600_000
 
 /**
  * A long-running job on a large data set, measured by its duration and its effect on concurrent
@@ -125,14 +122,6 @@ async function timedSnapshot(data: DataSet): Promise<Measurement> {
   return await timed(data.pids, () => saveSnapshot(data, join(folder.path, 'snapshot')))
 }
 
-async function saveSnapshot({ endpoint }: DataSet, path: string): Promise<void> {
-  async function* blobs() {
-    const signal = AbortSignal.timeout(longestJobMs)
-    for await (const { blob } of readSnapshot([endpoint], {}, signal)) yield blob
-  }
-  await pipeline(blobs(), createWriteStream(path, { highWaterMark: 2 ** 20, flush: true }))
-}
-
 function restoreStep(keys: string): Step<DataSet> {
   return {
     rows: [
@@ -204,16 +193,4 @@ async function revisionOf(client: RawClient): Promise<number> {
 async function compactTo(client: RawClient, revision: number): Promise<void> {
   const request = CompactionRequest.create({ revision, physical: true })
   await client.call(KvService.compact, request, longestJobMs)
-}
-
-async function withClient<Result>(
-  { endpoint }: DataSet,
-  use: (client: RawClient) => Promise<Result>,
-): Promise<Result> {
-  const client = new RawClient(endpoint)
-  try {
-    return await use(client)
-  } finally {
-    client.close()
-  }
 }

@@ -16,6 +16,11 @@ export async function residentMemory(pid: number): Promise<ResidentMemory> {
   return { anonymousMib: mib(status, 'RssAnon'), fileBackedMib: mib(status, 'RssFile') }
 }
 
+/** Returns the highest resident memory that a process has had, in MiB. */
+export async function peakResidentMib(pid: number): Promise<number> {
+  return mib(await readFile(`/proc/${pid}/status`, 'utf8'), 'VmHWM')
+}
+
 function mib(status: string, field: string): number {
   const kib = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(status)?.[1]
   if (kib === undefined) throw new Error(`${field} not found in the process status`)
