@@ -26,6 +26,11 @@ COPY --from=build /opt/metastore /opt/metastore
 # The user and the `node` command are those of the Node images, for existing volumes and health checks.
 RUN ln -s /opt/metastore/bin/metastore /opt/metastore/runtime/bin/node /usr/local/bin/ \
   && useradd --uid 1000 --user-group --create-home node && install -d -o node /data
+USER node
+# Fills the compile cache, which a read-only container cannot do. It only saves time, so a failure is ignored.
+RUN mkdir -m 700 /home/node/.cache \
+  && timeout 5 metastore --data-dir /tmp/first-start --listen-client-urls http://127.0.0.1:0 --listen-peer-urls http://127.0.0.1:0; \
+  rm -rf /tmp/first-start
 # Makes glibc return freed buffers to the system: see docs/operations/deploy.md.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608
 # Variables rather than flags, so that both can override them.
@@ -34,7 +39,6 @@ ENV ETCD_DATA_DIR=/data ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
 ENV ETCD_INITIAL_AUTO_COMPACTION_RETENTION=168h
 # Old history makes room for writes, unless the cluster was created without this setting.
 ENV ETCD_EARLY_COMPACTION=new-cluster
-USER node
 VOLUME /data
 EXPOSE 2379 2380
 HEALTHCHECK CMD ["metastore", "healthcheck"]

@@ -1,22 +1,49 @@
-import { lstatSync, mkdirSync, realpathSync } from 'node:fs'
-import { dirname, isAbsolute, join } from 'node:path'
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { basename, dirname, isAbsolute, join } from 'node:path'
+import { metastoreVersion } from '../base/version.js'
 
 /** The parts of the running process that decide where compiled code is cached. */
 type CachingProcess = Pick<NodeJS.Process, 'env' | 'platform' | 'geteuid'>
 
 const modes = { ownerOnly: 0o700, othersAny: 0o077, othersWrite: 0o022, sticky: 0o1000 } as const
 
+/** More than one, so that projects with different releases do not keep emptying the cache. */
+const maxReleases = 4
+
+const markerPrefix = 'used-by-'
+
+/** Node's own folders start with its version. */
+const nodeFolder = /^v\d+\.\d+\.\d+-/
+
 /**
  * Caches the compiled code of the modules that load from now on, on Node 22.8 and later. Only for a
  * process that the command owns.
  */
 export function enableCompileCache(): void {
-  // Other runtimes imitate this API, and have caches of their own.
-  if (process.versions.bun !== undefined || process.versions.deno !== undefined) return
-  const enable = Reflect.get(process.getBuiltinModule('node:module'), 'enableCompileCache')
-  if (typeof enable !== 'function') return
+  const enable = nodeFunction('enableCompileCache')
+  if (enable === undefined) return
   const directory = openCacheDirectory(process)
   if (directory !== undefined) enable(directory)
+}
+
+/** Writes the cache now, on Node 22.10 and later. Node itself writes it only at a normal exit. */
+export function saveCompileCache(): void {
+  nodeFunction('flushCompileCache')?.()
+}
+
+function nodeFunction(name: string): ((directory?: string) => void) | undefined {
+  // Other runtimes imitate this API, and have caches of their own.
+  if (process.versions.bun !== undefined || process.versions.deno !== undefined) return undefined
+  const found = Reflect.get(process.getBuiltinModule('node:module'), name)
+  return typeof found === 'function' ? found : undefined
 }
 
 /**
@@ -32,18 +59,44 @@ export function openCacheDirectory({ env, platform, geteuid }: CachingProcess): 
   const user = geteuid?.()
   if (user === undefined || !isAbsolute(caches)) return undefined
   try {
-    // Never created, because a service's home may be its data directory, which a restore needs empty.
+    if (env.XDG_CACHE_HOME && !existsSync(caches)) createIfProtected(caches, user)
+    // The default is never created, because a service's home may be its data directory, which a
+    // restore needs empty.
     const parent = realpathSync.native(caches)
     if (!isProtected(parent, user)) return undefined
     const directory = join(parent, 'metastore')
     mkdirSync(directory, { recursive: true, mode: modes.ownerOnly })
     const stats = lstatSync(directory)
     const isPrivate = stats.uid === user && (stats.mode & modes.othersAny) === 0
-    return stats.isDirectory() && isPrivate ? directory : undefined
+    if (!stats.isDirectory() || !isPrivate) return undefined
+    recordRelease(directory)
+    return directory
   } catch {
     // Missing, read-only or full: the cache only saves time.
     return undefined
   }
+}
+
+function createIfProtected(directory: string, user: number): void {
+  const parent = realpathSync.native(dirname(directory))
+  if (isProtected(parent, user)) mkdirSync(join(parent, basename(directory)), modes.ownerOnly)
+}
+
+/**
+ * Node never removes an entry, and each release of metastore or Node adds its own. So each pair of
+ * releases leaves a marker, and the cache is emptied when there would be too many.
+ */
+function recordRelease(directory: string): void {
+  const marker = `${markerPrefix}${metastoreVersion}-node-${process.versions.node}`
+  const names = readdirSync(directory)
+  if (names.includes(marker)) return
+  const markers = names.filter((name) => name.startsWith(markerPrefix))
+  if (markers.length >= maxReleases) {
+    for (const name of [...names.filter((name) => nodeFolder.test(name)), ...markers]) {
+      rmSync(join(directory, name), { recursive: true, force: true })
+    }
+  }
+  writeFileSync(join(directory, marker), '')
 }
 
 /** Whether only `user` and root can replace their own entries in `directory` and its ancestors. */

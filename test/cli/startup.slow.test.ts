@@ -128,6 +128,42 @@ describe('the compile cache', () => {
     expect(readdirSync(home)).toEqual([])
   })
 
+  test('creates the directory that XDG_CACHE_HOME names, unless another user could replace it', () => {
+    expect(open({ XDG_CACHE_HOME: join(home, 'new') })).toBe(join(home, 'new', 'metastore'))
+    const shared = directory('shared', 0o777)
+    expect(open({ XDG_CACHE_HOME: join(shared, 'new') })).toBeUndefined()
+    expect(readdirSync(shared)).toEqual([])
+  })
+
+  test.each([
+    [3, true],
+    [4, false],
+  ])('after %i other releases, keeps their code: %s', (count, isKept) => {
+    const cache = directory('metastore')
+    const code = 'v22.8.0-x64-00000000-0'
+    directory(`metastore/${code}/entry`)
+    writeFileSync(join(cache, 'notes'), '')
+    for (let at = 0; at < count; at++) writeFileSync(join(cache, `used-by-0.0.${at}`), '')
+    for (let start = 0; start < 2; start++) expect(open({ XDG_CACHE_HOME: home })).toBe(cache)
+    const names = readdirSync(cache)
+    expect(names.includes(code)).toBe(isKept)
+    expect(names.filter((name) => name.startsWith('used-by-'))).toHaveLength(isKept ? 4 : 1)
+    expect(names).toContain('notes')
+  })
+
+  test('is written once a member is ready, because it may be killed', async () => {
+    const nodeFlags = preload(
+      `require('node:module').flushCompileCache = () => console.log('flushed')`,
+    )
+    await using member = await startMember({
+      engine: 'level',
+      dataDirectory: join(home, 'data'),
+      nodeFlags,
+    })
+    await member.process.stop()
+    expect(member.process.output).toContain('flushed')
+  })
+
   test('is not used where another user could plant code, or where it cannot be created', () => {
     directory('open/metastore', 0o777)
     directory('shared/below')

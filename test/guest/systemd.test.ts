@@ -23,7 +23,7 @@ const startOver = (bundle = 'bundle') =>
     umount /dev/vdb || true
     userdel metastore || true
     sed -i /vdb/d /etc/fstab
-    rm -rf /var/lib/{,private/}metastore /etc/default/metastore /etc/systemd/system/metastore.service /mnt/backups /root/*
+    rm -rf /var/{lib,cache}/{,private/}metastore /etc/default/metastore /etc/systemd/system/metastore.service /mnt/backups /root/*
     ln -sfn /input/${bundle} /opt/metastore
     ln -sf /opt/metastore/bin/metastore /usr/local/bin/`)
 

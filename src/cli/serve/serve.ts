@@ -11,6 +11,7 @@ import { chooseDefaultDirectory } from '../../member/system/default-directory.js
 import { system } from '../../member/system/index.js'
 import { chooseIoThreads } from '../../member/system/io-thread-count.js'
 import { warmUp } from '../../member/system/warm-up.js'
+import { saveCompileCache } from '../compile-cache.js'
 import { printProblem } from '../output/printing.js'
 import { sameSignalMs, stopSignals } from '../stop-signals.js'
 import { collectWhenIdle, v8Collector } from './idle-collection.js'
@@ -126,6 +127,7 @@ function announce(member: Member, logger: Logger, env: NodeJS.ProcessEnv): void 
     metastoreVersion,
   })
   void notifySystemd(env, logger)
+  saveCompileCache()
 }
 
 /** No restart can undo a removal, so under systemd it is not a failure, as in etcd. */
