@@ -110,9 +110,12 @@ export class KeyValue {
   }
 }
 
+/** The tags, lengths and numbers of an encoding, and what the writer reserves beyond them. */
+const maxOverheadBytes = 66
+
 function encode(fields: KeyValueFields): Buffer {
   // The writer works backwards.
-  const writer = rowWriter.begin()
+  const writer = rowWriter.begin(fields.key.length + fields.value.length + maxOverheadBytes)
   if (fields.lease !== 0n) writer.id(48, fields.lease)
   if (fields.value.length > 0) writer.bytes(42, fields.value)
   if (fields.version !== 0) writer.int64(32, fields.version)

@@ -4,6 +4,8 @@ const messageChunkBytes = 32 * 1024
 const rowChunkBytes = 8 * 1024
 /** Maximum scratch memory retained between large messages. */
 const maxScratchBytes = 1024 * 1024
+/** Room for the fields in front of a large one, such as a key and a header. */
+const headroomBytes = 512
 /** The largest size of a tag (5 bytes) and a varint (10 bytes). */
 const maxFieldHeadBytes = 16
 /** Up to this size, a loop is faster than a native copy. */
@@ -14,8 +16,8 @@ const twoTo64 = twoTo63 * 2
 
 /**
  * Writes protobuf back to front, so that a nested message's length is known without a sizing pass.
- * Finished messages are slices of a shared chunk, and the writer continues in front of them. Large
- * messages are copied out of scratch memory.
+ * Finished messages are slices of a shared chunk, and the writer continues in front of them. A
+ * message with one large field is written in place. Other large ones are copied out of scratch memory.
  */
 export class Writer {
   readonly #chunkBytes: number
@@ -230,7 +232,9 @@ export class Writer {
   #grow(size: number): void {
     const written = this.#end - this.#position
     const needed = written + size
-    if (needed > this.#chunkBytes >>> 1) {
+    if (size > this.#chunkBytes >>> 1 && this.#chunk === this.#shared) {
+      this.#moveTo(Buffer.allocUnsafeSlow(needed + headroomBytes), written)
+    } else if (needed > this.#chunkBytes >>> 1) {
       const isEnough = this.#scratch.length >= needed && this.#chunk !== this.#scratch
       this.#scratch = isEnough ? this.#scratch : Buffer.allocUnsafeSlow(needed * 2)
       this.#moveTo(this.#scratch, written)

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Event, EventType, KeyValue, type KeyValueFields } from '../../src/wire/index.js'
 import { bytesField, varintField } from '../support/wire-bytes.js'
 
@@ -20,6 +20,16 @@ describe('KeyValue', () => {
   test('returns its fields', () => {
     expect(fieldsOf(KeyValue.of(fields))).toEqual(fields)
     expect(fieldsOf(KeyValue.fromEncoded(KeyValue.of(fields).encoded))).toEqual(fields)
+  })
+
+  test('allocates a large row once, with little to spare', () => {
+    const large = { ...fields, key: Buffer.alloc(20_000), value: Buffer.alloc(3_000_000) }
+    const numbers = { createRevision: -1, modRevision: -1, version: -1 }
+    const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow')
+    onTestFinished(() => allocate.mockRestore())
+    const { encoded } = KeyValue.of({ ...large, ...numbers })
+    expect(allocate).toHaveBeenCalledOnce()
+    expect(encoded.buffer.byteLength - encoded.length).toBeLessThan(64)
   })
 
   test('does not retain its input buffers', () => {

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Event, KeyValue, PutRequest, WatchResponse } from '../../src/wire/index.js'
 import { Writer } from '../../src/wire/writer.js'
 import { bytesField } from '../support/wire-bytes.js'
@@ -44,11 +44,30 @@ describe('Writer', () => {
       return writer.finish()
     })
     expect(first?.buffer).toBe(second?.buffer)
-    writer.begin().bytes(10, Buffer.alloc(10 * chunkBytes))
+    writer.begin()
+    for (let field = 0; field < 40; field++) writer.bytes(10, Buffer.alloc(chunkBytes / 4))
     const large = writer.finish()
     expect(large.buffer.byteLength).toBe(large.length)
     writer.begin().int64(8, 3)
     expect(writer.finish().buffer).toBe(first?.buffer)
+  })
+
+  test.each([
+    { keyBytes: 100, isInPlace: true },
+    { keyBytes: 1000, isInPlace: false },
+  ])('a large field behind a key of $keyBytes bytes', ({ keyBytes, isInPlace }) => {
+    const [key, value] = [Buffer.alloc(keyBytes, 1), Buffer.alloc(10 * chunkBytes, 2)]
+    const expected = Buffer.concat([bytesField(1, key), bytesField(2, value)])
+    const writer = new Writer(chunkBytes).begin()
+    const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow')
+    onTestFinished(() => allocate.mockRestore())
+    writer.bytes(18, value)
+    writer.bytes(10, key)
+    const message = writer.finish()
+    expect(allocate.mock.calls.length === 1).toBe(isInPlace)
+    writer.begin().bytes(18, Buffer.alloc(value.length))
+    expect(message).toEqual(expected)
+    expect(message.buffer.byteLength - message.length).toBeLessThan(512)
   })
 
   test('a large message with a size hint is written in place and can exceed the hint', () => {
