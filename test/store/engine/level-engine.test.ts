@@ -35,6 +35,20 @@ describe('durability', () => {
     await second.close()
   })
 
+  test('large rows in one batch do not overwrite each other', async () => {
+    const folder = await folders.make()
+    const sizes = { a: 900_000, b: 70_000, c: 2_200_000, d: 1_000_000, e: 3000 }
+    const values = Object.entries(sizes).map(([key, bytes]) => [key, key.repeat(bytes)] as const)
+    const first = await LevelEngine.open({ folder })
+    first.commit(rows(Object.fromEntries(values)), 1)
+    await first.close()
+
+    const second = await LevelEngine.open({ folder })
+    const found = await readAll(second)
+    expect(values.filter(([key, value]) => found.get(key) !== value)).toHaveLength(0)
+    await second.close()
+  })
+
   test('the durable position advances on write, not on commit', async () => {
     const { engine, gate } = await openGated(folders)
     const heard: number[] = []

@@ -180,6 +180,8 @@ function unusable(folder: string, why: string, cause?: unknown): MetastoreError 
 
 const checksumBytes = 4
 const scratchBytes = 64 * 1024
+/** Fits a row from a request of the default size limit. */
+const largeScratchBytes = 2 * 1024 * 1024
 /** Offset of short values in the scratch buffer. The key goes directly before it. */
 const valueStart = 1024
 /** Buffer views up to this length are cached, since creating one costs as much as the checksum. */
@@ -192,6 +194,8 @@ const maxViewBytes = 2048
 export class RowChecksum {
   /** Holds a key and its value side by side, so that one CRC call covers both. */
   readonly #scratch = Buffer.allocUnsafe(scratchBytes)
+  /** Allocated for the first row that needs it. */
+  #largeScratch: Buffer | undefined
   /** Reused buffers by length. All of them begin at {@link valueStart} of the scratch buffer. */
   readonly #views = new Array<Buffer | undefined>(maxViewBytes + 1).fill(undefined)
 
@@ -222,7 +226,10 @@ export class RowChecksum {
   }
 
   #bufferOf(sizeBytes: number): Buffer {
-    return sizeBytes <= scratchBytes ? this.#scratch : Buffer.allocUnsafe(sizeBytes)
+    if (sizeBytes <= scratchBytes) return this.#scratch
+    if (sizeBytes > largeScratchBytes) return Buffer.allocUnsafe(sizeBytes)
+    this.#largeScratch ??= Buffer.allocUnsafe(largeScratchBytes)
+    return this.#largeScratch
   }
 }
 
