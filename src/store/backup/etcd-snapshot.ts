@@ -30,6 +30,7 @@ import {
   type RowLimits,
 } from './bolt-writer.js'
 import { readRevisionInfos, revisionInfoBucket } from './revision-info-bucket.js'
+import { decodeSavedKeyValue } from './saved-key-value.js'
 
 /** A member of the cluster that took the snapshot. */
 export interface SnapshotMember {
@@ -386,7 +387,7 @@ export class EtcdSnapshot implements StateContents {
     return each(this.#bolt.rows('key'), ({ key, value }) => {
       const { main, sub, isDeletion } = decodeRevision(key)
       try {
-        return { main, sub, isDeletion, keyValue: KeyValue.decode(value) }
+        return { main, sub, isDeletion, keyValue: decodeSavedKeyValue(value) }
       } catch (error) {
         throw unreadable(`revision ${main}`, error)
       }

@@ -31,7 +31,7 @@ import {
 import { TableCensus, type TableSizes } from './rows/table-census.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import type { Pause } from './steps.js'
-import { indexChange, leaseOf } from './stored-state.js'
+import { leaseOf } from './stored-state.js'
 import { AlarmTable } from './tables/alarm-table.js'
 import { encodeLease, type Lease } from './tables/lease-table.js'
 import { Stage } from './writes/stage.js'
@@ -230,12 +230,13 @@ async function* restoredRows(
   for await (const changes of contents.changes()) {
     for (const { main, sub, isDeletion, keyValue, isStored } of changes) {
       revision = main
-      const value = (isDeletion ? tombstoneOf(keyValue.key) : keyValue).encoded
-      const key = changeRow(main, sub)
-      if (!isStored) stage.set(key, value)
-      prefix.add(keyValue.key, isDeletion)
-      indexChange(keys, { key, value })
-      if (meter.fills(value.length)) yield takeBatch()
+      const { key } = keyValue
+      const stored = isDeletion ? tombstoneOf(key) : keyValue
+      const { encoded, createRevision, version, lease, valueBytes } = stored
+      if (!isStored) stage.set(changeRow(main, sub), encoded)
+      prefix.add(key, isDeletion)
+      keys.restore(key, { main, sub, createRevision, version, lease, valueBytes })
+      if (meter.fills(encoded.length)) yield takeBatch()
     }
     await infos.add(changes)
   }

@@ -1,5 +1,5 @@
 import { offsetsFolder } from '../../base/consumer-offsets.js'
-import { reservedSpan } from '../../base/reserved-keys.js'
+import { isReservedKey, reservedSpan } from '../../base/reserved-keys.js'
 import type { KeyValueState, StateContents } from '../../store/mvcc/index.js'
 import { KeyValue, RangeRequest } from '../../wire/index.js'
 import { decodeTopic, folders, groupIdOf, type TopicMetadata } from '../controller/index.js'
@@ -39,10 +39,9 @@ export class SavedTopics {
     const keys = new Map<string, KeyValue>()
     const consumers = new Map<string, KeyValue>()
     if (snapshot.prefixOwner === 'users') return new SavedTopics(keys, consumers)
-    const prefix = reservedSpan.start
     for await (const changes of snapshot.changes()) {
       for (const { keyValue, isDeletion } of changes) {
-        const isReserved = keyValue.key.subarray(0, prefix.length).equals(prefix)
+        const isReserved = isReservedKey(keyValue.key)
         if (!isReserved && !(wantsConsumers && keyValue.key.includes(offsetsMarker))) continue
         const kept = isReserved ? keys : consumers
         const key = keyValue.key.toString('latin1')
