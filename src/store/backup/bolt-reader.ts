@@ -18,7 +18,9 @@ import type { BoltRow } from './bolt-writer.js'
 /** bbolt uses the operating system's page size. */
 const pageSizes = [4096, 8192, 16_384, 32_768, 65_536]
 /** Read-ahead size, since adjacent pages are often needed next. */
-const windowBytes = 64 * 1024
+const minWindowBytes = 64 * 1024
+/** The size doubles up to this while pages are read in file order. etcd scatters them over time. */
+const maxWindowBytes = 1024 * 1024
 const maxRowBytes = 1024 ** 3
 /** No valid tree is this deep, since each branch has at least two children. */
 const maxHeight = 64
@@ -145,6 +147,9 @@ export class BoltReader {
     if (position >= start && position + length <= start + bytes.length) {
       return bytes.subarray(position - start, position - start + length)
     }
+    const isSequential = position >= start && position <= start + bytes.length
+    const grown = isSequential ? Math.min(2 * bytes.length, maxWindowBytes) : 0
+    const windowBytes = Math.max(minWindowBytes, grown)
     const rest = this.#fileBytes - position
     const read = await this.#file.read(Math.min(Math.max(length, windowBytes), rest), position)
     if (read.length < length) throw damaged(position + read.length, 'unexpected end of file')

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { hasCode } from '../../../src/base/errors/errors.js'
 import type { Random } from '../../../src/base/random.js'
 import { BoltReader } from '../../../src/store/backup/bolt-reader.js'
@@ -57,6 +57,15 @@ describe('a bbolt file', () => {
       one: rowsOf(1, random, 10),
     }
     for (const spare of [1, 50]) expect(await decode(await encode(buckets, spare))).toEqual(buckets)
+  })
+
+  test('is read in windows of up to 1 MiB', async () => {
+    const rows = rowsOf(6000, seededRandom(5), 100_000)
+    const file = await encode({ rows })
+    const handle = memoryFile(file)
+    const read = vi.spyOn(handle, 'read')
+    await collect((await BoltReader.open(handle, file.length)).rows('rows'))
+    expect(Math.max(...read.mock.calls.map(([length]) => length))).toBe(1024 * 1024)
   })
 
   test('reports the offset at which it is truncated', async () => {
