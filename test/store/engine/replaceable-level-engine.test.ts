@@ -1,3 +1,4 @@
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -6,6 +7,7 @@ import {
   LevelEngine,
   ReplaceableLevelEngine,
 } from '../../../src/store/engine/index.js'
+import { createLevelDatabase } from '../../../src/store/engine/level/level-database.js'
 import { readAll, rows, TemporaryFolders } from '../../support/level-engine.js'
 import { waitFor } from '../../support/wait-for.js'
 
@@ -46,6 +48,21 @@ async function statesIn(folder: string): Promise<string[]> {
 }
 
 describe('replacing all rows', () => {
+  test('loses no row if the log is damaged before the database is reopened', async () => {
+    const folder = await folders.make()
+    const createDatabase = (path, tuning) => {
+      const logs = existsSync(path) ? readdirSync(path).filter((name) => /\.log$/.test(name)) : []
+      for (const log of logs.map((name) => join(path, name))) {
+        writeFileSync(log, readFileSync(log, 'latin1').replace('come', 'lost'), 'latin1')
+      }
+      return createLevelDatabase(path, tuning)
+    }
+    const engine = await ReplaceableLevelEngine.open({ folder, createDatabase })
+    await engine.replaceBy(await finished(engine))
+    await engine.close()
+    expect(await afterCrash(folder)).toEqual(newState)
+  })
+
   test('is durable, and removes the old database', async () => {
     const folder = await folders.make()
     const engine = await filled(folder)

@@ -318,6 +318,9 @@ class LevelReplacement implements EngineReplacement {
   finish(position: number): Promise<void> {
     return this.#step(async (database) => {
       await this.#writing
+      // Compacting an empty range flushes the memtable to a synced table, and the next write reports
+      // a failure. Otherwise, reopening would replay the log and silently skip damaged records.
+      await database.compactRange('', '')
       await writeFirstSequenceRows(database, this.#checksum, position)
       this.#database = undefined
       await database.close()
