@@ -1,7 +1,10 @@
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
+import { ClusterService } from '../../src/wire/generated/services.js'
+import { MemberAddRequest } from '../../src/wire/index.js'
 import { createMetastore } from '../support/embedded-server.js'
+import { RawClient } from '../support/raw-client.js'
 import { bytes } from '../support/requests.js'
 import { snapshotCommand } from '../support/snapshot-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -21,25 +24,29 @@ async function setUp(folder: string) {
   const initialCluster = Object.fromEntries(
     names.map((name, at) => [name, `http://127.0.0.1:${ports[at]}`]),
   )
-  const restore = async (name: string, backup: string, directory = name) => {
+  const restore = async (name: string, backup: string, directory = name, members = names) => {
     const [code] = await snapshotCommand(
       'restore',
       `${folder}/${backup}`,
       `--data-dir=${folder}/${directory}`,
       `--name=${name}`,
       `--initial-advertise-peer-urls=${initialCluster[name]}`,
-      `--initial-cluster=${names.map((each) => `${each}=${initialCluster[each]}`)}`,
+      `--initial-cluster=${members.map((each) => `${each}=${initialCluster[each]}`)}`,
     )
     expect(code).toBe(0)
   }
-  const start = (name: string, directory = name) =>
-    createMetastore({ name, initialCluster, dataDirectory: `${folder}/${directory}` })
+  const start = (name: string, directory = name, members = names) =>
+    createMetastore({
+      name,
+      initialCluster: Object.fromEntries(members.map((each) => [each, initialCluster[each]])),
+      dataDirectory: `${folder}/${directory}`,
+    })
   const startAll = async (started: readonly string[]) => {
     const servers = await Promise.all(started.map((name) => start(name)))
     const close = async () => void (await Promise.all(servers.map((server) => server.close())))
     return { servers, [Symbol.asyncDispose]: close }
   }
-  return { restore, start, startAll }
+  return { restore, start, startAll, initialCluster }
 }
 
 const mismatch = { code: 'bootstrap-mismatch' }
@@ -83,4 +90,21 @@ test.each(names)('an empty member gets the data of restored member %s', async (r
   for (const { store } of [...running.servers, last]) {
     expect((await store.range({ key: bytes('key') })).kvs[0]?.value).toEqual(bytes('one'))
   }
+})
+
+test('a member that was restored alone gives its data to an added member', async () => {
+  await using folder = await temporaryFolder('restored')
+  const { restore, start, initialCluster } = await setUp(folder.path)
+  await restore('a', 'one', 'a', ['a'])
+  // Its backup is not hashed, so only the cluster ID keeps out a member with other data.
+  await restore('b', 'two', 'restored', ['a', 'b'])
+  const clusterIdIn = async (directory: string) =>
+    JSON.parse(await readFile(`${folder.path}/${directory}/member.json`, 'utf8')).clusterId
+  expect(await clusterIdIn('restored')).not.toBe(await clusterIdIn('a'))
+  await using a = await start('a', 'a', ['a'])
+  const client = new RawClient(a.endpoints[0])
+  const request = MemberAddRequest.create({ peerUrls: [initialCluster.b] })
+  await client.call(ClusterService.memberAdd, request).finally(() => client.close())
+  await using b = await start('b', 'b', ['a', 'b'])
+  expect(await b.client.get('key')).toBe('one')
 })

@@ -12,6 +12,8 @@ export type IdentityStore = Pick<
 
 export interface OwnDirectoryOptions {
   readonly memberId: bigint
+  /** The cluster's initial members. */
+  readonly initialIds: readonly bigint[]
   readonly identities: Identities
   /** Whether {@link identities} came from the disk. */
   readonly isStored: boolean
@@ -150,17 +152,17 @@ export class OwnDirectory {
     store: IdentityStore,
     signal: AbortSignal | undefined,
   ): Promise<Change | undefined> {
-    const { memberId } = this.#options
+    const { memberId, initialIds } = this.#options
     const own = this.#own
     const { term, applied } = store.getRaftStatus()
     const { revision, directories } = store.recorded
     // Hashing here, and not during the restore, covers the restore commands of every release.
     const isUntouched = this.isRestored || (!isAdmitted(own) && term === restoredPosition.term)
     if (isUntouched && applied === restoredPosition.index) {
-      return {
-        restoredRevision: revision,
-        restoredHash: (await store.hash(signal && { signal })).hash,
-      }
+      // Only initial members are restored. One that is added later gets its data through Raft.
+      const hasPeers = initialIds.some((id) => id !== memberId)
+      const restoredHash = hasPeers ? (await store.hash(signal && { signal })).hash : 0
+      return { restoredRevision: revision, restoredHash }
     }
     // Only messages raise the term, so the member has run alone or under an earlier release.
     if (isAdmitted(own) || term === 0) return undefined
