@@ -10,7 +10,7 @@ import type { ExpiringClients } from '../base/problems/client-certificates.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
 import type { NodeStorage } from '../consensus/driver/index.js'
-import type { DescribeLimits, PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
+import type { ClusterDescriber, PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
 import type { NameResolver } from '../net/dns/index.js'
 import type { CallStarter } from '../net/rpc/host.js'
 import type { ListenerSource } from '../net/rpc/listeners.js'
@@ -20,7 +20,6 @@ import type { ReplicatedStore } from '../store/index.js'
 import type { Release } from '../store/mvcc/index.js'
 import type { BackupDatabase, Topics } from '../topics/controller/index.js'
 import type { PartitionGroups } from '../topics/partitions/index.js'
-import type { PeerCluster, PeerClusterRequest } from '../wire/index.js'
 import type {
   AuditLogConfiguration,
   HostUrl,
@@ -161,16 +160,8 @@ export interface MemberNetwork {
   openResolver(): MemberResolver
   /** Starts connecting to peers, but does not listen yet. */
   openPeers(options: PeerNetworkOptions, listener: ListenerOptions): PeerConnections
-  /**
-   * Calls `describeCluster` of the member that listens at `url`.
-   * @throws MetastoreError `no-leader` if it does not respond or rejects the request
-   */
-  describeCluster(
-    url: string,
-    request: PeerClusterRequest,
-    tls: () => ConnectionOptions,
-    limits: DescribeLimits,
-  ): Promise<PeerCluster>
+  /** For asking the member that listens at `url` about its cluster. The caller closes it. */
+  openDescriber(url: string, tls: () => ConnectionOptions): Describer
   /** @throws MetastoreError `address-unusable` */
   listenForClients(options: ClientListenerOptions): Promise<ClientListener>
   /**
@@ -179,6 +170,8 @@ export interface MemberNetwork {
    */
   readonly listenWhileWaiting?: (options: WaitingListenerOptions) => Promise<WaitingListener>
 }
+
+export type Describer = Pick<ClusterDescriber, 'describe' | 'close'>
 
 export type MemberResolver = Pick<NameResolver, 'addressesOf' | 'servicesOf' | 'close'>
 

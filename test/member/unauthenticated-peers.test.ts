@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { systemClock } from '../../src/base/time/clock.js'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
-import { describeCluster } from '../../src/consensus/peers/index.js'
+import { ClusterDescriber } from '../../src/consensus/peers/index.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { hasOpenPeerPort } from '../../src/member/peer-connections.js'
 import { AuthUserAddRequest, ForwardedRequest } from '../../src/wire/index.js'
@@ -69,12 +69,13 @@ test('a plaintext peer port logs a warning, and rejects replacements at a new UR
   const warnings = served.lines.filter(({ level }) => level === 'warn')
   expect(warnings.map(({ message }) => message).join()).toContain('peer port is unauthenticated')
   await enableAuth(served.member.store)
-  const options = { clock: systemClock, tls: () => ({}) }
+  const describer = new ClusterDescriber(url, { clock: systemClock, tls: () => ({}) })
   await expect(
-    describeCluster(url, { name: 'x', replaces: 'a', peerUrls: [ownUrl] }, options),
+    describer.describe({ name: 'x', replaces: 'a', peerUrls: [ownUrl] }),
   ).rejects.toThrow('etcdctl member update')
 
-  const { clusterId, members } = await describeCluster(url, {}, options)
+  const { clusterId, members } = await describer.describe({})
+  describer.close()
   const memberId = members[0]?.memberId ?? 0n
   const peers = new Map([[memberId, [url]]])
   await using unknown = await TestPeer.start({ id: 9n, clusterId, peers, ownUrls: [ownUrl] })

@@ -26,6 +26,11 @@ export function isFromFirstRelease({ code }: CallStatus): boolean {
   return code === statusCodes.unimplemented
 }
 
+/** Whether the status of a Describe request comes from a member whose store is not open yet. */
+export function isStillStarting({ message }: CallStatus): boolean {
+  return message === errorCatalogue['no-leader'].message
+}
+
 /**
  * Distinguishes cabc7d8 from da2ccf3 and 0.1.1, whose acknowledgements are identical, with a
  * side-effect-free Describe request. `onResult` receives the reason not to send to the peer, or
@@ -47,8 +52,7 @@ export function probeRelease(
 
 function problemOf(status: CallStatus): string | undefined {
   if (isFromFirstRelease(status)) return incompatiblePeer
-  // A member whose store is not open yet returns `no-leader`. A transport error proves nothing.
-  const wasHandled =
-    status.code === statusCodes.ok || status.message === errorCatalogue['no-leader'].message
+  // A transport error proves nothing.
+  const wasHandled = status.code === statusCodes.ok || isStillStarting(status)
   return wasHandled ? undefined : status.message
 }

@@ -6,15 +6,10 @@ import { messageOf } from '../../base/errors/errors.js'
 import { clusterIdOf } from '../../base/ids.js'
 import { randomPositiveId } from '../../base/random.js'
 import { type DescribeLimits, incompatiblePeer } from '../../consensus/peers/index.js'
-import {
-  PeerCluster,
-  type PeerClusterMember,
-  PeerClusterRequest,
-  type SeedOffer,
-} from '../../wire/index.js'
+import { PeerCluster, type PeerClusterMember, type SeedOffer } from '../../wire/index.js'
 import { comparePeerUrls } from '../configuration/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
-import type { PeerConnections } from '../environment.js'
+import type { Describer, PeerConnections } from '../environment.js'
 import { listenForPeers, openPeers, peerConnectionOptions } from '../peer-connections.js'
 import type { ConnectedStartup } from '../startup.js'
 import type { PeerFacts } from './facts.js'
@@ -24,10 +19,11 @@ import { cannotJoin, type Replacement, type Start, type Wait } from './start-pla
 export async function askPeer(
   startup: ConnectedStartup,
   url: string,
+  describer: Describer,
   limits: DescribeLimits,
 ): Promise<PeerFacts> {
   try {
-    const cluster = await describe(startup, url, { wantsSeedOffer: true }, limits)
+    const cluster = await describer.describe({ wantsSeedOffer: true }, limits)
     const { clusterId, seedOffer: offer, restoredRevision = 0, appliedIndex = 0 } = cluster
     if (offer !== undefined || cluster.isEmpty) return { kind: 'empty', clusterId, offer }
     return {
@@ -61,8 +57,9 @@ export async function requestReplacement(
     // keeps it from removing the one that a later request adds.
     const membershipId = clusterIdOf(members.map(({ id }) => id))
     const request = { name, peerUrls: [...peerUrls], replaces, silentMs, membershipId }
+    const describer = openDescriber(startup, url)
     try {
-      const cluster = await describe(startup, url, request, limitsFor(url))
+      const cluster = await describer.describe(request, limitsFor(url))
       const { clusterId, joiningId: memberId } = cluster
       if (memberId === 0n) continue
       const initialMembers = cluster.founders.map(clusterMember)
@@ -70,6 +67,8 @@ export async function requestReplacement(
       return { kind: 'replace', reason, identity, members: cluster.members.map(clusterMember) }
     } catch (error) {
       problems.push(messageOf(error))
+    } finally {
+      describer.close()
     }
   }
   // Only a leader says so, and forcing a new cluster beside it would split the cluster.
@@ -107,15 +106,9 @@ export async function serveOffer(
   }
 }
 
-function describe(
-  startup: ConnectedStartup,
-  url: string,
-  request: Partial<PeerClusterRequest>,
-  limits: DescribeLimits,
-): Promise<PeerCluster> {
-  const { network } = startup.environment
-  const tls = () => peerConnectionOptions(startup)
-  return network.describeCluster(url, PeerClusterRequest.create(request), tls, limits)
+/** The caller closes it. */
+export function openDescriber(startup: ConnectedStartup, url: string): Describer {
+  return startup.environment.network.openDescriber(url, () => peerConnectionOptions(startup))
 }
 
 async function findAlias(

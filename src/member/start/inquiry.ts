@@ -7,7 +7,7 @@ import {
   peerTimeouts,
 } from '../../consensus/peers/index.js'
 import type { ConnectedStartup } from '../startup.js'
-import { askPeer } from './ask-peers.js'
+import { askPeer, openDescriber } from './ask-peers.js'
 import type { DiskFacts, PeerFacts, StartFacts } from './facts.js'
 import { peersToAsk } from './find-members.js'
 import { type FoundArchive, readArchive } from './read-archive.js'
@@ -90,7 +90,7 @@ export class Inquiry {
     this.#changed.abort(undefined)
   }
 
-  /** Cancels all requests. Idempotent. */
+  /** Cancels all requests, and closes their connections. Idempotent. */
   readonly close = (): void => {
     this.#closing.abort(undefined)
     this.#changed.abort(undefined)
@@ -99,15 +99,17 @@ export class Inquiry {
   async #pollPeer(url: string): Promise<void> {
     const { clock } = this.#startup.environment
     const signal = this.#closing
+    const describer = openDescriber(this.#startup, url)
     let timeouts = 0
     this.#timeouts.set(url, timeouts)
     for (; !signal.aborted; await pause(clock, this.#intervalMs, signal)) {
       const [limits, startMs] = [this.limitsFor(url), clock.nowMs()]
-      this.#peers.set(url, await askPeer(this.#startup, url, limits))
+      this.#peers.set(url, await askPeer(this.#startup, url, describer, limits))
       // Timers can fire up to a millisecond early.
       if (clock.nowMs() - startMs >= limits.timeoutMs - 1) this.#timeouts.set(url, ++timeouts)
       this.#changed.abort(undefined)
     }
+    describer.close()
   }
 
   async #pollArchive(): Promise<void> {

@@ -1,7 +1,7 @@
 import { errorMapping } from '../../api/grpc/index.js'
 import { systemClock } from '../../base/time/clock.js'
 import {
-  describeCluster,
+  ClusterDescriber,
   maxPeerStreams,
   PeerNetwork,
   type PeerNetworkOptions,
@@ -22,8 +22,7 @@ export const systemNetwork: MemberNetwork = {
   openTls,
   openPeers,
   openResolver: () => new NameResolver(systemClock),
-  describeCluster: (url, request, tls, limits) =>
-    describeCluster(url, request, { clock: systemClock, tls, ...limits }),
+  openDescriber: (url, tls) => new ClusterDescriber(url, { clock: systemClock, tls }),
   listenForClients,
   listenWhileWaiting,
 }

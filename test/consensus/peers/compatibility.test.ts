@@ -5,7 +5,7 @@ import { systemClock } from '../../../src/base/time/clock.js'
 import { incompatibleCaller, incompatiblePeer } from '../../../src/consensus/peers/compatibility.js'
 import { PeerService } from '../../../src/consensus/peers/generated/services.js'
 import { callMetadata } from '../../../src/consensus/peers/handshake.js'
-import { describeCluster } from '../../../src/consensus/peers/index.js'
+import { ClusterDescriber } from '../../../src/consensus/peers/index.js'
 import { type Route, stream, unary } from '../../../src/net/rpc/method.js'
 import { type PeerBatch, PeerCluster, PeerRequest } from '../../../src/wire/index.js'
 import { newHost } from '../../support/hosts.js'
@@ -64,8 +64,8 @@ describe('a peer that runs cabc7d8', () => {
 
   test('cannot be joined', async () => {
     await using old = await startEarlierPeer()
-    const described = describeCluster(old.url, {}, { clock: systemClock, tls: () => ({}) })
-    await expect(described).rejects.toThrow(incompatiblePeer)
+    const describer = new ClusterDescriber(old.url, { clock: systemClock, tls: () => ({}) })
+    await expect(describer.describe({})).rejects.toThrow(incompatiblePeer)
   })
 })
 

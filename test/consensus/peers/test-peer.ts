@@ -208,6 +208,10 @@ export class FaultyProxy {
     return proxy
   }
 
+  get openSockets(): number {
+    return this.#sockets.size
+  }
+
   /** Closes all connections. */
   cut(): void {
     for (const socket of this.#sockets) socket.destroy()

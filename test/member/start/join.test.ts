@@ -31,12 +31,17 @@ test('a join outlasts its deadline while the timeout is still backing off', asyn
   ])
   const clock = new FakeClock()
   const timeouts = []
-  const describeCluster = (_url, _request, _tls, { timeoutMs }) =>
+  const describe = (_request, { timeoutMs }) =>
     new Promise((_resolve, reject) => {
       timeouts.push(timeoutMs)
       clock.schedule(timeoutMs, () => reject(new Error('request timed out')))
     })
-  const network = { checkAddresses: async () => {}, describeCluster }
+  let open = 0
+  const openDescriber = () => {
+    open++
+    return { describe, close: () => open-- }
+  }
+  const network = { checkAddresses: async () => {}, openDescriber }
   const environment = { ...system, clock, network, logger: recordingLogger([]) }
   const starting = Member.start({ ...configuration, dataDirectory: undefined }, environment)
   const failed = expect(starting).rejects.toThrow('timed out')
@@ -44,4 +49,5 @@ test('a join outlasts its deadline while the timeout is still backing off', asyn
   await clock.advance(100_000)
   await failed
   expect(timeouts).toEqual([7000, 14_000, 28_000])
+  expect(open).toBe(0)
 })

@@ -9,6 +9,7 @@ import type {
   MemberNetwork,
 } from '../../../src/member/environment.js'
 import { loadEtcdReaders } from '../../../src/member/etcd/load-readers.js'
+import { PeerClusterRequest } from '../../../src/wire/index.js'
 import { supplyTopicsCaller } from '../../support/default-caller.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import type { SimulatedBucket } from './bucket.js'
@@ -123,7 +124,11 @@ function memberNetwork({ network }: World, options: EnvironmentOptions): MemberN
       options.onPeers(peers)
       return peers
     },
-    describeCluster: (url, request) => network.describeCluster(name, process, url, request),
+    openDescriber: (url) => ({
+      describe: (request) =>
+        network.describeCluster(name, process, url, PeerClusterRequest.create(request)),
+      close: () => {},
+    }),
     listenForClients: async (services) => {
       supplyTopicsCaller(services.topics)
       const port = new ClientPort(process, `http://${name}:2379`, services)
