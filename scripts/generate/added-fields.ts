@@ -39,6 +39,7 @@ const addedFields: Record<string, readonly string[]> = {
   PeerClusterMember: ['hasRun'],
   PeerClusterRequest: ['membershipId', 'wantsSeedOffer'],
   PeerMessage: ['processHeartbeat'],
+  PeerSnapshotHeader: ['hasOwnChecksums'],
   ProcessRequest: ['clientActivity', 'wallClock'],
   PublishMember: ['apiVersion', 'directoryId', 'replacedId', 'version'],
   ReadRequest: ['topicId'],

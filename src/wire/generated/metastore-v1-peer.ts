@@ -1877,6 +1877,7 @@ export interface PeerSnapshotHeader {
   snapshotTerm: number
   members: readonly PeerSnapshotMember[]
   autoLeave: boolean
+  hasOwnChecksums?: boolean | undefined
 }
 
 export const PeerSnapshotHeader: MessageCodec<PeerSnapshotHeader> = {
@@ -1888,6 +1889,7 @@ export const PeerSnapshotHeader: MessageCodec<PeerSnapshotHeader> = {
     snapshotTerm: init.snapshotTerm ?? 0,
     members: init.members ?? [],
     autoLeave: init.autoLeave ?? false,
+    hasOwnChecksums: init.hasOwnChecksums,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1906,6 +1908,7 @@ function readPeerSnapshotHeader(reader: Reader): PeerSnapshotHeader {
   let snapshotTerm = 0
   const members: PeerSnapshotMember[] = []
   let autoLeave = false
+  let hasOwnChecksums: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1930,6 +1933,9 @@ function readPeerSnapshotHeader(reader: Reader): PeerSnapshotHeader {
       case 48:
         autoLeave = reader.bool()
         break
+      case 56:
+        hasOwnChecksums = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -1941,10 +1947,12 @@ function readPeerSnapshotHeader(reader: Reader): PeerSnapshotHeader {
     snapshotTerm,
     members,
     autoLeave,
+    hasOwnChecksums,
   }
 }
 
 function writePeerSnapshotHeader(message: PeerSnapshotHeader, writer: Writer): void {
+  if (message.hasOwnChecksums !== undefined) writer.bool(56, message.hasOwnChecksums)
   if (message.autoLeave) writer.bool(48, message.autoLeave)
   for (let index = message.members.length - 1; index >= 0; index--) {
     const mark = writer.mark()

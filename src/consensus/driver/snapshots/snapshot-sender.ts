@@ -144,9 +144,11 @@ export class SnapshotSender {
     try {
       const encoded = encodeSnapshotStream(snapshot, transfer.capture.chunks)
       const chunks = this.#withProgress(transfer, encoded)
-      await transport?.sendSnapshot(request, chunks, transfer.source, () => {
+      const onProgress = () => {
         transfer.progressAtMs = clock.nowMs()
-      })
+      }
+      const hasOwnChecksums = true
+      await transport?.sendSnapshot(request, chunks, transfer.source, onProgress, hasOwnChecksums)
       arrived = true
     } catch (error) {
       this.#retryAtMs.set(to, clock.nowMs() + retryDelayMs)
