@@ -82,7 +82,7 @@ export function judge(
 }
 
 /**
- * Compares data hashes across members. Every member checks after startup. The leader also checks
+ * Compares data hashes across members. A restarted member checks after startup. The leader checks
  * after each compaction, using the hashes computed during it, and periodically checks all data. A
  * member that differs from the majority is stopped. Without a majority, an alarm blocks all writes,
  * as in etcd.

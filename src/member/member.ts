@@ -124,7 +124,8 @@ export class Member {
         backupTarget &&
         new Backups(data, configuration.backups, backupTarget)
       const { host, topics } = await serveClients(data, backups)
-      if (!startsEmpty(data.start.kind)) check.checkAfterStart()
+      // A member with the only copy hashed it when it opened, if it has peers, and they get theirs from it.
+      if (!startsEmpty(data.start.kind) && !hasOnlyCopy(data.start)) check.checkAfterStart()
       backups?.start(topics)
       fatalErrors.markStarted()
       return new Member(data, host)

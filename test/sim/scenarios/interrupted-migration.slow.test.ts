@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import { etcdStartOn } from '../check/etcd-guard.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
@@ -92,3 +93,17 @@ test.each([{ wrong: names }, { wrong: [loader] }, { wrong: ['a', 'c'] }])(
     await migration.finish()
   },
 )
+
+test('members compare their hashes after a restart, but not right after the migration', async () => {
+  const migration = await stoppedEtcd(1, [])
+  const { cluster } = migration
+  const hashing = vi.spyOn(ReplicatedStore.prototype, 'comparableHash')
+  onTestFinished(() => hashing.mockRestore())
+  await migration.finish()
+  await cluster.advance(10_000)
+  expect(hashing).not.toHaveBeenCalled()
+  await cluster.stop(loader)
+  await cluster.start(loader)
+  await cluster.advance(10_000)
+  expect(hashing).toHaveBeenCalledTimes(names.length)
+})
