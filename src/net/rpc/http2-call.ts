@@ -224,6 +224,7 @@ export class Http2Call implements CallTransport, StreamListener {
       this.#pendingReads--
       this.#call?.onMessage(message)
     }
+    reader.isWaiting = this.#admittedBytes === 0
     reader.releaseChunk()
     this.#reportConsumed()
     this.#chargeBudget()
@@ -248,8 +249,7 @@ export class Http2Call implements CallTransport, StreamListener {
     if (this.#waitsForSender(reader)) return undefined
     try {
       const bytes = reader.nextBytes()
-      reader.isWaiting = bytes === 0 || !this.#admit(reader, bytes)
-      if (reader.isWaiting) return undefined
+      if (bytes === 0 || !this.#admit(reader, bytes)) return undefined
       this.#admittedBytes = bytes
       const message = reader.next()
       if (message === undefined) return undefined

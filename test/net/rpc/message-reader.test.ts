@@ -18,6 +18,46 @@ describe('MessageReader', () => {
     expect(allocate.mock.calls.length).toBeLessThan(Math.log2(body.length))
   })
 
+  /** Sends a message in full HTTP/2 frames. Returns each new buffer's size, and the bytes sent by then. */
+  function buffersFor(valueBytes: number, isWaiting: boolean) {
+    const reader = new MessageReader(2 ** 24, undefined)
+    reader.isWaiting = isWaiting
+    const body = framed('x'.repeat(valueBytes))
+    const buffers: { bytes: number; sentBytes: number }[] = []
+    const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow')
+    for (let at = 0; at < body.length; at += 16_384) {
+      const sentBytes = Math.min(body.length, at + 16_384)
+      reader.push(body, at, sentBytes)
+      reader.releaseChunk()
+      for (const [bytes] of allocate.mock.calls) buffers.push({ bytes, sentBytes })
+      allocate.mockClear()
+    }
+    allocate.mockRestore()
+    expect(reader.next()?.equals(body.subarray(5))).toBe(true)
+    return buffers
+  }
+
+  test.each([32_768, 300_000, 1_000_000, 10_000_000])(
+    'allocates little more than an admitted message of %i bytes',
+    (valueBytes) => {
+      const total = buffersFor(valueBytes, false).reduce((sum, { bytes }) => sum + bytes, 0)
+      expect(total).toBeLessThan(1.07 * valueBytes)
+    },
+  )
+
+  test.each([
+    { isWaiting: false, factor: 16 },
+    { isWaiting: true, factor: 2 },
+  ])('holds at most $factor times what was sent if isWaiting is $isWaiting', (each) => {
+    for (const { bytes, sentBytes } of buffersFor(10_000_000, each.isWaiting)) {
+      expect(bytes).toBeLessThanOrEqual(each.factor * sentBytes)
+    }
+  })
+
+  test('holds only the narrow window of a message that waits', () => {
+    expect(buffersFor(1_000_000, true)[0]).toEqual({ bytes: 16_384, sentBytes: 16_384 })
+  })
+
   test('does not keep a chunk after releaseChunk', () => {
     const reader = new MessageReader(100, undefined)
     const chunk = Buffer.concat([framed('whole'), framed('in part').subarray(0, 7)])

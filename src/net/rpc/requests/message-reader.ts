@@ -30,13 +30,15 @@ const minBufferBytes = 64
 const maxDeflateRatio = 1032
 /** What a request holds while it waits behind a narrow window. */
 const slowGrowthBytes = 16 * 1024
+/** A buffer has at most this many times the bytes that have arrived. */
+const maxGrowthFactor = 16
 
 /**
  * Splits a call's body into messages on demand. Unread data stays in one buffer, so many small
  * messages use no more memory than their bytes.
  */
 export class MessageReader {
-  /** Whether the next message waits for memory, so that its buffer must not grow ahead of it. */
+  /** Whether the next message has yet to be admitted, so that its buffer must not grow ahead of it. */
   isWaiting = false
   readonly #maxBytes: number
   readonly #encoding: string | undefined
@@ -167,24 +169,13 @@ export class MessageReader {
     return this.#buffer.readUInt32BE(this.#start + 1)
   }
 
-  /**
-   * Ensures an owned buffer with space for `extraBytes`. It grows 2× to amortize copying, or 16× for
-   * a single large message, since untouched memory is cheap. It never grows straight to the
-   * declared length, because a client could declare 4 GiB with five bytes.
-   */
+  /** Ensures an owned buffer with space for `extraBytes`. */
   #reserve(extraBytes: number): void {
     if (this.#ownsBuffer && this.#end + extraBytes <= this.#buffer.length) return
     const { bufferedBytes } = this
-    const neededBytes = bufferedBytes + extraBytes
     const knowsLength = bufferedBytes >= messagePrefixBytes
     const messageBytes = knowsLength ? messagePrefixBytes + this.#messageLength() : 0
-    const doubledBytes = Math.max(minBufferBytes, 2 * neededBytes)
-    const isOneMessage = neededBytes <= messageBytes
-    const grownBytes =
-      neededBytes > slowGrowthBytes
-        ? (this.isWaiting ? 1 : 8) * doubledBytes
-        : Math.min(doubledBytes, slowGrowthBytes)
-    const capacity = isOneMessage ? Math.min(grownBytes, messageBytes) : doubledBytes
+    const capacity = capacityFor(bufferedBytes + extraBytes, messageBytes, this.isWaiting)
     const buffer = Buffer.allocUnsafeSlow(capacity)
     this.#buffer.copy(buffer, 0, this.#start, this.#end)
     this.#buffer = buffer
@@ -192,6 +183,24 @@ export class MessageReader {
     this.#end = bufferedBytes
     this.#ownsBuffer = true
   }
+}
+
+/**
+ * A buffer grows 2× to amortize copying, or up to 16× for a large message that was admitted. It never
+ * grows straight to the declared length, because a sender that stalls loses its reservation but
+ * keeps its buffer.
+ */
+function capacityFor(neededBytes: number, messageBytes: number, isWaiting: boolean): number {
+  const doubledBytes = Math.max(minBufferBytes, 2 * neededBytes)
+  if (neededBytes > messageBytes) return doubledBytes
+  if (isWaiting || neededBytes < slowGrowthBytes) {
+    const maxBytes = neededBytes > slowGrowthBytes ? messageBytes : slowGrowthBytes
+    return Math.min(doubledBytes, maxBytes, messageBytes)
+  }
+  // Dividing down from the whole message keeps the discarded buffers small.
+  let capacity = messageBytes
+  while (capacity > maxGrowthFactor * neededBytes) capacity = Math.ceil(capacity / maxGrowthFactor)
+  return capacity
 }
 
 /**
