@@ -65,7 +65,7 @@ export function asDiskError(what: string, cause: unknown): MetastoreError {
 }
 
 /**
- * The error for a failed attempt to create a file: `no-space` if the disk is full, or
+ * The error for a failed attempt to create or fill a file: `no-space` if the disk is full, or
  * `disk-failed`.
  */
 export function creationFailed(what: string, cause: unknown): MetastoreError {

@@ -5,7 +5,7 @@ import { invariant } from '../../base/errors/errors.js'
 import type { MemberOffset } from '../../base/member-offset.js'
 import type { Random } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
-import { asDiskError } from './disk-io.js'
+import { asDiskError, creationFailed } from './disk-io.js'
 import { type ByteWriter, endFrame, frameBytes, frameHeaderBytes, isZero } from './format.js'
 import type { ReplayedSegments } from './recovery.js'
 import {
@@ -168,9 +168,10 @@ export class SegmentWriter {
     try {
       await this.#writeFrame(frame)
     } catch (error) {
-      // Only a sparse segment allocates here. In any other, ENOSPC may be a failed sync.
-      if (this.#options.isSparse !== true) throw error
-      await this.#retry(error, () => this.#writeFrame(frame))
+      // Any segment may have a sparse part. Rewriting the whole frame also makes up for a failed sync.
+      await this.#retry(error, () => this.#writeFrame(frame)).catch((cause: unknown) => {
+        throw creationFailed(`writing ${this.path}`, cause)
+      })
     }
     if (clock !== undefined) onSynced?.(clock.nowMs() - startedMs)
     invariant(this.#position === position, 'writes do not overlap')
@@ -273,7 +274,9 @@ async function openForWriting(
     const handle = await fileSystem.open(segment.path, 'read-write')
     for (let at = end; tornTail !== undefined && at < segment.header.segmentBytes; at += mebibyte) {
       const part = await handle.read(mebibyte, at)
-      if (!isZero(part)) await handle.write(Buffer.alloc(part.length), at)
+      if (isZero(part)) continue
+      // Zeros beyond the torn bytes would take space in a sparse segment, and the disk may be full.
+      await handle.write(Buffer.alloc(part.findLastIndex((byte) => byte !== 0) + 1), at)
     }
     if (lastFrame !== undefined) await handle.write(lastFrame, end - lastFrame.length)
     await handle.sync()

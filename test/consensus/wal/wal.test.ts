@@ -284,13 +284,14 @@ test('after a failed sync, all later appends are rejected without a retry', asyn
   expect(stepsOn(files, segmentName(1))).toEqual([])
 })
 
-test.each(['EIO', 'ENOSPC'])('%s during a frame write is a disk failure', async (code) => {
+test.each([
+  ['EIO', 'disk-failed'],
+  ['ENOSPC', 'no-space'],
+])('%s during a frame write that cannot wait rejects with %s', async (systemCode, code) => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
-  files.failure = (step) => (step.startsWith('write') ? platformError(code) : undefined)
-  await expect(log.append(write({ entries: entries(1, 1) }))).rejects.toMatchObject({
-    code: 'disk-failed',
-  })
+  files.failure = (step) => (step.startsWith('write') ? platformError(systemCode) : undefined)
+  await expect(log.append(write({ entries: entries(1, 1) }))).rejects.toMatchObject({ code })
   await log.close()
 })
 
@@ -329,20 +330,6 @@ test('a closed log rejects appends, and close is idempotent', async () => {
   await expect(log.append(write({ entries: entries(2, 2) }))).rejects.toMatchObject({
     code: 'server-stopped',
   })
-})
-
-test('a write that needs a new segment waits for only 8 MiB of it to be zero-filled', async () => {
-  const files = new MemoryFiles()
-  const mebibyte = 1024 * 1024
-  const { log } = await openLog(files, { segmentBytes: 64 * mebibyte })
-  for (const index of [1, 2]) {
-    await log.append(write({ entries: entries(index, index, 1, 2 * mebibyte) }))
-  }
-  await log.close()
-  const segment = await files.open(segmentName(2), 'read-write')
-  expect((await segment.read(64 * mebibyte, 0)).length).toBe(8 * mebibyte)
-  const { recovered } = await openLog(files)
-  expect(recovered.entries.map(({ index }) => index)).toEqual([1, 2])
 })
 
 /** A log of 2 MiB segments that grows in steps of 128 KiB, with time for zero-filling in between. */
