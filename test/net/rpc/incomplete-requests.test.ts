@@ -1,6 +1,6 @@
 import { connect } from 'node:http2'
 import { buffer } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { unary } from '../../../src/net/rpc/method.js'
 import { data, resetStream } from '../../support/frames.js'
@@ -81,4 +81,15 @@ test('a cancelled request returns its bytes to the budget', async () => {
   const { budget, first, id } = await setUp()
   first.client.send(resetStream(id))
   await expect.poll(() => budget.usedBytes).toBe(0)
+})
+
+test('no buffer is allocated ahead of a request that waits for memory', async () => {
+  const { budget, second } = await setUp()
+  const start = framed('x'.repeat(90_000)).subarray(0, 16_384)
+  const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow')
+  onTestFinished(() => allocate.mockRestore())
+  second.client.send(data(second.begin(ask), start))
+  await expect.poll(() => budget.waitingCount).toBe(1)
+  expect(allocate).toHaveBeenCalledWith(start.length)
+  expect(allocate).not.toHaveBeenCalledWith(90_005)
 })
