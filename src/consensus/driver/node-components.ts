@@ -35,6 +35,8 @@ export class NodeComponents implements ReadyHost {
   readonly reads: LinearizableReads
   /** Rounds that are complete once their index is committed here, before it is applied. */
   readonly commitReads: LinearizableReads
+  /** Counts the times that waiting reads were offered to Raft. */
+  readBatch = 0
   readonly roles = new RoleListeners()
   readonly conditions: LeaderConditions
   readonly elections: Elections
@@ -124,6 +126,7 @@ export class NodeComponents implements ReadyHost {
 
   submitWaiting(): void {
     if (this.proposals.hasWaiting) this.proposals.submit(this.#context.raft)
+    this.readBatch++
     if (this.reads.hasWaiting) this.reads.startRound(this.#context.raft)
     if (this.commitReads.hasWaiting) this.commitReads.startRound(this.#context.raft)
   }

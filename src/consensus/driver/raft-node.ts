@@ -128,6 +128,14 @@ export class RaftNode {
     return result
   }
 
+  /**
+   * A number that changes before Raft starts to confirm a waiting read. Until it does, the result of
+   * {@link readIndex} or {@link confirmCommit} also holds for requests that arrived after that call.
+   */
+  readBatch(): number {
+    return this.#components.readBatch
+  }
+
   /** The committed entries after `appliedIndex`, which must be at least the applied index. */
   committedAfter(appliedIndex: number): { readonly index: number; readonly payload: Buffer }[] {
     const { commit } = this.#raft.logStatus

@@ -1,15 +1,9 @@
 import { anonymous, program } from '../../base/caller.js'
-import {
-  abortable,
-  type CancelSignal,
-  CancelSource,
-  writeCanceledError,
-} from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { type Codec, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { randomPositiveId } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
-import { queueMicrotask } from '../../base/time/timers.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
 import {
   ForwardedRequest,
@@ -34,6 +28,7 @@ import { singleKey } from '../mvcc/index.js'
 import type { Proposer } from '../proposer.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import type { CallerOptions, CallOptions } from '../store.js'
+import { Confirmations, type ConfirmingNode } from './confirmations.js'
 import type { Pace } from './due-batches.js'
 import { expireLeases } from './expire-leases.js'
 import type { LeaseRemainder } from './lease-checkpoints.js'
@@ -318,15 +313,10 @@ async function proposeCheckpoints(
 }
 
 export interface LeaderLeasesParts {
-  readonly node: Pick<
-    RaftNode,
-    'status' | 'readIndex' | 'confirmCommit' | 'committedAfter' | 'onRoleChange'
-  >
+  readonly node: ConfirmingNode & Pick<RaftNode, 'committedAfter' | 'onRoleChange'>
   readonly state: ReplicatedState
   readonly lessor: Lessor
 }
-
-type Confirmation = 'readIndex' | 'confirmCommit'
 
 /**
  * Handles local and forwarded lease requests that need deadlines, which only the leader tracks.
@@ -338,12 +328,14 @@ class LeaderLeases {
   readonly #release: () => void
   /** Aborted when this member's role changes. */
   #leadership = new CancelSource()
-  /** The rounds shared by all requests in this event loop turn. */
-  readonly #rounds = new Map<Confirmation, Promise<void>>()
+  readonly #committed: Confirmations
+  readonly #applied: Confirmations
   readonly #unapplied: UnappliedLeases
 
   constructor(parts: LeaderLeasesParts) {
     this.#parts = parts
+    this.#committed = new Confirmations(parts.node, 'confirmCommit')
+    this.#applied = new Confirmations(parts.node, 'readIndex')
     this.#unapplied = new UnappliedLeases(parts.node)
     this.#release = parts.node.onRoleChange(() => {
       this.#endLeadership()
@@ -453,7 +445,7 @@ class LeaderLeases {
   async #confirmLease(id: bigint, options: CallOptions): Promise<void> {
     const { lessor } = this.#parts
     if (lessor.leads) {
-      await this.#joinRound('confirmCommit', options)
+      await this.#committed.join(this.#leadership, options.signal)
       if (lessor.leads && !this.#unapplied.has(id)) return
     }
     await this.#confirm(options)
@@ -466,27 +458,9 @@ class LeaderLeases {
   async #confirm(options: CallOptions): Promise<void> {
     const { lessor } = this.#parts
     for (let round = 1; round <= 2; round++) {
-      await this.#joinRound('readIndex', options)
+      await this.#applied.join(this.#leadership, options.signal)
       if (lessor.leads) return
     }
     throw new MetastoreError('not-leader')
-  }
-
-  #joinRound(kind: Confirmation, options: CallOptions): Promise<void> {
-    const round = this.#rounds.get(kind) ?? this.#beginRound(kind)
-    this.#rounds.set(kind, round)
-    return abortable(round, options.signal, writeCanceledError)
-  }
-
-  async #beginRound(kind: Confirmation): Promise<void> {
-    const { node } = this.#parts
-    const leadership = this.#leadership
-    queueMicrotask(() => this.#rounds.delete(kind))
-    if (node.status().state !== 'leader') throw new MetastoreError('not-leader')
-    await node[kind]({ signal: leadership })
-    // If leadership changed, the new leader may have served this ReadIndex and already revoked
-    // leases.
-    if (leadership.aborted || node.status().state !== 'leader')
-      throw new MetastoreError('not-leader')
   }
 }
