@@ -65,6 +65,10 @@ export class PacedSink<Response> {
     signal.addEventListener('abort', () => this.#resume(), { once: true })
   }
 
+  get isFull(): boolean {
+    return this.#full
+  }
+
   /** Queues a response. Returns false if the sink is full. */
   send(response: Response): boolean {
     this.#full = !this.#sink.send(response)

@@ -164,19 +164,23 @@ export class LeaseService {
     return this.#parts.proposer.propose({ leaseRevoke: LeaseRevokeRequest.create(init) }, options)
   }
 
-  async keepAlive(
+  keepAlive(
     init: Partial<LeaseKeepAliveRequest>,
     options: CallerOptions,
   ): Promise<LeaseKeepAliveResponse> {
-    const leaseKeepAlive = LeaseKeepAliveRequest.create(init)
-    await this.#requireKeysOf([leaseKeepAlive.id], 'write', options)
-    // The leader checks again, because this member may be behind.
-    const user = options.caller.bypassesAuth === true ? undefined : (options.caller.user ?? '')
-    return this.#fromLeader(options.signal, {
-      request: { leaseKeepAlive, user },
-      codec: LeaseKeepAliveResponse,
-      own: () => this.#leaderLeases.keepAlive(leaseKeepAlive, user, options),
-    })
+    try {
+      const leaseKeepAlive = LeaseKeepAliveRequest.create(init)
+      this.#requireKeysOf([leaseKeepAlive.id], 'write', options)
+      // The leader checks again, because this member may be behind.
+      const user = options.caller.bypassesAuth === true ? undefined : (options.caller.user ?? '')
+      return this.#fromLeader(options.signal, {
+        request: { leaseKeepAlive, user },
+        codec: LeaseKeepAliveResponse,
+        own: () => this.#leaderLeases.keepAlive(leaseKeepAlive, user, options),
+      })
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   async timeToLive(
@@ -202,7 +206,7 @@ export class LeaseService {
     })
     const leases = response.leases.map(({ id }) => id)
     await this.#catchUp(options)
-    await this.#requireKeysOf(leases, 'read', options)
+    this.#requireKeysOf(leases, 'read', options)
     return response
   }
 
@@ -236,11 +240,11 @@ export class LeaseService {
   }
 
   /** Leases have no owner, so the user needs permission for every attached key. */
-  async #requireKeysOf(
+  #requireKeysOf(
     leases: readonly bigint[],
     access: 'read' | 'write',
     options: CallerOptions,
-  ): Promise<void> {
+  ): void {
     const { state } = this.#parts
     if (!state.keyValues.auth.isEnabled || options.caller.bypassesAuth === true) return
     const { auth } = state.keyValues
@@ -271,15 +275,11 @@ export class LeaseService {
     return response
   }
 
-  async #ifLeading<Response>(own: () => Promise<Response>): Promise<Response | undefined> {
+  /** Returns undefined, or resolves with it, if this member is not the leader. */
+  #ifLeading<Response>(own: () => Promise<Response>): Promise<Response | undefined> | undefined {
     if (this.#parts.node.status().state !== 'leader') return undefined
     this.resumeExpiry()
-    try {
-      return await own()
-    } catch (error) {
-      if (hasCode(error, 'not-leader')) return undefined
-      throw error
-    }
+    return own().catch(ignoreNotLeader)
   }
 
   async #ask<Response>(
@@ -290,6 +290,11 @@ export class LeaseService {
     const encoded = ForwardedRequest.encode(ForwardedRequest.create(request))
     return codec.decode(await this.#parts.node.forwardToLeader(encoded, { signal, timeoutMs }))
   }
+}
+
+function ignoreNotLeader(error: unknown): undefined {
+  if (hasCode(error, 'not-leader')) return undefined
+  throw error
 }
 
 /**
@@ -375,7 +380,8 @@ class LeaderLeases {
     const { lessor, state } = this.#parts
     const settled = lessor.renewalArrived(id)
     try {
-      await this.#confirmLease(id, options)
+      await this.#confirmLeadership(options)
+      if (!this.#isCurrent(id)) await this.#confirm(options)
       if (user !== undefined && state.keyValues.auth.isEnabled)
         await this.#authorizeRenewal(id, user, options)
       const ttl = (await lessor.renew(id, options)) ?? 0
@@ -406,7 +412,8 @@ class LeaderLeases {
     options: CallOptions,
   ): Promise<LeaseTimeToLiveResponse> {
     if (!request.keys) {
-      await this.#confirmLease(request.id, options)
+      await this.#confirmLeadership(options)
+      if (!this.#isCurrent(request.id)) await this.#confirm(options)
       return this.#timeToLive(request)
     }
     await this.#confirm(options)
@@ -441,14 +448,15 @@ class LeaderLeases {
     this.#leadership.abort(new MetastoreError('not-leader'))
   }
 
-  /** Confirms leadership, and waits for entries to be applied only if one changes this lease. */
-  async #confirmLease(id: bigint, options: CallOptions): Promise<void> {
-    const { lessor } = this.#parts
-    if (lessor.leads) {
-      await this.#committed.join(this.#leadership, options.signal)
-      if (lessor.leads && !this.#unapplied.has(id)) return
-    }
-    await this.#confirm(options)
+  /** Does not wait for entries to be applied, except right after an election. */
+  #confirmLeadership(options: CallOptions): Promise<void> {
+    if (!this.#parts.lessor.leads) return this.#confirm(options)
+    return this.#committed.join(this.#leadership, options.signal)
+  }
+
+  /** Whether the lessor has applied every committed change of this lease. */
+  #isCurrent(id: bigint): boolean {
+    return this.#parts.lessor.leads && !this.#unapplied.has(id)
   }
 
   /**

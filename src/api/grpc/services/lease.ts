@@ -37,7 +37,7 @@ async function keepAlive(
   const renewals = new Renewals(store, sink, context)
   for await (const request of requests) {
     renewals.begin(request)
-    await renewals.ready()
+    if (!renewals.isReady) await renewals.ready()
   }
   await renewals.ended()
 }
@@ -58,6 +58,11 @@ class Renewals {
   begin(request: LeaseKeepAliveRequest): void {
     this.#inFlight++
     void this.#renew(request)
+  }
+
+  /** Whether another renewal may begin. */
+  get isReady(): boolean {
+    return this.#inFlight < maxInFlight && !this.#sink.isFull
   }
 
   /** Resolves when another renewal may begin. */
