@@ -29,6 +29,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   ],
   'cli/commands/setup/rotate-command.ts': ['1 remove', 'new CA keys, once they are in place'],
   'cli/commands/transfer/reload-marker.ts': ['1 rm', 'Its own empty marker, after the reload'],
+  'cli/compile-cache.ts': ['1 rmSync', "Node's compiled code and our markers, in a private cache"],
   'cli/serve/rotating-log.ts': ['1 renameSync', 'log rotation'],
   'consensus/driver/snapshots/snapshot-store.ts': [
     '5 remove, 1 rename',

@@ -48,3 +48,17 @@ describe.each([
     expect(await askDeposedLeader(ask)).toEqual([true, true])
   })
 })
+
+test('renewals at the leader complete in order, within and across rounds', async () => {
+  const cluster = await SimulatedCluster.start({})
+  const store = cluster.store(await cluster.converged())
+  await cluster.complete(store.leaseGrant({ id, ttl }))
+  const { signal } = new AbortController()
+  const completed = []
+  for (let at = 0; at < 30; at++) {
+    void store.leaseKeepAlive({ id }, { signal }).then(() => completed.push(at))
+    if (at % 5 === 4) await cluster.advance(0.5)
+  }
+  await cluster.until(() => completed.length === 30)
+  expect(completed).toEqual([...Array(30).keys()])
+})
