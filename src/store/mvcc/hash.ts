@@ -32,6 +32,13 @@ export interface StateHash {
 
 const bytesPerTurn = 256 * 1024
 const startOfHash = crc32c(Buffer.from('key'))
+const maxPendingBytes = 16 * 1024
+/** A longer value is hashed where it is. */
+const maxCopiedBytes = 1024
+/** A change's name in etcd: revision (8), `_`, sub-revision (8) and `t` for a deletion. */
+const maxNameBytes = 18
+const separator = '_'.charCodeAt(0)
+const deletionMark = 't'.charCodeAt(0)
 
 /**
  * Computes HashKV at revision `asked` (0 for the current one): a CRC-32C over `key`, then each
@@ -113,7 +120,6 @@ class ChangeHash {
   readonly #compactedRevision: number
   readonly #pause: Pause
   readonly #census: ChangeCensus
-  readonly #name = Buffer.from('........_........t', 'latin1')
 
   constructor(reader: CommittedReader, revision: number, compactedRevision: number, pause: Pause) {
     this.#reader = reader
@@ -126,7 +132,7 @@ class ChangeHash {
 
   /** Compacted changes are included only if they are live at `livingAt`. */
   async run(livingAt: number): Promise<{ hash: number; isAnyLive: boolean }> {
-    let hash = startOfHash
+    const checksum = new ChangeChecksum()
     let isAnyLive = false
     const tally = emptyTally()
     await eachRow(this.#view, changeRows(0, this.#revision + 1), this.#pause, (row) => {
@@ -135,10 +141,10 @@ class ChangeHash {
       const isCompacted = mainOf(row.key) <= this.#compactedRevision
       const isLive = (isCompacted || !isAnyLive) && this.#isLive(row, change.key, livingAt)
       isAnyLive ||= isLive
-      if (isLive || !isCompacted) hash = this.#add(hash, row, isTombstone(change))
+      if (isLive || !isCompacted) checksum.add(row, isTombstone(change))
     })
     await this.#census.verify(tally, this.#pause)
-    return { hash, isAnyLive }
+    return { hash: checksum.value(), isAnyLive }
   }
 
   #isLive({ key: row }: Row, key: Buffer, revision: number): boolean {
@@ -148,14 +154,36 @@ class ChangeHash {
     if (version < 0) return false
     return index.main(record, version) === mainOf(row) && index.sub(record, version) === subOf(row)
   }
+}
 
-  #add(hash: number, { key: row, value }: Row, isDeletion: boolean): number {
+/** The CRC-32C of changes in etcd's encoding. Collects short ones, because long inputs are faster. */
+class ChangeChecksum {
+  readonly #pending = Buffer.allocUnsafe(maxPendingBytes)
+  #length = 0
+  #hash = startOfHash
+
+  add({ key: row, value }: Row, isDeletion: boolean): void {
+    const pending = this.#pending
+    if (this.#length + maxNameBytes + maxCopiedBytes > maxPendingBytes) this.value()
+    const start = this.#length
     for (let at = 0; at < 8; at++) {
-      this.#name[at] = row.charCodeAt(1 + at)
-      this.#name[9 + at] = row.charCodeAt(9 + at)
+      pending[start + at] = row.charCodeAt(1 + at)
+      pending[start + 9 + at] = row.charCodeAt(9 + at)
     }
-    const nameBytes = isDeletion ? 18 : 17
-    return crc32c(value, crc32c(this.#name, hash, 0, nameBytes))
+    pending[start + 8] = separator
+    this.#length += maxNameBytes - 1
+    if (isDeletion) pending[this.#length++] = deletionMark
+    if (value.length > maxCopiedBytes) this.#hash = crc32c(value, this.value())
+    else {
+      pending.set(value, this.#length)
+      this.#length += value.length
+    }
+  }
+
+  value(): number {
+    this.#hash = crc32c(this.#pending, this.#hash, 0, this.#length)
+    this.#length = 0
+    return this.#hash
   }
 }
 
