@@ -10,7 +10,7 @@ import {
   alarmPrefix,
   authRow,
   changeRows,
-  isTombstone,
+  isTombstoneRow,
   leasePrefix,
   mainOf,
   rolePrefix,
@@ -137,19 +137,18 @@ class ChangeHash {
     const tally = emptyTally()
     await eachRow(this.#view, changeRows(0, this.#revision + 1), this.#pause, (row) => {
       this.#census.add(tally, row)
-      const change = KeyValue.fromEncoded(row.value)
       const isCompacted = mainOf(row.key) <= this.#compactedRevision
-      const isLive = (isCompacted || !isAnyLive) && this.#isLive(row, change.key, livingAt)
+      const isLive = (isCompacted || !isAnyLive) && this.#isLive(row, livingAt)
       isAnyLive ||= isLive
-      if (isLive || !isCompacted) checksum.add(row, isTombstone(change))
+      if (isLive || !isCompacted) checksum.add(row, isTombstoneRow(row.value))
     })
     await this.#census.verify(tally, this.#pause)
     return { hash: checksum.value(), isAnyLive }
   }
 
-  #isLive({ key: row }: Row, key: Buffer, revision: number): boolean {
+  #isLive({ key: row, value }: Row, revision: number): boolean {
     const { index } = this.#reader
-    const record = index.find(key)
+    const record = index.find(KeyValue.fromEncoded(value).key)
     const version = index.versionAt(record, revision)
     if (version < 0) return false
     return index.main(record, version) === mainOf(row) && index.sub(record, version) === subOf(row)

@@ -56,6 +56,30 @@ for (const kind of ['memory', 'level'] as const) {
         expect(await hashes(11, 11)).toEqual([1256794130])
       }))
 
+    test('covers keys and values of any length', () =>
+      withState(async (harness) => {
+        const parts = [Buffer.from('key')]
+        let revision = 1
+        const expectChange = (mark: string, fields) => {
+          const name = Buffer.from(`\0\0\0\0\0\0\0\0_\0\0\0\0\0\0\0\0${mark}`)
+          name.writeUInt32BE(revision, 4)
+          parts.push(name, KeyValue.of({ ...fields, lease: 0n }).encoded)
+        }
+        for (let at = 0; at < 70; at++) {
+          // These bytes look like the tags of a put.
+          const key = '\x10\x01\x18'.repeat(100).slice(0, 100 + at)
+          const value = 'v'.repeat(at % 30 === 29 ? 20_000 : at * 14)
+          await applyAll(harness, [put(key, value, 0n), deleteRange(key, '')])
+          revision++
+          const revisions = { createRevision: revision, modRevision: revision, version: 1 }
+          expectChange('', { key: Buffer.from(key), value: Buffer.from(value), ...revisions })
+          revision++
+          const none = { createRevision: 0, modRevision: 0, version: 0 }
+          expectChange('t', { key: Buffer.from(key), value: Buffer.alloc(0), ...none })
+        }
+        expect(await harness.hash(0)).toBe(crc32c(Buffer.concat(parts)))
+      }))
+
     test('excludes a deletion at the compacted revision', () =>
       withState(async (harness) => {
         await applyAll(harness, [put('a', '1', 0n), put('b', '1', 0n), deleteRange('a', '')])

@@ -150,6 +150,20 @@ export function isTombstone({ modRevision }: KeyValue): boolean {
   return modRevision === 0
 }
 
+const [keyTag, createRevisionTag, modRevisionTag] = [10, 16, 24]
+
+/** Like {@link isTombstone} for a stored change, but parses no put whose key is short. */
+export function isTombstoneRow(value: Buffer): boolean {
+  const keyBytes = value[1] as number
+  let at = 2 + keyBytes
+  if (value[0] === keyTag && keyBytes < 128 && value[at++] === createRevisionTag) {
+    while ((value[at] as number) >= 128) at++
+    // Stored rows are canonical, so they omit a zero.
+    if (value[at + 1] === modRevisionTag) return false
+  }
+  return isTombstone(KeyValue.fromEncoded(value))
+}
+
 /** Rows keep the oldest format that can hold them, so that earlier releases can read them. */
 export const rowFormats = { withoutInfo: 3, withInfo: 4, withGlitches: 5 } as const
 const newestFormat = currentFormat('rows')
