@@ -124,6 +124,7 @@ test.each([
   'http://a:1,http://b:2',
   'unix:///run/user@1000/etcd.sock',
   'file:///app/node_modules/@grpc/index.js:1:2',
+  'file:///C:/app/node_modules/@grpc/index.js',
 ])('%s has no password to hide', (text) => {
   expect([redactUrl(text), redactUrlsIn(`at ${text}`)]).toEqual([text, `at ${text}`])
 })

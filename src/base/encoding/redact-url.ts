@@ -11,7 +11,7 @@ export function redactUrl(text: string, replacement = '********@'): string {
   if (colon < 0 || at < colon) return text
   // A URL that was resolved as a path has only one slash left.
   const head = /^[^:]*:\/\/?/.exec(text)?.[0] ?? ''
-  const isPath = /^\/[^:]*$/.test(text.slice(head.length, at))
+  const isPath = /^\/(?:[a-z]:\/)?[^:]*$/i.test(text.slice(head.length, at))
   return isPath ? text : head + replacement + text.slice(at + 1)
 }
 
