@@ -110,6 +110,13 @@ describe('no password is echoed by', () => {
     },
   )
 
+  test('a member that fails to start, if a URL was taken for a file', async () => {
+    const url = withPassword('hunter')
+    const { code, err } = await runLine(['--log-outputs', url], {})
+    expect(code).toBe(1)
+    expectHidden(err, url)
+  })
+
   test('the log, if a backup URL was taken for a directory', () => {
     for (const password of passwords) {
       const location = `/srv/${withPassword(password, 'gs:/')}`

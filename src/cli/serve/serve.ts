@@ -1,4 +1,5 @@
 import { drainTimeoutMs } from '../../archive/writer/index.js'
+import { redactUrlsIn } from '../../base/encoding/redact-url.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { isError } from '../../base/realm.js'
@@ -56,7 +57,7 @@ export async function serve(
       hasAuditLog: auditLog !== undefined,
     })
   } catch (error) {
-    printProblem(process.stderr, describeFailure(error))
+    printFailure(process.stderr, error)
     return 'failed'
   }
   const logger = log.with({ caller: 'cli/serve/serve.ts' })
@@ -76,7 +77,7 @@ export async function serve(
       return outcome
     } catch (error) {
       if (!hasCode(error, 'data-directory-unusable')) throw error
-      printProblem(stderr, describeFailure(error))
+      printFailure(stderr, error)
       return outcome
     } finally {
       await log.flush(outcome === 'ok' ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
@@ -112,7 +113,7 @@ async function serveUntil(
   } catch (error) {
     const isStarting = error !== failure
     if (isStarting && signal.aborted) return 'ok'
-    if (isStarting) printProblem(process.stderr, describeFailure(error))
+    if (isStarting) printFailure(process.stderr, error)
     if (hasCode(error, 'member-removed')) return afterRemoval(process.env, logger)
     return isStarting && isBootstrapProblem(error, configuration) ? 'misconfigured' : 'failed'
   }
@@ -215,6 +216,11 @@ async function closeInTime(
   } finally {
     clearTimeout(timer)
   }
+}
+
+/** A URL that was given instead of a path comes back in errors of the file system. */
+function printFailure(stderr: Pick<LogDestination, 'write'>, error: unknown): void {
+  printProblem(stderr, redactUrlsIn(describeFailure(error)))
 }
 
 /** Returns one line for errors that users can act on, and the stack trace for all others. */
