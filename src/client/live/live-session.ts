@@ -87,6 +87,8 @@ export class LiveSession {
   #loaded = 0
   /** A replica has stored all changes up to this revision. */
   #flushed = 0
+  /** A check waits for a replica to store this revision. */
+  #awaited = 0
   /** The batch that is being applied. */
   #applying: Promise<void> | undefined
   #nextScanMs = 0
@@ -155,10 +157,12 @@ export class LiveSession {
     }
     if (replica === undefined) {
       this.#reached = Math.max(this.#reached, revision)
-    } else if (!feed.hasWaiting && !this.#source.aborted) {
-      await replica.flush()
-      this.#flushed = this.#reached
+      return
     }
+    const isAwaited = this.#flushed < this.#awaited && this.#awaited <= this.#reached
+    if ((feed.hasWaiting && !isAwaited) || this.#source.aborted) return
+    await replica.flush()
+    this.#flushed = this.#reached
   }
 
   async #load(
@@ -205,6 +209,7 @@ export class LiveSession {
   async #confirm(replica: Replica, revision: number): Promise<boolean> {
     const { clock } = this.#options
     const endMs = clock.nowMs() + maxLagMs
+    this.#awaited = revision
     const late = clock.schedule(maxLagMs / 2, () => {
       if (!this.#source.aborted) replica.onLag(Math.max(revision - this.#reached, 1))
     })

@@ -125,6 +125,8 @@ export class Mirror {
         await this.#requireRoom()
         hasStarted = true
         await this.#replicate()
+        // A write that began after the final check may have been retried since.
+        if (this.#lastProgress?.kind === 'waiting') this.#report({ kind: 'following', behind: 0 })
         return true
       } catch (error) {
         const isStopped = this.#halted.aborted || this.#options.signal.aborted

@@ -345,6 +345,17 @@ describe('a stop', () => {
     expect(mirror.log.at(-1)).toBe('incomplete: stopped before catching up: down')
   })
 
+  test('is complete although later writes keep the destination busy', async () => {
+    const { source, destination, clock, log, ended, stop, delay } = await start()
+    destination.before = delay(300)
+    for (let write = 0; write < 120; write++) {
+      source.write({ 'a/1': `${write}` })
+      if (write === 3) stop()
+      await clock.advance(100)
+    }
+    expect([await ended, log.at(-1)]).toEqual([true, 'following: 0'])
+  })
+
   test('has more time for more keys', async () => {
     const { source, clock, log, stop } = await start((server) => {
       const range = server.range.bind(server)
