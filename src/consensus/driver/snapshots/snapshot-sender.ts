@@ -2,9 +2,8 @@ import { CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { LogPosition, MemberId, Message, Raft } from '../../raft/index.js'
 import type { NodeContext } from '../context.js'
-import type { SnapshotCapture } from '../state-machine.js'
 import type { PeerMessage, SnapshotRequest } from '../transport.js'
-import { encodeSnapshotStream } from './snapshot-store.js'
+import { SharedSnapshotStream, type SnapshotFrames } from './shared-snapshot.js'
 
 /**
  * Maximum number of concurrent transfers. Each holds a view of the state open and uses disk and
@@ -28,7 +27,8 @@ interface SnapshotSenderOptions
 
 interface Transfer {
   readonly term: number
-  readonly capture: SnapshotCapture
+  readonly snapshot: SharedSnapshotStream
+  readonly frames: SnapshotFrames
   readonly source: CancelSource
   progressAtMs: number
 }
@@ -54,7 +54,9 @@ export class SnapshotSender {
    */
   get oldestNeededIndex(): number {
     let oldest = this.#recovering.oldestNeededIndex
-    for (const { capture } of this.#transfers.values()) oldest = Math.min(oldest, capture.index)
+    for (const { snapshot } of this.#transfers.values()) {
+      oldest = Math.min(oldest, snapshot.metadata.index)
+    }
     return oldest
   }
 
@@ -123,16 +125,29 @@ export class SnapshotSender {
   }
 
   #startTransfer(to: MemberId, { index, term }: LogPosition, nowMs: number): void {
-    const { raft, stateMachine } = this.#options
-    const capture = stateMachine.capture()
+    const { raft, stateMachine, clock } = this.#options
+    const metadata = { index, term, configuration: raft.configuration }
+    const snapshot =
+      [...this.#transfers.values()]
+        .map((transfer) => transfer.snapshot)
+        .find((begun) => begun.isJoinable && begun.metadata.index === index) ??
+      new SharedSnapshotStream(metadata, () => stateMachine.capture(), clock)
+    const frames = snapshot.open()
     const source = new CancelSource()
-    this.#transfers.set(to, { term: raft.status().term, capture, source, progressAtMs: nowMs })
-    raft.sendSnapshot(to, { index, term, configuration: raft.configuration })
+    this.#transfers.set(to, {
+      term: raft.status().term,
+      snapshot,
+      frames,
+      source,
+      progressAtMs: nowMs,
+    })
+    raft.sendSnapshot(to, snapshot.metadata)
   }
 
   #send(request: SnapshotRequest): void {
     const transfer = this.#transfers.get(request.to)
-    if (transfer === undefined || transfer.capture.index !== request.snapshot.index) return
+    if (transfer === undefined || transfer.snapshot.metadata.index !== request.snapshot.index)
+      return
     const pending = this.#carryOut(request, transfer).finally(() => this.#pending.delete(pending))
     this.#pending.add(pending)
   }
@@ -142,8 +157,7 @@ export class SnapshotSender {
     const { to, snapshot } = request
     let arrived = false
     try {
-      const encoded = encodeSnapshotStream(snapshot, transfer.capture.chunks)
-      const chunks = this.#withProgress(transfer, encoded)
+      const chunks = this.#withProgress(transfer)
       const onProgress = () => {
         transfer.progressAtMs = clock.nowMs()
       }
@@ -155,7 +169,7 @@ export class SnapshotSender {
       if (!this.#stopped)
         onBackgroundError(`sending a snapshot to member ${to.toString(16)}`, error)
     } finally {
-      transfer.capture.close()
+      transfer.frames.close()
       this.#transfers.delete(to)
     }
     if (this.#stopped) return
@@ -166,11 +180,14 @@ export class SnapshotSender {
     this.#options.onEnded()
   }
 
-  async *#withProgress(transfer: Transfer, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    for await (const chunk of chunks) {
+  async *#withProgress(transfer: Transfer): AsyncGenerator<Buffer> {
+    const advance = () => {
       if (transfer.source.aborted) throw transfer.source.reason
       transfer.progressAtMs = this.#options.clock.nowMs()
-      yield chunk
+    }
+    for await (const frame of transfer.frames.read(advance)) {
+      advance()
+      yield frame
     }
   }
 }
