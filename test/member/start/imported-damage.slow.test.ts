@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { expect, test } from 'vitest'
@@ -56,4 +56,6 @@ test('a byte that flips after the import stops the importer before it has follow
   await expect(importer).rejects.toMatchObject({ code: 'data-corrupt' })
   stopping.abort()
   await expect(follower).rejects.toThrow('aborted')
+  const hasInstalled = (name: string) => existsSync(join(folder.path, name, 'etcd-import.json'))
+  expect(['a', 'b'].filter(hasInstalled)).toEqual(['a'])
 })
