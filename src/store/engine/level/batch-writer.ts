@@ -163,7 +163,7 @@ export class BatchWriter {
       else batch.put(key, this.#checksum.encode(key, value))
     }
     addSequenceRows(batch, this.#checksum, id)
-    await batch.write()
+    await batch.write({ sync: true })
     if (batch.isWorthKeeping) {
       batch.clear()
       return
@@ -240,8 +240,8 @@ export class ReusableBatch {
   }
 
   /** Do not change the batch until this resolves. */
-  write(): Promise<void> {
-    return this.#native._write({ sync: true })
+  write(options: { readonly sync: boolean }): Promise<void> {
+    return this.#native._write(options)
   }
 
   /** Removes all rows but keeps the memory for reuse. */

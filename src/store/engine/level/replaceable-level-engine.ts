@@ -282,7 +282,7 @@ class LevelReplacement implements EngineReplacement {
   #database: LevelDatabase | undefined
   /** Up to two empty batches. A dropped one would keep its memory until the database closes. */
   readonly #spares: ReusableBatch[] = []
-  /** Resolves when the last batch is durable. */
+  /** Resolves when the last batch is written. */
   #writing: Promise<void> = Promise.resolve()
   #engine: LevelEngine | undefined
   /** Serializes `add` and `finish`. */
@@ -359,7 +359,8 @@ class LevelReplacement implements EngineReplacement {
   }
 
   async #write(batch: ReusableBatch): Promise<void> {
-    await batch.write()
+    // Nothing relies on the rows before `finish` has flushed them.
+    await batch.write({ sync: false })
     batch.clear()
     this.#spares.push(batch)
   }
