@@ -43,10 +43,7 @@ export interface StateMachine {
    * would stop every member. Returns the problem, or undefined. If omitted, all payloads are valid.
    */
   validate?(payload: Buffer): string | undefined
-  /**
-   * Captures the current state synchronously. Later calls to `apply` do not affect the capture.
-   * Captures from the same tick have the same chunks.
-   */
+  /** Captures the current state synchronously. Later calls to `apply` do not affect the capture. */
   capture(): SnapshotCapture
   /**
    * Builds a state from a snapshot without changing the current one. The data may come from a peer;

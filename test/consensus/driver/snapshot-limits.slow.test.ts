@@ -16,7 +16,6 @@ async function groupWithLate(count: number, lateCount: number, send: SendSnapsho
   const group = new SnapshotGroup('volatile', 1, count)
   const leader = await group.start()
   const late = [...group.members.keys()].filter((id) => id !== leader.id).slice(0, lateCount)
-  // Each stream has a spare capture, and two transfers that start together share a stream.
   const captures = { made: 0, open: 0 }
   const capture = leader.machine.capture.bind(leader.machine)
   leader.machine.capture = () => {
@@ -56,7 +55,7 @@ describe('a leader', () => {
     release()
     await group.settled()
     expect([...begun].sort()).toEqual(late)
-    expect(captures).toEqual({ made: 4, open: 0 })
+    expect(captures).toEqual({ made: 3, open: 0 })
     await group.close()
   })
 
@@ -79,7 +78,7 @@ describe('a leader', () => {
     expect(group.errors).toMatchObject([{ code: 'request-timed-out' }])
     await group.settled()
     expect(begunAtMs).toHaveLength(2)
-    expect(captures).toEqual({ made: 4, open: 0 })
+    expect(captures).toEqual({ made: 2, open: 0 })
     await group.close()
   })
 

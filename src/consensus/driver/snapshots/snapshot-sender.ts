@@ -2,8 +2,9 @@ import { CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { LogPosition, MemberId, Message, Raft } from '../../raft/index.js'
 import type { NodeContext } from '../context.js'
+import type { SnapshotCapture } from '../state-machine.js'
 import type { PeerMessage, SnapshotRequest } from '../transport.js'
-import { SharedSnapshotStream, type SnapshotFrames } from './shared-snapshot.js'
+import { encodeSnapshotStream } from './snapshot-store.js'
 
 /**
  * Maximum number of concurrent transfers. Each holds a view of the state open and uses disk and
@@ -27,8 +28,7 @@ interface SnapshotSenderOptions
 
 interface Transfer {
   readonly term: number
-  readonly snapshot: SharedSnapshotStream
-  readonly frames: SnapshotFrames
+  readonly capture: SnapshotCapture
   readonly source: CancelSource
   progressAtMs: number
 }
@@ -54,9 +54,7 @@ export class SnapshotSender {
    */
   get oldestNeededIndex(): number {
     let oldest = this.#recovering.oldestNeededIndex
-    for (const { snapshot } of this.#transfers.values()) {
-      oldest = Math.min(oldest, snapshot.metadata.index)
-    }
+    for (const { capture } of this.#transfers.values()) oldest = Math.min(oldest, capture.index)
     return oldest
   }
 
@@ -125,29 +123,16 @@ export class SnapshotSender {
   }
 
   #startTransfer(to: MemberId, { index, term }: LogPosition, nowMs: number): void {
-    const { raft, stateMachine, clock } = this.#options
-    const metadata = { index, term, configuration: raft.configuration }
-    const snapshot =
-      [...this.#transfers.values()]
-        .map((transfer) => transfer.snapshot)
-        .find((begun) => begun.isJoinable && begun.metadata.index === index) ??
-      new SharedSnapshotStream(metadata, () => stateMachine.capture(), clock)
-    const frames = snapshot.open()
+    const { raft, stateMachine } = this.#options
+    const capture = stateMachine.capture()
     const source = new CancelSource()
-    this.#transfers.set(to, {
-      term: raft.status().term,
-      snapshot,
-      frames,
-      source,
-      progressAtMs: nowMs,
-    })
-    raft.sendSnapshot(to, snapshot.metadata)
+    this.#transfers.set(to, { term: raft.status().term, capture, source, progressAtMs: nowMs })
+    raft.sendSnapshot(to, { index, term, configuration: raft.configuration })
   }
 
   #send(request: SnapshotRequest): void {
     const transfer = this.#transfers.get(request.to)
-    if (transfer === undefined || transfer.snapshot.metadata.index !== request.snapshot.index)
-      return
+    if (transfer === undefined || transfer.capture.index !== request.snapshot.index) return
     const pending = this.#carryOut(request, transfer).finally(() => this.#pending.delete(pending))
     this.#pending.add(pending)
   }
@@ -157,7 +142,8 @@ export class SnapshotSender {
     const { to, snapshot } = request
     let arrived = false
     try {
-      const chunks = this.#withProgress(transfer)
+      const encoded = encodeSnapshotStream(snapshot, transfer.capture.chunks)
+      const chunks = this.#withProgress(transfer, encoded)
       const onProgress = () => {
         transfer.progressAtMs = clock.nowMs()
       }
@@ -169,7 +155,7 @@ export class SnapshotSender {
       if (!this.#stopped)
         onBackgroundError(`sending a snapshot to member ${to.toString(16)}`, error)
     } finally {
-      transfer.frames.close()
+      transfer.capture.close()
       this.#transfers.delete(to)
     }
     if (this.#stopped) return
@@ -180,14 +166,11 @@ export class SnapshotSender {
     this.#options.onEnded()
   }
 
-  async *#withProgress(transfer: Transfer): AsyncGenerator<Buffer> {
-    const advance = () => {
+  async *#withProgress(transfer: Transfer, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
       if (transfer.source.aborted) throw transfer.source.reason
       transfer.progressAtMs = this.#options.clock.nowMs()
-    }
-    for await (const frame of transfer.frames.read(advance)) {
-      advance()
-      yield frame
+      yield chunk
     }
   }
 }
