@@ -39,7 +39,6 @@ const addedFields: Record<string, readonly string[]> = {
   PeerClusterMember: ['hasRun'],
   PeerClusterRequest: ['membershipId', 'wantsSeedOffer'],
   PeerMessage: ['processHeartbeat'],
-  PeerSnapshotHeader: ['hasOwnChecksums'],
   ProcessRequest: ['clientActivity', 'wallClock'],
   PublishMember: ['apiVersion', 'directoryId', 'replacedId', 'version'],
   ReadRequest: ['topicId'],

@@ -116,15 +116,12 @@ export interface Transport {
    * Sends a snapshot to `request.to`. Settles with the result of the receiver's `receiveSnapshot`,
    * and also rejects if the connection fails. `chunks` is read with backpressure, and chunk
    * boundaries are not preserved. `onProgress` relays the receiver's progress reports.
-   * The transport checksums the data, unless `hasOwnChecksums` promises that the receiver verifies
-   * every byte.
    */
   sendSnapshot(
     request: SnapshotRequest,
     chunks: AsyncIterable<Buffer>,
     signal: CancelSignal,
     onProgress?: () => void,
-    hasOwnChecksums?: boolean,
   ): Promise<void>
   /**
    * Sends a request to another member and resolves with the response. A failed request may still

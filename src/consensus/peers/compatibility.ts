@@ -5,13 +5,10 @@ import { PeerClusterRequest } from '../../wire/index.js'
 import { PeerService } from './generated/services.js'
 
 /** Sent in acknowledgements since 0.2.0. Earlier releases send none, which decodes as 0. */
-export const peerProtocolVersion = 3
+export const peerProtocolVersion = 2
 
 /** The protocol version of 0.4.0, which added the Tunnel RPC. */
 export const firstVersionWithTunnels = 2
-
-/** The protocol version of 0.7.0. Earlier releases require a checksum on every snapshot piece. */
-export const firstVersionWithOwnChecksums = 3
 
 /**
  * Logged when a peer runs the first release, whose log entries and snapshots are incompatible with

@@ -215,7 +215,7 @@ export class PeerHandlers {
       if (request === undefined) throw new MetastoreError('malformed-message')
       const receiver = this.#receiverFor(sender, header.groupId)
       if (receiver === undefined) throw new MetastoreError('no-leader')
-      await receiver.receiveSnapshot(request, readSnapshotData(header, iterator), () => {
+      await receiver.receiveSnapshot(request, readSnapshotData(iterator), () => {
         sink.send({ error: undefined, inProgress: true })
       })
       sink.send({ error: undefined, inProgress: false })

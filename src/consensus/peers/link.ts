@@ -55,8 +55,6 @@ export class Link {
   state: 'connecting' | 'connected' | 'closed' = 'connecting'
   /** Whether it may be unable to start RPCs, now or soon. */
   isWorn = false
-  /** The peer's, once connected. */
-  protocolVersion = 0
   /** The TLS options that it was dialed with. */
   readonly tls: ClientConnectionOptions['tls']
   readonly #options: LinkOptions
@@ -155,7 +153,6 @@ export class Link {
   #connected(protocolVersion: number): void {
     if (this.state === 'closed') return
     this.state = 'connected'
-    this.protocolVersion = protocolVersion
     this.#connectTimer.cancel()
     this.#controlStream.start()
     this.#dataStream.start()

@@ -195,7 +195,6 @@ class GroupTransport implements Transport {
     pieces: AsyncIterable<Buffer>,
     signal: CancelSignal,
     onProgress?: () => void,
-    hasOwnChecksums = false,
   ): Promise<void> {
     const { groupId, settings } = this.#options
     const peer = this.#peer(request.to)
@@ -204,7 +203,6 @@ class GroupTransport implements Transport {
       new OutgoingSnapshot(settings, peer, source, onProgress).send(
         snapshotHeaderOf(request, groupId),
         pieces,
-        hasOwnChecksums,
       ),
     )
   }

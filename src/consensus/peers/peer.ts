@@ -92,11 +92,6 @@ export class Peer {
     return this.#link?.state === 'connected'
   }
 
-  /** 0 unless connected. */
-  get protocolVersion(): number {
-    return this.#link?.protocolVersion ?? 0
-  }
-
   /** The address of the direct link, or undefined unless that is connected. */
   get address(): PeerAddress | undefined {
     return this.#direct?.state === 'connected' ? this.#address : undefined

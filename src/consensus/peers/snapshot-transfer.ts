@@ -8,7 +8,6 @@ import {
   ClientConnection,
 } from '../../net/rpc/client-connection.js'
 import { type PeerSnapshotHeader, PeerSnapshotPiece, PeerSnapshotStatus } from '../../wire/index.js'
-import { firstVersionWithOwnChecksums } from './compatibility.js'
 import { PeerService } from './generated/services.js'
 import { callMetadata } from './handshake.js'
 import { dialing, timedOut } from './link.js'
@@ -51,18 +50,13 @@ export class OutgoingSnapshot implements ClientCallListener {
    * rejects the snapshot or does not need it.
    * @throws MetastoreError the receiver's error, or `no-leader` if the connection failed
    */
-  async send(
-    header: PeerSnapshotHeader,
-    pieces: AsyncIterable<Buffer>,
-    hasOwnChecksums: boolean,
-  ): Promise<void> {
+  async send(header: PeerSnapshotHeader, pieces: AsyncIterable<Buffer>): Promise<void> {
     try {
       await this.#open()
-      const isBare = hasOwnChecksums && this.#peer.protocolVersion >= firstVersionWithOwnChecksums
-      await this.#send(PeerSnapshotPiece.create({ header: { ...header, hasOwnChecksums: isBare } }))
+      await this.#send(PeerSnapshotPiece.create({ header }))
       for await (const piece of pieces) {
         if (this.#ended) break
-        await this.#sendData(piece, isBare)
+        await this.#sendData(piece)
       }
       if (!this.#ended) {
         await this.#send(PeerSnapshotPiece.create({ end: { totalBytes: this.#totalBytes } }))
@@ -133,10 +127,10 @@ export class OutgoingSnapshot implements ClientCallListener {
     timer.cancel()
   }
 
-  async #sendData(piece: Buffer, isBare: boolean): Promise<void> {
+  async #sendData(piece: Buffer): Promise<void> {
     for (let from = 0; from < piece.length && !this.#ended; from += maxPieceBytes) {
       const data = piece.subarray(from, from + maxPieceBytes)
-      if (!isBare) this.#checksum = crc32c(data, this.#checksum)
+      this.#checksum = crc32c(data, this.#checksum)
       this.#totalBytes += data.length
       await this.#send(PeerSnapshotPiece.create({ data: { data, checksum: this.#checksum } }))
     }
@@ -187,12 +181,10 @@ export async function readSnapshotHeader(
 }
 
 /**
- * Yields the data after the header. Normal completion guarantees that it is complete, and that it is
- * intact unless it has its own checksums.
+ * Yields the data after the header. Normal completion guarantees that it is intact.
  * @throws MetastoreError `data-corrupt` if data is missing or corrupt
  */
 export async function* readSnapshotData(
-  { hasOwnChecksums }: PeerSnapshotHeader,
   pieces: AsyncIterator<PeerSnapshotPiece>,
 ): AsyncGenerator<Buffer> {
   let checksum = 0
@@ -206,11 +198,9 @@ export async function* readSnapshotData(
       return
     }
     if (piece === undefined) throw malformed('empty snapshot piece')
+    checksum = crc32c(piece.data, checksum)
     totalBytes += piece.data.length
-    if (!hasOwnChecksums) {
-      checksum = crc32c(piece.data, checksum)
-      if (checksum !== piece.checksum) throw damaged('checksum mismatch')
-    }
+    if (checksum !== piece.checksum) throw damaged('checksum mismatch')
     yield piece.data
   }
 }

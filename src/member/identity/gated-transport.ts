@@ -51,10 +51,9 @@ export class GatedTransport implements Transport {
     chunks: AsyncIterable<Buffer>,
     signal: CancelSignal,
     onProgress?: () => void,
-    hasOwnChecksums?: boolean,
   ): Promise<void> {
     if (!this.#gate.isOpenTo(request.to)) await this.#gate.openTo(request.to, signal)
-    return this.#inner.sendSnapshot(request, chunks, signal, onProgress, hasOwnChecksums)
+    return this.#inner.sendSnapshot(request, chunks, signal, onProgress)
   }
 
   sendRequest(to: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {

@@ -1877,7 +1877,6 @@ export interface PeerSnapshotHeader {
   snapshotTerm: number
   members: readonly PeerSnapshotMember[]
   autoLeave: boolean
-  hasOwnChecksums?: boolean | undefined
 }
 
 export const PeerSnapshotHeader: MessageCodec<PeerSnapshotHeader> = {
@@ -1889,7 +1888,6 @@ export const PeerSnapshotHeader: MessageCodec<PeerSnapshotHeader> = {
     snapshotTerm: init.snapshotTerm ?? 0,
     members: init.members ?? [],
     autoLeave: init.autoLeave ?? false,
-    hasOwnChecksums: init.hasOwnChecksums,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1908,7 +1906,6 @@ function readPeerSnapshotHeader(reader: Reader): PeerSnapshotHeader {
   let snapshotTerm = 0
   const members: PeerSnapshotMember[] = []
   let autoLeave = false
-  let hasOwnChecksums: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1933,9 +1930,6 @@ function readPeerSnapshotHeader(reader: Reader): PeerSnapshotHeader {
       case 48:
         autoLeave = reader.bool()
         break
-      case 56:
-        hasOwnChecksums = reader.bool()
-        break
       default:
         reader.skip(tag)
     }
@@ -1947,12 +1941,10 @@ function readPeerSnapshotHeader(reader: Reader): PeerSnapshotHeader {
     snapshotTerm,
     members,
     autoLeave,
-    hasOwnChecksums,
   }
 }
 
 function writePeerSnapshotHeader(message: PeerSnapshotHeader, writer: Writer): void {
-  if (message.hasOwnChecksums !== undefined) writer.bool(56, message.hasOwnChecksums)
   if (message.autoLeave) writer.bool(48, message.autoLeave)
   for (let index = message.members.length - 1; index >= 0; index--) {
     const mark = writer.mark()

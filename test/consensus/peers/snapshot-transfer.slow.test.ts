@@ -3,13 +3,7 @@ import { CancelSource } from '../../../src/base/cancel-signal.js'
 import { crc32c } from '../../../src/base/encoding/crc32c.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { SnapshotRequest } from '../../../src/consensus/driver/index.js'
-import {
-  decodeSnapshotStream,
-  encodeSnapshotStream,
-} from '../../../src/consensus/driver/snapshots/snapshot-store.js'
-import { PeerService } from '../../../src/consensus/peers/generated/services.js'
-import { stream } from '../../../src/net/rpc/method.js'
-import { hostKinds, newHost } from '../../support/hosts.js'
+import { hostKinds } from '../../support/hosts.js'
 import { waitFor } from '../../support/wait-for.js'
 import {
   connectPeers,
@@ -260,70 +254,5 @@ describe('a snapshot sender', () => {
       code: 'disk-failed',
     })
     await waitFor('the receiver knows', () => failed)
-  })
-})
-
-describe('a snapshot with its own checksums', () => {
-  const send = ({ transport }: TestPeer) =>
-    transport.sendSnapshot(
-      request,
-      encodeSnapshotStream(request.snapshot, new Pieces(3)),
-      never,
-      undefined,
-      true,
-    )
-
-  test('is rejected by those if a bit flips, and arrives when it is sent again', async () => {
-    await using a = await TestPeer.start({ id: 1n })
-    await using b = await TestPeer.start({ id: 2n })
-    await using way = await FaultyProxy.to(b.port)
-    a.network.setPeers(new Map([[2n, [way.url]]]))
-    b.network.setPeers(new Map([[1n, [a.url]]]))
-    await waitUntilConnected(a, b)
-    let bytes = 0
-    b.receiver.onSnapshot = async ({ snapshot }, pieces) => {
-      bytes = 0
-      for await (const chunk of decodeSnapshotStream(snapshot, pieces)) bytes += chunk.length
-    }
-    way.alter = (passing) => {
-      const at = passing.indexOf('piece 1 ')
-      if (at >= 0) passing[at] ^= 0x10
-    }
-    await expect(send(a)).rejects.toMatchObject({ code: 'data-corrupt' })
-    expect(bytes).toBe(pieceBytes)
-    way.alter = () => {}
-    await send(a)
-    expect(bytes).toBe(3 * pieceBytes)
-  })
-
-  test.each([
-    [2, true],
-    [3, false],
-  ])('to protocol version %i has checksummed pieces: %s', async (protocolVersion, expected) => {
-    const areChecksummed = new Set<boolean>()
-    const routes = [
-      stream(PeerService.exchange, async (batches, sink) => {
-        sink.send({ receivedBytes: 0, protocolVersion })
-        for await (const _batch of batches);
-      }),
-      stream(PeerService.sendSnapshot, async (pieces, sink) => {
-        let checksum = 0
-        for await (const { data } of pieces) {
-          if (data === undefined) continue
-          checksum = crc32c(data.data, checksum)
-          areChecksummed.add(data.checksum === checksum)
-        }
-        sink.send({ error: undefined, inProgress: false })
-      }),
-    ]
-    const errorToStatus = () => ({ code: 2, message: 'failed' })
-    const options = { routes, errorToStatus, maxReceiveBytes: pieceBytes, maxConcurrentStreams: 9 }
-    const host = newHost('own', options, (error) => expect.unreachable(String(error)))
-    await using _closing = { [Symbol.asyncDispose]: () => host.close({ graceMs: 0 }) }
-    const peers = new Map([[2n, [`http://127.0.0.1:${await host.bind('127.0.0.1', 0)}`]]])
-    await using a = await TestPeer.start({ id: 1n, peers })
-    await waitFor('it is connected', () => a.network.isConnected(2n))
-    await send(a)
-    expect([...areChecksummed]).toEqual([expected])
   })
 })

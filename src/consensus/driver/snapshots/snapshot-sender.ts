@@ -144,11 +144,9 @@ export class SnapshotSender {
     try {
       const encoded = encodeSnapshotStream(snapshot, transfer.capture.chunks)
       const chunks = this.#withProgress(transfer, encoded)
-      const onProgress = () => {
+      await transport?.sendSnapshot(request, chunks, transfer.source, () => {
         transfer.progressAtMs = clock.nowMs()
-      }
-      const hasOwnChecksums = true
-      await transport?.sendSnapshot(request, chunks, transfer.source, onProgress, hasOwnChecksums)
+      })
       arrived = true
     } catch (error) {
       this.#retryAtMs.set(to, clock.nowMs() + retryDelayMs)
