@@ -232,8 +232,8 @@ async function openEngine(
     folder: directory.levelFolder,
     writeBufferSizeBytes: space.writeBufferSizeBytes,
     offset,
-    // A seed's tables were just written, and the cluster is waiting for it.
-    ...(isSeed(options) && { verifiedAtOpenBytes: 0 }),
+    // A seed that has peers reads its rows for their hash anyway, and they are waiting for it.
+    ...(isSeed(options) && identity.initialMembers.length > 1 && { verifiedAtOpenBytes: 0 }),
     onBatchWritten: (durationMs) => work.engineCommits.add(durationMs / 1000),
   })
   engine.onFailure((error) => {
