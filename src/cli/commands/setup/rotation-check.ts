@@ -86,6 +86,10 @@ function expectedCas(directory: string): ExpectedCas[] {
 function hasReplacedKeys(directory: string, plan: ClusterPlan): boolean {
   const admin = join(directory, adminFolder)
   const { leaves } = findIssuedFiles(directory, (ca) => ownCas(admin, ca, plan).slice(-1))
-  // `cert client` and a rebuilt admin/ have client certificates from the new CA before `keys`.
-  return leaves.some(({ purpose }) => purpose !== 'client')
+  // The new CA issues two kinds of certificate before the `keys` step: those of `cert client`, and
+  // the root certificate of a rebuilt admin/, which has no CA key.
+  const isRebuilt = !existsSync(join(admin, 'ca.key'))
+  return leaves.some(
+    ({ purpose, path }) => purpose !== 'client' || (dirname(path) === admin && !isRebuilt),
+  )
 }
