@@ -2,7 +2,7 @@ import { appliedLogBytes } from '../archive/writer/index.js'
 import { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { configurationError, MetastoreError, messageOf } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
-import { RateLimitedLogger } from '../base/logging/logger.js'
+import { logBackgroundError, RateLimitedLogger } from '../base/logging/logger.js'
 import { type MemberOffset, offsetAmong } from '../base/member-offset.js'
 import { entriesLost, type NodeStorage } from '../consensus/driver/index.js'
 import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
@@ -77,6 +77,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     leaseClock,
     wallClocks: wallClocksOf(options),
     random,
+    logger,
     release: tuning?.release,
     electionTimeoutMs: configuration.electionTimeoutMs,
     progressIntervalMs: configuration.watchProgressIntervalMs,
@@ -122,7 +123,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       peers.follow(members)
       if (members.length > 1) peers.listen().catch(fatalErrors.report)
     },
-    onBackgroundError: (what, error) => logger.warn('background task failed', { what, error }),
+    onBackgroundError: (what, error) => logBackgroundError(logger, what, error),
   })
 }
 

@@ -1,4 +1,5 @@
 import type { MemoryBudget } from '../base/budgets/memory-budget.js'
+import type { Logger } from '../base/logging/logger.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
 import type { RaftNode } from '../consensus/driver/index.js'
@@ -19,6 +20,7 @@ export interface StoreContext {
   readonly budget: MemoryBudget
   readonly clock: Clock
   readonly random: Random
+  readonly logger: Logger
   /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
   /** Pauses between steps of background work, for longer while writes are in flight. */

@@ -1,5 +1,6 @@
 import { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { type SpaceGuard, unguarded } from '../base/disk/disk-guard.js'
+import { type Logger, silentLogger } from '../base/logging/logger.js'
 import type { MemberOffset } from '../base/member-offset.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
@@ -88,6 +89,8 @@ export interface OpenStoreOptions {
   /** The source of revision times. */
   readonly wallClocks: WallClocks
   readonly random: Random
+  /** By default, nothing is logged. */
+  readonly logger?: Logger | undefined
   /**
    * The minimum lease TTL is 1.5 election timeouts, and a leader change extends leases by one
    * election timeout.
@@ -359,6 +362,7 @@ function contextOf(
     budget,
     clock,
     random,
+    logger: options.logger ?? silentLogger,
     nextTurn,
     backgroundTurn: backgroundTurnOf({ clock, nextTurn, hasWrites }),
     onOwnWrite: options.onOwnWrite,

@@ -28,6 +28,11 @@ export const silentLogger: Logger = {
   with: () => silentLogger,
 }
 
+/** Logs a failure of background work that recovers automatically. `what` names the work. */
+export function logBackgroundError(logger: Logger, what: string, error: unknown): void {
+  logger.warn('background task failed', { what, error })
+}
+
 /** Process-wide log counters, shared by all members in the process. */
 export const logCounts = { droppedLines: 0, droppedAuditLines: 0 }
 
