@@ -2,7 +2,7 @@ import { appliedLogBytes } from '../archive/writer/index.js'
 import { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { configurationError, MetastoreError, messageOf } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
-import { logBackgroundError, RateLimitedLogger } from '../base/logging/logger.js'
+import { RateLimitedLogger } from '../base/logging/logger.js'
 import { type MemberOffset, offsetAmong } from '../base/member-offset.js'
 import { entriesLost, type NodeStorage } from '../consensus/driver/index.js'
 import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
@@ -104,8 +104,6 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       directory?.minVersion.raise(version).catch((error: unknown) => {
         logger.warn('failed to write the min-version file', { error })
       }),
-    onClockGlitch: (firstRevision) =>
-      logger.warn('the clock was set; recorded times are uncertain', { firstRevision }),
     onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
     onHealed: (learner, replaced) => {
       log.healed(learner, replaced)
@@ -123,7 +121,6 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       peers.follow(members)
       if (members.length > 1) peers.listen().catch(fatalErrors.report)
     },
-    onBackgroundError: (what, error) => logBackgroundError(logger, what, error),
   })
 }
 
@@ -153,13 +150,11 @@ function earlyCompactionOf(options: MemberStoreOptions): OpenStoreOptions['early
 }
 
 function wallClocksOf({ environment, peers }: MemberStoreOptions): OpenStoreOptions['wallClocks'] {
-  const { clock, revisionClock, logger } = environment
+  const { clock, revisionClock } = environment
   if (revisionClock !== undefined) return { ownMs: () => revisionClock.dateMs(), isManual: true }
   return {
     ownMs: clock.dateMs,
     peerMs: (id, signal) => peers.requests.dateOf(id, signal),
-    onSkew: (aheadMs) =>
-      logger.warn("this member's clock differs from its peers'; recording their time", { aheadMs }),
   }
 }
 
@@ -187,12 +182,6 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
       if (problem === entriesLost) fatalErrors.report(entriesLostError(options.identity))
       options.lostWrites.onDropped(from, problem)
       logger.warn('dropped an invalid Raft message', { from: toHexId(from), type, problem })
-    },
-    onSnapshotInstalled: ({ index, term }) => {
-      logger.info('installed a snapshot from the leader', { index, term })
-    },
-    onTornTail: ({ file, offset }) => {
-      logger.warn('truncated a torn write at the end of the WAL', { file, offset })
     },
     ...(storage === undefined ? {} : { storage }),
   }

@@ -1,4 +1,5 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
+import type { Logger } from '../base/logging/logger.js'
 import { clockToleranceMs } from '../base/problems/clocks.js'
 import { type Clock, withDeadline } from '../base/time/clock.js'
 import type { TimeReading } from './clock-glitches.js'
@@ -30,13 +31,12 @@ export interface WallClocks {
   readonly peerMs?: ((memberId: bigint, signal: CancelSignal) => Promise<number>) | undefined
   /** Set for a clock that does not follow the monotonic one, such as a test's. */
   readonly isManual?: boolean | undefined
-  /** Called when this member's clock is first overruled, with how far it is ahead. */
-  readonly onSkew?: ((aheadMs: number) => void) | undefined
 }
 
 export interface ClusterTimeParts {
   readonly clock: Clock
   readonly wallClocks: WallClocks
+  readonly logger: Logger
   readonly memberId: bigint
   /** Returns the same array until the membership changes. */
   readonly voters: () => readonly bigint[]
@@ -162,7 +162,10 @@ export class ClusterTime {
 
   #reportSkew(): void {
     const aheadMs = Math.round(this.#ownOffsetMs - this.#agreedOffsetMs)
-    if (aheadMs !== 0 && !this.#isSkewed) this.#parts.wallClocks.onSkew?.(aheadMs)
+    if (aheadMs !== 0 && !this.#isSkewed) {
+      const { logger } = this.#parts
+      logger.warn("this member's clock differs from its peers'; recording their time", { aheadMs })
+    }
     this.#isSkewed = aheadMs !== 0
   }
 }

@@ -1,6 +1,6 @@
 import { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { type SpaceGuard, unguarded } from '../base/disk/disk-guard.js'
-import { type Logger, silentLogger } from '../base/logging/logger.js'
+import { type Logger, logBackgroundError, silentLogger } from '../base/logging/logger.js'
 import type { MemberOffset } from '../base/member-offset.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
@@ -139,7 +139,7 @@ export interface OpenStoreOptions {
   /** Raft node options that the store does not set itself. */
   readonly node: Omit<
     RaftNodeOptions,
-    'stateMachine' | 'clock' | 'random' | 'groupId' | 'forceNewCluster' | 'offset'
+    'stateMachine' | 'clock' | 'random' | 'logger' | 'groupId' | 'forceNewCluster' | 'offset'
   >
   /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
@@ -166,10 +166,6 @@ export interface OpenStoreOptions {
   /** Called with all members at startup, and whenever the membership, names or URLs change. */
   readonly onMembers?: ((members: readonly MemberInfo[]) => void) | undefined
   readonly onOwnWrite?: StoreContext['onOwnWrite']
-  /** See `StampsParts`. */
-  readonly onClockGlitch?: ((firstRevision: number) => void) | undefined
-  /** Called when background work fails. The store recovers automatically. */
-  readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 /** Opens a store on one engine: state machine, Raft node, watches and leases. */
@@ -208,7 +204,7 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       offset: options.offset,
       clock,
       random,
-      onBackgroundError: options.onBackgroundError,
+      logger: options.logger,
     })
     const isForcedStart = forceOutcome === 'removed' || forceOutcome === 'alone'
     return connect(options, state, node, { appliedLog, forceOutcome, isForcedStart })
@@ -233,7 +229,7 @@ function connect(
   startup: Pick<ReplicatedStoreParts, 'appliedLog' | 'forceOutcome' | 'isForcedStart'>,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
-  const { headers, members, budget, clock, nextTurn, onBackgroundError } = context
+  const { headers, members, budget, clock, nextTurn, logger } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
   const logMembers = () => startup.appliedLog?.setMembers(members.list())
@@ -248,7 +244,7 @@ function connect(
     progressIntervalMs: options.progressIntervalMs,
     fragmentBytes: limits.maxRequestBytes + messageOverheadBytes,
     nextTurn,
-    onReadError: (error) => onBackgroundError('reading history for a watch', error),
+    logger,
   })
   const { memoryGuard, earlyCompactor } = openGuards(options, context)
   state.onEvents((batch) => {
@@ -334,15 +330,15 @@ function contextOf(
   node: RaftNode,
 ): StoreContext {
   const { engine, clock, random, nextTurn, staticMembers = [], release = thisRelease } = options
-  const { admitsGrowth, budget = new MemoryBudget(clock) } = options
+  const { admitsGrowth, budget = new MemoryBudget(clock), logger = silentLogger } = options
   const { maxRequestBytes } = options.limits
   const configuration = () => node.configuration
   const hasWrites = () => node.proposalCounts.pending > 0 || node.lastIndex > state.appliedIndex
   const { memberId } = options.node
   const versions = new MemberVersions({ engine, state, configuration, release, memberId })
   const voters = () => node.configuration.voters
-  const time = new ClusterTime({ clock, wallClocks: options.wallClocks, memberId, voters })
-  const stamps = new Stamps({ time, versions, state, onClockGlitch: options.onClockGlitch })
+  const time = new ClusterTime({ clock, wallClocks: options.wallClocks, logger, memberId, voters })
+  const stamps = new Stamps({ time, versions, state, logger })
   return {
     engine,
     state,
@@ -362,11 +358,11 @@ function contextOf(
     budget,
     clock,
     random,
-    logger: options.logger ?? silentLogger,
+    logger,
     nextTurn,
     backgroundTurn: backgroundTurnOf({ clock, nextTurn, hasWrites }),
     onOwnWrite: options.onOwnWrite,
-    onBackgroundError: options.onBackgroundError,
+    onBackgroundError: (what, error) => logBackgroundError(logger, what, error),
   }
 }
 

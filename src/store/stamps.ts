@@ -1,4 +1,5 @@
 import type { Caller } from '../base/caller.js'
+import type { Logger } from '../base/logging/logger.js'
 import { type ClockGlitch, type Command, CommandHeader, Stamp } from '../wire/index.js'
 import { GlitchDetector, glitchToleranceMs, type TimeReading } from './clock-glitches.js'
 import type { ClusterTime } from './cluster-time.js'
@@ -24,8 +25,7 @@ export interface StampsParts {
   readonly time: ClusterTime
   readonly versions: MemberVersions
   readonly state: Pick<ReplicatedState, 'keyValues'>
-  /** Called when a clock glitch is found, with the first revision whose time is uncertain. */
-  readonly onClockGlitch?: ((firstRevision: number) => void) | undefined
+  readonly logger: Logger
 }
 
 /** Adds the time, author, address and reason to commands, once every member can record them. */
@@ -114,9 +114,12 @@ export class Stamps {
 
   /** While a member is too old to apply it, a glitch is only known in memory. */
   #glitchToReport(now: TimeReading): ClockGlitch | undefined {
-    const { versions, onClockGlitch } = this.#parts
+    const { versions, logger } = this.#parts
     const glitch = this.#glitches.onWrite(now)
-    if (glitch !== undefined && !this.#hasGlitch) onClockGlitch?.(glitch.firstRevision)
+    if (glitch !== undefined && !this.#hasGlitch) {
+      const { firstRevision } = glitch
+      logger.warn('the clock was set; recorded times are uncertain', { firstRevision })
+    }
     this.#hasGlitch = glitch !== undefined
     if (glitch === undefined) return undefined
     const version = clockGlitchVersion

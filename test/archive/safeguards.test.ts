@@ -9,6 +9,7 @@ import { readArchive } from '../../src/member/start/read-archive.js'
 import type { AppliedLog } from '../../src/store/index.js'
 import { AuthUserAddRequest, Command } from '../../src/wire/index.js'
 import { MemoryFiles } from '../consensus/driver/memory-files.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { openMemberStore } from '../support/member-store.js'
 import { seededRandom } from '../support/seeded-random.js'
 import { turnOnAuth } from '../support/users.js'
@@ -16,7 +17,7 @@ import { id, position } from './format/sample-archive.js'
 
 test('archived entries hold no password or token', async () => {
   const store = await openMemberStore(
-    { appliedLogBytes: 2 ** 20, onBackgroundError: expect.unreachable },
+    { appliedLogBytes: 2 ** 20, logger: backgroundErrorLogger(expect.unreachable) },
     { tickMs: 1 },
   )
   onTestFinished(() => store.close())

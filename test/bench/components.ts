@@ -1,3 +1,4 @@
+import { silentLogger } from '../../src/base/logging/logger.js'
 import { frameTypes } from '../../src/net/http2/protocol.js'
 import { WatchHub } from '../../src/store/watch/watch-hub.js'
 import type { WatchSink } from '../../src/store/watch/watch-stream.js'
@@ -54,6 +55,7 @@ function fanOut(): Promise<number> {
   const history = new ModelHistory()
   const header = { clusterId: 1n, memberId: 1n, revision: 0, raftTerm: 1 }
   const hub = new WatchHub({
+    logger: silentLogger,
     history,
     clock: new FakeClock(),
     header: () => header,

@@ -93,7 +93,7 @@ test('a damaged file is either restored, or rejected in one line without leftove
 
 /** A database as left by a stopped etcd: it has no checksum, which would catch any corruption. */
 async function database(): Promise<Buffer> {
-  const store = await openMemberStore({ onBackgroundError: () => {} })
+  const store = await openMemberStore()
   await store.leaseGrant({ id: 5n, ttl: 600 })
   for (let index = 0; index < 100; index++) {
     await store.put({ key: bytes(`k${index % 60}`), value: bytes(`${index}`), lease: 5n })

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { CompactionRetention, Store } from '../../src/store/index.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { bytes, rejection } from '../support/requests.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { openSimulatedMember } from './simulated-member.js'
@@ -24,7 +25,7 @@ afterEach(async () => {
 async function start(autoCompaction: CompactionRetention | undefined): Promise<Store> {
   store = await openSimulatedMember(
     clock,
-    { autoCompaction, onBackgroundError: (_what, error) => troubles.push(error) },
+    { autoCompaction, logger: backgroundErrorLogger((_what, error) => troubles.push(error)) },
     { tickMs: minuteMs, onFatal: (error) => troubles.push(error) },
   )
   return store

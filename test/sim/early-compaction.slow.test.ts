@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../src/archive/format/index.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { bytes, rejection } from '../support/requests.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { SimulatedCluster } from './simulated-cluster.js'
@@ -122,7 +123,7 @@ test('on a disk, compacted space is reclaimed before more history goes', async (
   const earlyCompaction = { isForNewCluster: false, disk, onCompacted: record }
   const store = await openSimulatedMember(
     clock,
-    { engine, earlyCompaction, onBackgroundError: record },
+    { engine, earlyCompaction, logger: backgroundErrorLogger(record) },
     { tickMs: minuteMs },
   )
   for (let minute = 0; minute < 34; minute++) {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Store } from '../../src/store/index.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { openSimulatedMember } from './simulated-member.js'
 
@@ -12,9 +13,9 @@ const mostBeforeOnePut = 50
 
 function openVolatile(clock: SimulatedClock): Promise<Store> {
   return openSimulatedMember(clock, {
-    onBackgroundError: (_what, error) => {
+    logger: backgroundErrorLogger((_what, error) => {
       throw error
-    },
+    }),
   })
 }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import type { Store } from '../../src/store/index.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { seededRandom } from '../support/seeded-random.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { SimulatedDisk } from './simulated-disk.js'
@@ -28,9 +29,9 @@ class Member {
         electionTimeoutMs: electionTimeout * 1000,
         progressIntervalMs: 10 * hour * 1000,
         leaseCheckpoints,
-        onBackgroundError: (_what, error) => {
+        logger: backgroundErrorLogger((_what, error) => {
           throw error
-        },
+        }),
       },
       {
         storage: { fileSystem: disk, directory: '/data/member' },

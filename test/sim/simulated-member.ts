@@ -4,7 +4,7 @@ import { type OpenStoreOptions, openStore, type ReplicatedStore } from '../../sr
 import { seededRandom } from '../support/seeded-random.js'
 import type { SimulatedClock } from './simulated-clock.js'
 
-type Changes = Pick<OpenStoreOptions, 'onBackgroundError'> & Partial<Omit<OpenStoreOptions, 'node'>>
+type Changes = Partial<Omit<OpenStoreOptions, 'node'>>
 
 /**
  * Opens a volatile single-member store (ID 7n) on simulated time. `changes` and the node options
@@ -12,7 +12,7 @@ type Changes = Pick<OpenStoreOptions, 'onBackgroundError'> & Partial<Omit<OpenSt
  */
 export function openSimulatedMember(
   clock: SimulatedClock,
-  changes: Changes,
+  changes: Changes = {},
   node: Partial<OpenStoreOptions['node']> = {},
 ): Promise<ReplicatedStore> {
   const opening = openStore({

@@ -3,6 +3,7 @@ import type { Random } from '../../src/base/random.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import type { Store } from '../../src/store/index.js'
 import { EventType, type WatchResponse } from '../../src/wire/index.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { seededRandom } from '../support/seeded-random.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { SimulatedDisk } from './simulated-disk.js'
@@ -64,7 +65,7 @@ export class StoreRun {
       {
         engine: new MemoryEngine(() => new Promise((resolve) => clock.defer(resolve))),
         random,
-        onBackgroundError: (_what, error) => this.fatal.push(error as Error),
+        logger: backgroundErrorLogger((_what, error) => this.fatal.push(error as Error)),
       },
       {
         storage: {

@@ -2,6 +2,7 @@ import { afterAll, expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
 import { ReplaceableLevelEngine } from '../../src/store/engine/index.js'
 import { BatchGate, databaseWith, TemporaryFolders } from '../support/level-engine.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { openMemberStore } from '../support/member-store.js'
 import { rejection } from '../support/requests.js'
 
@@ -19,7 +20,7 @@ async function openGated() {
   const engine = await ReplaceableLevelEngine.open({ folder, maxOverlayBytes, createDatabase })
   const store = await openMemberStore({
     engine,
-    onBackgroundError: (what) => expect.unreachable(what),
+    logger: backgroundErrorLogger((what) => expect.unreachable(what)),
   })
   await store.range({ key: Buffer.from('ready') })
   return { gate, engine, store }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { anonymous } from '../../src/base/caller.js'
+import { silentLogger } from '../../src/base/logging/logger.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { ClusterTime } from '../../src/store/cluster-time.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
@@ -26,6 +27,7 @@ class Member {
   async restart() {
     this.state = await KeyValueState.open(this.engine)
     const time = new ClusterTime({
+      logger: silentLogger,
       clock: { ...systemClock, nowMs: () => this.trueMs - epochMs },
       wallClocks: { ownMs: () => this.trueMs + this.errorMs },
       memberId: 1n,
@@ -33,7 +35,12 @@ class Member {
     })
     const supports = (version: string) => this.isUpgraded || version === '0.3.0'
     const versions = { isRequired: () => false, allSupport: supports } as never
-    this.stamps = new Stamps({ time, versions, state: { keyValues: this.state } })
+    this.stamps = new Stamps({
+      time,
+      versions,
+      state: { keyValues: this.state },
+      logger: silentLogger,
+    })
   }
 
   async restore() {

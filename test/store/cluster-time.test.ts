@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { agreedTime, ClusterTime } from '../../src/store/cluster-time.js'
 import { FakeClock, settled } from '../support/fake-clock.js'
+import { listeningLogger } from '../support/listening-logger.js'
 
 const epochMs = Date.UTC(2026, 0)
 const yearMs = 365 * 86_400_000
@@ -10,7 +11,7 @@ function start(errorsMs: (number | 'down' | 'silent')[]) {
   const clock = new FakeClock()
   const trueMs = () => epochMs + clock.nowMs()
   const voters = errorsMs.map((_, at) => BigInt(at + 1))
-  const seen = { requests: 0, skews: [] as number[] }
+  const seen = { requests: 0, skews: [] as unknown[] }
   const wallClocks = {
     ownMs: () => trueMs() + Number(errorsMs[0]),
     async peerMs(id: bigint) {
@@ -20,9 +21,12 @@ function start(errorsMs: (number | 'down' | 'silent')[]) {
       if (typeof error !== 'number') throw new Error('unreachable')
       return trueMs() + error
     },
-    onSkew: (aheadMs: number) => seen.skews.push(aheadMs),
   }
-  const time = new ClusterTime({ clock, wallClocks, memberId: 1n, voters: () => voters })
+  const logger = listeningLogger({
+    "this member's clock differs from its peers'; recording their time": ({ aheadMs }) =>
+      seen.skews.push(aheadMs),
+  })
+  const time = new ClusterTime({ clock, wallClocks, logger, memberId: 1n, voters: () => voters })
   const stampErrorMs = async () => {
     await time.ready()
     return time.nowMs() - trueMs()

@@ -6,6 +6,7 @@ import { MemoryEngine, ReplaceableLevelEngine } from '../../src/store/engine/ind
 import type { ReplicatedStore as Store } from '../../src/store/index.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { InMemoryNetwork } from '../support/in-memory-network.js'
+import { listeningLogger } from '../support/listening-logger.js'
 import { openMemberStore, testLimits } from '../support/member-store.js'
 import { bytes, rejection } from '../support/requests.js'
 import { seededRandom } from '../support/seeded-random.js'
@@ -43,7 +44,9 @@ class FileCluster implements AsyncDisposable {
         random: seededRandom(Number(id)),
         electionTimeoutMs: 500,
         limits: { ...testLimits, quotaBytes: 2 ** 40 },
-        onBackgroundError: () => {},
+        logger: listeningLogger({
+          'installed a snapshot from the leader': () => this.installed.add(id),
+        }),
       },
       {
         memberId: id,
@@ -53,7 +56,6 @@ class FileCluster implements AsyncDisposable {
         transport: this.network.transport(id),
         storage: { fileSystem: systemFileSystem, directory, segmentBytes: 64 * 1024 },
         onFatal: (error) => this.fatal.push(error),
-        onSnapshotInstalled: () => this.installed.add(id),
       },
     )
     this.stores.set(id, store)

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { anonymous } from '../../src/base/caller.js'
 import { KeyValueState, thisRelease } from '../../src/store/mvcc/index.js'
+import { listeningLogger } from '../support/listening-logger.js'
 import { openMemberStore } from '../support/member-store.js'
 import { bytes } from '../support/requests.js'
 import { turnOnAuth } from '../support/users.js'
@@ -57,11 +58,13 @@ test('a leader whose clock is a year ahead records the time of its peers, in wri
 
 test('a single member records its first write, and rejects the times of a clock glitch', async () => {
   let errorMs = 0
-  const glitches: number[] = []
+  const glitches: unknown[] = []
   const store = await openMemberStore({
     wallClocks: { ownMs: () => epochMs + errorMs, isManual: true },
-    onClockGlitch: (firstRevision) => glitches.push(firstRevision),
-    onBackgroundError: () => {},
+    logger: listeningLogger({
+      'the clock was set; recorded times are uncertain': ({ firstRevision }) =>
+        glitches.push(firstRevision),
+    }),
   })
   await using _ = { [Symbol.asyncDispose]: () => store.close() }
   for (errorMs of [0, 1000, yearMs, 3000, 4000]) {
@@ -82,7 +85,7 @@ test('a single member records its first write, and rejects the times of a clock 
 })
 
 test('a write that is retried after a permission change keeps its address and reason', async () => {
-  const store = await openMemberStore({ onBackgroundError: () => {} })
+  const store = await openMemberStore()
   await using _ = { [Symbol.asyncDispose]: () => store.close() }
   await turnOnAuth(store)
   const ann = { ...anonymous, user: 'ann' }
@@ -111,7 +114,6 @@ test('a denied write does not start recording, so a downgrade stays possible', a
   const required: string[] = []
   const store = await openMemberStore({
     onRequiredVersion: (version) => required.push(version),
-    onBackgroundError: () => {},
   })
   await using _ = { [Symbol.asyncDispose]: () => store.close() }
   await turnOnAuth(store)
@@ -129,7 +131,7 @@ test('a denied write does not start recording, so a downgrade stays possible', a
 
 test('the stamp does not count against the request size limit', async () => {
   const limits = { maxTxnOperations: 128, maxRequestBytes: 100 }
-  const store = await openMemberStore({ limits, onBackgroundError: () => {} })
+  const store = await openMemberStore({ limits })
   await using _ = { [Symbol.asyncDispose]: () => store.close() }
   const put = (size: number) =>
     store.put({ key, value: Buffer.alloc(size) }, { reason: 'r'.repeat(1024) })

@@ -3,6 +3,7 @@ import { MemoryEngine } from '../../src/store/engine/index.js'
 import { type OpenStoreOptions, openStore } from '../../src/store/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { InMemoryNetwork } from '../support/in-memory-network.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { seededRandom } from '../support/seeded-random.js'
 import { Stall } from './stall.js'
 
@@ -63,7 +64,7 @@ export class StoreCluster implements AsyncDisposable {
       electionTimeoutMs,
       progressIntervalMs: 600_000,
       nextTurn,
-      onBackgroundError: (what, error) => this.troubles.push({ what, error }),
+      logger: backgroundErrorLogger((what, error) => this.troubles.push({ what, error })),
       ...options,
       node: {
         memberId: id,

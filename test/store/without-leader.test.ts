@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { Compare, RangeRequest, RequestOp } from '../../src/wire/index.js'
+import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { openMemberStore } from '../support/member-store.js'
 import { bytes, rejection, txnOp } from '../support/requests.js'
 
@@ -10,7 +11,7 @@ const reading = (serializable: boolean) =>
 /** Opens one member of a two-member cluster. */
 function openWithoutLeader() {
   return openMemberStore(
-    { onBackgroundError: (what) => expect.unreachable(what) },
+    { logger: backgroundErrorLogger((what) => expect.unreachable(what)) },
     { initialVoters: [7n, 8n], requestTimeoutMs: 200 },
   )
 }

@@ -10,14 +10,14 @@ import { seededRandom } from './seeded-random.js'
 
 export const testLimits = { maxTxnOperations: 128, maxRequestBytes: 1.5 * 1024 * 1024 }
 
-type Changes = Pick<OpenStoreOptions, 'onBackgroundError'> & Partial<Omit<OpenStoreOptions, 'node'>>
+type Changes = Partial<Omit<OpenStoreOptions, 'node'>>
 
 /**
  * Opens a volatile single-member store (ID 7n) on real time, which becomes the leader within 100
  * ms. `changes` and the node options override these defaults.
  */
 export function openMemberStore(
-  changes: Changes,
+  changes: Changes = {},
   node: Partial<OpenStoreOptions['node']> = {},
 ): Promise<ReplicatedStore> {
   return openStore({

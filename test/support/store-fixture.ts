@@ -9,6 +9,7 @@ import type {
 } from '../../src/store/index.js'
 import type { WatchStream } from '../../src/store/watch/index.js'
 import { EventType, type WatchResponse } from '../../src/wire/index.js'
+import { backgroundErrorLogger } from './listening-logger.js'
 import { openMemberStore, testLimits } from './member-store.js'
 import { temporaryFolder } from './temporary-folder.js'
 import { waitFor } from './wait-for.js'
@@ -57,7 +58,7 @@ export class StoreFixture {
         engine,
         limits: { ...testLimits, ...this.limits },
         budget: this.limits.budget,
-        onBackgroundError: (_what, error) => this.backgroundErrors.push(error),
+        logger: backgroundErrorLogger((_what, error) => this.backgroundErrors.push(error)),
       },
       {
         ...(this.kind === 'volatile memory' ? {} : { storage }),

@@ -54,8 +54,11 @@ export async function bootstrap(
   const snapshots = await loadSnapshot(options, storage)
   const { log, recovered } = await openLog(options, settings, storage, snapshots, stall)
   try {
-    if (recovered.tornTail !== undefined) options.onTornTail?.(recovered.tornTail)
-    const { applied } = recovered
+    const { applied, tornTail } = recovered
+    if (tornTail !== undefined) {
+      const { file, offset } = tornTail
+      settings.logger.warn('truncated a torn write at the end of the WAL', { file, offset })
+    }
     const term = snapshots.loaded?.metadata.term ?? applied.term
     if (term !== applied.term) {
       const problem = `has term ${applied.term} at index ${applied.index}, but the snapshot has term ${term}`

@@ -33,10 +33,7 @@ export interface NodeContext extends NodeSettings {
   /** Returns a new id for each ReadIndex round. */
   readonly nextId: () => number
   readonly onDropped?: RaftNodeOptions['onDropped']
-  readonly onSnapshotInstalled?: RaftNodeOptions['onSnapshotInstalled']
   readonly onLeaderChange?: RaftNodeOptions['onLeaderChange']
-  /** Called on a failure from which the node recovers automatically. */
-  readonly onBackgroundError: (what: string, error: unknown) => void
   /** Called on a fatal error. */
   readonly onFailure: (cause: unknown) => void
   /** Called once this member's removal has been applied. */

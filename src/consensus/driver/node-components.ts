@@ -1,4 +1,5 @@
 import type { MetastoreError } from '../../base/errors/errors.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import {
   type Entry,
   entriesLost,
@@ -167,7 +168,7 @@ export class NodeComponents implements ReadyHost {
     this.reads.appliedTo(index)
     this.proposals.snapshotInstalled(index)
     this.compactor.snapshotInstalled({ index, term })
-    this.#context.onSnapshotInstalled?.({ index, term })
+    this.#context.logger.info('installed a snapshot from the leader', { index, term })
   }
 
   persist({ snapshot, entries, hardState, mustSync }: Ready): Promise<void> {
@@ -212,8 +213,8 @@ export class NodeComponents implements ReadyHost {
 
   /** The member stores no entries until there is space, but serves reads for as long as it can. */
   outOfSpace(error: MetastoreError): void {
-    const { raft, onBackgroundError } = this.#context
-    onBackgroundError('writing the WAL', error)
+    const { raft, logger } = this.#context
+    logBackgroundError(logger, 'writing the WAL', error)
     this.proposals.outOfSpace(error, raft.status().commit)
     this.loop.guard(() => void this.elections.tryTransfer())
   }
@@ -266,7 +267,7 @@ export class NodeComponents implements ReadyHost {
       clock: context.clock,
       stateMachine: context.stateMachine,
       transport: context.transport,
-      onBackgroundError: context.onBackgroundError,
+      logger: context.logger,
       appliedIfIdle: () => (this.applier.isIdle ? this.applier.applied : undefined),
       onEnded: context.onWork,
     })
@@ -280,7 +281,7 @@ export class NodeComponents implements ReadyHost {
       clock: context.clock,
       transport: context.transport,
       catchUpBytes: context.catchUpBytes,
-      onBackgroundError: context.onBackgroundError,
+      logger: context.logger,
       onFailure: context.onFailure,
       sendSnapshot: (to) => {
         this.loop.guard(() => this.snapshotSender.request([to]))
@@ -326,7 +327,7 @@ export class NodeComponents implements ReadyHost {
       memberId: context.memberId,
       raft: context.raft,
       clock: context.clock,
-      onBackgroundError: context.onBackgroundError,
+      logger: context.logger,
       tickMs: context.tickMs,
       electionTicks: context.electionTicks,
       heartbeatTicks: context.heartbeatTicks,

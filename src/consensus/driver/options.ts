@@ -2,12 +2,12 @@ import type { ClientId } from '../../base/budgets/fair-queue.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { SpaceGuard } from '../../base/disk/disk-guard.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
+import { type Logger, silentLogger } from '../../base/logging/logger.js'
 import type { MemberOffset } from '../../base/member-offset.js'
 import type { Random } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
 import { setImmediate } from '../../base/time/timers.js'
-import type { LogPosition, MemberId } from '../raft/index.js'
-import type { TornTail } from '../wal/log-storage.js'
+import type { MemberId } from '../raft/index.js'
 import type { ForceNewClusterOptions } from './force-new-cluster.js'
 import type { StateStorage } from './proposals/write-throttle.js'
 import type { StateMachine } from './state-machine.js'
@@ -62,6 +62,8 @@ export interface RaftNodeOptions {
   readonly transport?: Transport
   readonly clock: Clock
   readonly random: Random
+  /** By default, nothing is logged. */
+  readonly logger?: Logger | undefined
   /** Milliseconds between ticks. Default 100. */
   readonly tickMs?: number
   /** Ticks without a leader before a member starts an election. Default 10. */
@@ -95,12 +97,6 @@ export interface RaftNodeOptions {
   readonly onLogSynced?: (durationMs: number) => void
   /** Called when an invalid peer message is dropped, with the reason. */
   readonly onDropped?: (message: PeerMessage, problem: string) => void
-  /** Called on a background failure from which the node recovers automatically. */
-  readonly onBackgroundError?: (what: string, error: unknown) => void
-  /** Called when recovery discards a torn write at the end of the log. */
-  readonly onTornTail?: (tail: TornTail) => void
-  /** Called when a snapshot from the leader has replaced the state. */
-  readonly onSnapshotInstalled?: (position: LogPosition) => void
   /** Defers a callback until the end of the current event loop turn. Default `setImmediate`. */
   readonly defer?: (callback: () => void) => void
 }
@@ -159,6 +155,7 @@ export interface NodeSettings {
   readonly snapshotThresholdBytes: number
   readonly catchUpEntries: number
   readonly catchUpBytes: number
+  readonly logger: Logger
   readonly defer: (callback: () => void) => void
 }
 
@@ -182,6 +179,7 @@ export function settingsOf(options: RaftNodeOptions): NodeSettings {
     snapshotThresholdBytes: options.storage?.snapshotThresholdBytes ?? 64 * mebibyte,
     catchUpEntries: options.catchUpEntries ?? 10_000,
     catchUpBytes: catchUpBytesOf(options),
+    logger: options.logger ?? silentLogger,
     defer: options.defer ?? ((callback) => void setImmediate(callback)),
   }
 }

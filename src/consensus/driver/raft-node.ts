@@ -79,7 +79,6 @@ export class RaftNode {
       timeoutMs: settings.requestTimeoutMs,
       run: options.random.below(0x1_0000_0000),
       nextId: () => ++lastId,
-      onBackgroundError: options.onBackgroundError ?? (() => {}),
       onWork: () => this.#components.loop.schedule(),
       onFailure: (cause) => this.#fail(cause),
       onRemoved: () => this.stopAfterRemoval(),

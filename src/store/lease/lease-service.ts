@@ -2,6 +2,7 @@ import { anonymous, program } from '../../base/caller.js'
 import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { type Codec, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import { randomPositiveId } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
@@ -47,14 +48,7 @@ const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
 export interface LeasesOptions
   extends Pick<
     StoreContext,
-    | 'state'
-    | 'node'
-    | 'headers'
-    | 'proposer'
-    | 'clock'
-    | 'random'
-    | 'onOwnWrite'
-    | 'onBackgroundError'
+    'state' | 'node' | 'headers' | 'proposer' | 'clock' | 'random' | 'onOwnWrite' | 'logger'
   > {
   readonly leaseClock?: Clock | undefined
   readonly electionTimeoutMs: number
@@ -88,7 +82,7 @@ export class LeaseService {
 
   /** Revokes expired leases whenever `node` is the leader, until closed. */
   constructor(options: LeasesOptions) {
-    const { clock, state, node, proposer, electionTimeoutMs, onBackgroundError } = options
+    const { clock, state, node, proposer, electionTimeoutMs, logger } = options
     this.#parts = options
     this.#minTtlSeconds = Math.ceil((1.5 * electionTimeoutMs) / 1000)
     let term = 0
@@ -102,7 +96,7 @@ export class LeaseService {
       checkpoints: options.leaseCheckpoints === true,
       lateRenewalTimeoutMs: options.requestTimeoutMs,
       onError: (what, error) => {
-        if (!isExpected(error)) onBackgroundError(what, error)
+        if (!isExpected(error)) logBackgroundError(logger, what, error)
       },
     })
     state.keyValues.leases.listen(this.#lessor)

@@ -1,5 +1,6 @@
 import { type CancelSignal, readCanceledError, withLinkedSource } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
 import type { StoreContext } from '../context.js'
 import { recordedMember } from '../mvcc/index.js'
@@ -7,7 +8,7 @@ import { recordedMember } from '../mvcc/index.js'
 const replayPollMs = 10
 
 interface ServingGateParts
-  extends Pick<StoreContext, 'engine' | 'state' | 'node' | 'clock' | 'onBackgroundError'> {
+  extends Pick<StoreContext, 'engine' | 'state' | 'node' | 'clock' | 'logger'> {
   readonly memberId: bigint
   readonly requestTimeoutMs: number
 }
@@ -47,7 +48,7 @@ export class ServingGate {
     this.#checkPublication()
     if (this.#parts.node.hasParticipated(this.#parts.memberId)) {
       this.#checkAfterReplay().catch((error: unknown) =>
-        this.#parts.onBackgroundError('reading the member record', error),
+        logBackgroundError(this.#parts.logger, 'reading the member record', error),
       )
     }
   }

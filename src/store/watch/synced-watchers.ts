@@ -1,3 +1,4 @@
+import { type Logger, logBackgroundError } from '../../base/logging/logger.js'
 import type { KeySet } from '../mvcc/key-set.js'
 import type { RevisionEvents } from '../mvcc/reads/history.js'
 import {
@@ -38,7 +39,7 @@ export interface SyncedWatchersOptions extends EventBatchOptions {
   readonly budget: TurnBudget
   /** The last revision that was published. */
   readonly publishedRevision: () => number
-  readonly onReadError: (error: unknown) => void
+  readonly logger: Logger
   /**
    * Called when a watcher is removed because it must catch up from history, starting at
    * `nextRevision`.
@@ -218,7 +219,7 @@ export class SyncedWatchers {
 
   #deliverTo(watcher: Watcher, delivery: Delivery): void {
     const { batch, firstRevision } = delivery
-    const { budget, publishedRevision, onReadError } = this.#options
+    const { budget, publishedRevision, logger } = this.#options
     if (batch === undefined) {
       budget.spend(0)
       const nextRevision = Math.max(firstRevision, watcher.nextRevision)
@@ -230,7 +231,7 @@ export class SyncedWatchers {
       unsentRevision = batch.sendTo(watcher, budget)
     } catch (error) {
       // Lazily loading previous values failed. The watchers retry from history.
-      onReadError(error)
+      logBackgroundError(logger, 'reading history for a watch', error)
       delivery.batch = undefined
       unsentRevision = Math.max(firstRevision, watcher.nextRevision)
     }

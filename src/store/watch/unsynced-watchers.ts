@@ -1,5 +1,6 @@
 import { fromByteString } from '../../base/encoding/bytes.js'
 import { hasCode } from '../../base/errors/errors.js'
+import { type Logger, logBackgroundError } from '../../base/logging/logger.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import type { History, HistoryChunk, RevisionEvents } from '../mvcc/reads/history.js'
 import { EventBatch, memoryBytesOf } from './event-batch.js'
@@ -33,7 +34,7 @@ export interface UnsyncedWatchersOptions extends EventChunkOptions {
   readonly clock: Clock
   /** The last revision that was published. */
   readonly publishedRevision: () => number
-  readonly onReadError: (error: unknown) => void
+  readonly logger: Logger
   /** Called when a watcher is removed because it has caught up. */
   readonly onSynced: (watcher: Watcher) => void
 }
@@ -272,7 +273,7 @@ export class UnsyncedWatchers {
   }
 
   async #retryLater(error: unknown): Promise<void> {
-    this.#options.onReadError(error)
+    logBackgroundError(this.#options.logger, 'reading history for a watch', error)
     if (this.#closed) return
     await new Promise<void>((resolve) => {
       this.#retryTimer = this.#options.clock.schedule(retryDelayMs, resolve)

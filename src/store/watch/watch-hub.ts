@@ -1,5 +1,6 @@
 import { programClient } from '../../base/budgets/fair-queue.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
+import type { Logger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { ResponseHeader } from '../../wire/index.js'
 import type { KeySet } from '../mvcc/key-set.js'
@@ -51,8 +52,7 @@ export interface WatchHubOptions {
   readonly nextTurn: () => Promise<void>
   /** See {@link TurnBudget}. 512 by default. */
   readonly costPerTurn?: number
-  /** Called if events could not be read. The hub tries again later. */
-  readonly onReadError?: (error: unknown) => void
+  readonly logger: Logger
 }
 
 /**
@@ -81,7 +81,6 @@ export class WatchHub {
     this.#headerOf = (revision) => ({ ...options.header(), revision })
     const publishedRevision = () => this.#publishedRevision
     const { fragmentBytes = defaultFragmentBytes, responseBytes = defaultResponseBytes } = options
-    const { onReadError = () => {} } = options
     const shared = {
       history,
       clock,
@@ -89,7 +88,7 @@ export class WatchHub {
       responseBytes,
       publishedRevision,
       header: this.#headerOf,
-      onReadError,
+      logger: options.logger,
     }
     const newBudget = () => new TurnBudget(options.nextTurn, options.costPerTurn)
     this.#synced = new SyncedWatchers({

@@ -39,7 +39,7 @@ async function serve(
   slowApplyMs: number,
   hasLeader = true,
 ): Promise<MeasuredMember> {
-  const store = await openMemberStore({ onBackgroundError: () => {} })
+  const store = await openMemberStore()
   const lines: Line[] = []
   const clock = systemClock
   const versions = { api: '3.7.1', storage: '3.7.0' }

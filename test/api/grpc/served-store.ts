@@ -34,7 +34,6 @@ export async function serveStore(options: ServeStoreOptions): Promise<ServedStor
       ...(engine === undefined ? {} : { engine }),
       clock,
       electionTimeoutMs,
-      onBackgroundError: () => {},
     },
     options.node,
   )

@@ -120,7 +120,7 @@ const failsWith = (code: ErrorCode): Wait => {
 
 /** Serves a member that applies puts and then calls `wait` instead of returning. */
 async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
-  const store = await openMemberStore({ onBackgroundError: () => {} })
+  const store = await openMemberStore()
   await store.put({ key: Buffer.from('has a leader') })
   const put = store.put.bind(store)
   const applied: number[] = []

@@ -7,6 +7,7 @@ import { silentLogger } from '../../../src/base/logging/logger.js'
 import { Http2Host } from '../../../src/net/rpc/http2-host.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../sim/simulated-member.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { testLimits } from '../../support/member-store.js'
 import { turnOnAuth } from '../../support/users.js'
 import { PlainPasswords } from '../grpc/fuzz/fuzzed-member.js'
@@ -39,7 +40,7 @@ export async function linkedMember(availableBytes: number, sharesUser = false) {
     budget,
     limits: testLimits,
     passwords: new PlainPasswords(),
-    onBackgroundError: (_, error) => errors.push(error),
+    logger: backgroundErrorLogger((_, error) => errors.push(error)),
   })
   const versions = { api: '3.7.1', storage: '3.7.0' }
   const host = new LinkedHost({

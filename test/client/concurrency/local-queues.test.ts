@@ -11,7 +11,7 @@ const name = bytes('jobs')
 const queue = { key: bytes('jobs/'), rangeEnd: bytes('jobs0'), sortTarget: SortTarget.CREATE }
 
 test('serves a queue in order when it exceeds the key cache', async () => {
-  const store = await openMemberStore({ onBackgroundError: () => {} })
+  const store = await openMemberStore()
   const queues = new LocalQueues(store, 2)
   const keys = async () => (await store.range(queue)).kvs.map(({ key }) => key.toString())
   const order: string[] = []
@@ -46,7 +46,7 @@ test('serves a queue in order when it exceeds the key cache', async () => {
 })
 
 test('rejects a waiter without read permission on the queue', async () => {
-  const store = await openMemberStore({ onBackgroundError: () => {} })
+  const store = await openMemberStore()
   try {
     const queues = new LocalQueues(store)
     for (const id of [1n, 2n]) await store.leaseGrant({ id, ttl: 600 })

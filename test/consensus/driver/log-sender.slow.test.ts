@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { unguarded } from '../../../src/base/disk/disk-guard.js'
 import type { PeerMessage } from '../../../src/consensus/driver/index.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { type Persistence, SnapshotGroup } from './snapshot-group.js'
 
 const entryBytes = 1000
@@ -13,7 +14,10 @@ async function afterOutage(catchUpBytes: number, persistence: Persistence = 'on-
   const seen = { snapshots: 0, entries: 0, drops: (_: PeerMessage): boolean => false }
   const space = { ...unguarded }
   group.storage = { catchUpBytes, space }
-  group.options = { onSnapshotInstalled: () => seen.snapshots++ }
+  const logger = backgroundErrorLogger((_what, error) => group.errors.push(error), {
+    'installed a snapshot from the leader': () => seen.snapshots++,
+  })
+  group.options = { logger }
   let late = 0n
   group.receiver = (id, receiver) => ({
     ...receiver,

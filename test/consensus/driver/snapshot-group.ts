@@ -14,6 +14,7 @@ import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
 import { InMemoryNetwork } from '../../support/in-memory-network.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { seededRandom } from '../../support/seeded-random.js'
 
 const fewWrites = 5
@@ -98,7 +99,7 @@ export class SnapshotGroup {
         defer: clock.defer,
         catchUpEntries: 16,
         onFatal: (error) => this.fatal.push(error),
-        onBackgroundError: (_what, error) => this.errors.push(error),
+        logger: backgroundErrorLogger((_what, error) => this.errors.push(error)),
         ...(this.persistence === 'volatile' ? {} : { storage }),
         ...this.options,
         ...options,

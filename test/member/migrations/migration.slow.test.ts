@@ -32,7 +32,6 @@ async function openMember(engine: string, directory: string, network: InMemoryNe
           : new MemoryEngine(),
       clusterId: BigInt(`0x${record.clusterId}`),
       random: seededRandom(Number(memberId % 1000n)),
-      onBackgroundError: () => {},
     },
     {
       memberId,

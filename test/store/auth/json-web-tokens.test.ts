@@ -169,7 +169,6 @@ describe('tokens', () => {
 test('an auth change invalidates a token but does not cancel its watches', async () => {
   const store = await openMemberStore({
     jsonWebTokens: tokensFor('ES256', keyPairs.ES256 ?? {}),
-    onBackgroundError: () => {},
   })
   try {
     await turnOnAuth(store)

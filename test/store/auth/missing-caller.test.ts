@@ -9,7 +9,7 @@ const key = bytes('secret')
 let store: ReplicatedStore
 
 beforeAll(async () => {
-  store = await openMemberStore({ onBackgroundError: () => {} })
+  store = await openMemberStore()
   await enableAuth(store, { users: {} })
   await store.leaseGrant({ id: 1n, ttl: 600 })
 })

@@ -4,6 +4,7 @@ import { unguarded } from '../../../src/base/disk/disk-guard.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import type { Store } from '../../../src/store/index.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { bytes, rejection } from '../../support/requests.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -28,7 +29,7 @@ beforeEach(async () => {
       engine,
       space,
       nextTurn: () => pause,
-      onBackgroundError: (_what, error) => troubles.push(error),
+      logger: backgroundErrorLogger((_what, error) => troubles.push(error)),
     },
     { onFatal: (error) => troubles.push(error) },
   )

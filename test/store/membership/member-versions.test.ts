@@ -3,6 +3,7 @@ import { systemFileSystem } from '../../../src/base/disk/file-system.js'
 import type { OpenStoreOptions, ReplicatedStore } from '../../../src/store/index.js'
 import { type Release, thisRelease } from '../../../src/store/mvcc/index.js'
 import { PutRequest, RequestOp } from '../../../src/wire/index.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { newRelease, oldRelease } from '../../support/releases.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -83,7 +84,7 @@ describe('a restarted member', () => {
     node: Partial<OpenStoreOptions['node']> = {},
   ): Promise<ReplicatedStore> {
     return openMemberStore(
-      { release, onBackgroundError: (_what, error) => fatal.push(error as Error) },
+      { release, logger: backgroundErrorLogger((_what, error) => fatal.push(error as Error)) },
       {
         storage: { fileSystem: systemFileSystem, directory: folder.path },
         onFatal: (error) => fatal.push(error),

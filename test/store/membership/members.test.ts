@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { systemFileSystem } from '../../../src/base/disk/file-system.js'
 import { ReplaceableLevelEngine } from '../../../src/store/engine/index.js'
 import type { OpenStoreOptions, ReplicatedStore } from '../../../src/store/index.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 
@@ -27,7 +28,7 @@ async function open(
   return openMemberStore(
     {
       engine: await ReplaceableLevelEngine.open({ folder: `${folder.path}/level` }),
-      onBackgroundError: (_what, error) => troubles.push(error),
+      logger: backgroundErrorLogger((_what, error) => troubles.push(error)),
       ...options,
     },
     {

@@ -1,6 +1,7 @@
 import { WatchHub, type WatchHubOptions } from '../../../src/store/watch/watch-hub.js'
 import type { WatchStream } from '../../../src/store/watch/watch-stream.js'
 import { FakeClock } from '../../support/fake-clock.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { RecordingSink } from '../../support/recording-sink.js'
 import { type WatchFields, watchRequest } from '../../support/requests.js'
 import { type Change, ModelHistory } from './model-history.js'
@@ -21,7 +22,7 @@ export class WatchSetup {
       header: () => ({ clusterId: 7n, memberId: 8n, revision: 999_999, raftTerm: 2 }),
       progressIntervalMs,
       nextTurn: settledTurn,
-      onReadError: (error) => this.readErrors.push(error),
+      logger: backgroundErrorLogger((_what, error) => this.readErrors.push(error)),
       ...options,
     })
   }

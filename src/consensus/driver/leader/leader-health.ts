@@ -1,4 +1,5 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { logBackgroundError } from '../../../base/logging/logger.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import { type MemberId, reachedByQuorum } from '../../raft/index.js'
 import type { NodeContext } from '../context.js'
@@ -63,13 +64,7 @@ export class ServingClock implements Clock {
 interface LeaderHealthOptions
   extends Pick<
     NodeContext,
-    | 'memberId'
-    | 'raft'
-    | 'clock'
-    | 'onBackgroundError'
-    | 'tickMs'
-    | 'electionTicks'
-    | 'heartbeatTicks'
+    'memberId' | 'raft' | 'clock' | 'logger' | 'tickMs' | 'electionTicks' | 'heartbeatTicks'
   > {
   /** Called once per election timeout while the leader's disk is stalled and a quorum's is not. */
   readonly onDiskStalled: () => void
@@ -124,7 +119,7 @@ export class LeaderHealth {
    * them would be a better leader. If all disks are slow, nothing commits and the leader stays.
    */
   #checkDisk(leads: boolean, commit: number): void {
-    const { raft, electionTicks, onDiskStalled, onBackgroundError } = this.#options
+    const { raft, electionTicks, onDiskStalled, logger } = this.#options
     const { stable } = raft.logStatus
     const isStalled = leads && commit > stable && stable === this.#stableIndex
     this.#stableIndex = stable
@@ -132,7 +127,7 @@ export class LeaderHealth {
     if (this.#stalledTicks < electionTicks) return
     this.#stalledTicks = 0
     const message = 'the disk has stalled for an election timeout; transferring leadership'
-    onBackgroundError('writing the WAL', new MetastoreError('request-timed-out', message))
+    logBackgroundError(logger, 'writing the WAL', new MetastoreError('request-timed-out', message))
     onDiskStalled()
   }
 }

@@ -1,3 +1,4 @@
+import { logBackgroundError } from '../../../base/logging/logger.js'
 import type { Entry, LogPosition, MemberId, Message } from '../../raft/index.js'
 import type { CommittedEntries, CommittedReader } from '../../wal/log-storage.js'
 import type { NodeContext } from '../context.js'
@@ -17,14 +18,7 @@ const progressTimeoutMs = 10_000
 interface LogSenderOptions
   extends Pick<
     NodeContext,
-    | 'memberId'
-    | 'raft'
-    | 'log'
-    | 'clock'
-    | 'transport'
-    | 'catchUpBytes'
-    | 'onBackgroundError'
-    | 'onFailure'
+    'memberId' | 'raft' | 'log' | 'clock' | 'transport' | 'catchUpBytes' | 'logger' | 'onFailure'
   > {
   /** Called for a follower whose entries cannot be read from the WAL. */
   readonly sendSnapshot: (to: MemberId) => void
@@ -169,14 +163,14 @@ class LogTransfer {
   }
 
   async #fillWindow(): Promise<void> {
-    const { raft, onBackgroundError } = this.#options
+    const { raft, logger } = this.#options
     this.#isReading = true
     while (this.#reader !== undefined && this.#hasRoom) {
       const { applied } = raft.logStatus
       if (Math.max(this.#match, this.#lastSent.index) >= applied) break
       const read = await this.#reader.read(applied).catch((error: unknown) => {
         if (this.isEnded) return undefined
-        onBackgroundError(`reading the WAL for member ${this.#to.toString(16)}`, error)
+        logBackgroundError(logger, `reading the WAL for member ${this.#to.toString(16)}`, error)
         return undefined
       })
       if (!this.#continues()) break

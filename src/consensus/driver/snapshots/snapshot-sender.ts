@@ -1,5 +1,6 @@
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { logBackgroundError } from '../../../base/logging/logger.js'
 import type { LogPosition, MemberId, Message, Raft } from '../../raft/index.js'
 import type { NodeContext } from '../context.js'
 import type { SnapshotCapture } from '../state-machine.js'
@@ -19,7 +20,7 @@ const retryDelayMs = 1_000
 const progressTimeoutMs = 60_000
 
 interface SnapshotSenderOptions
-  extends Pick<NodeContext, 'raft' | 'clock' | 'stateMachine' | 'transport' | 'onBackgroundError'> {
+  extends Pick<NodeContext, 'raft' | 'clock' | 'stateMachine' | 'transport' | 'logger'> {
   /** The last applied entry; undefined while entries are being applied. */
   readonly appliedIfIdle: () => LogPosition | undefined
   /** Called when a transfer finishes, after which Raft may have pending work. */
@@ -138,7 +139,7 @@ export class SnapshotSender {
   }
 
   async #carryOut(request: SnapshotRequest, transfer: Transfer): Promise<void> {
-    const { transport, onBackgroundError, clock } = this.#options
+    const { transport, logger, clock } = this.#options
     const { to, snapshot } = request
     let arrived = false
     try {
@@ -151,7 +152,7 @@ export class SnapshotSender {
     } catch (error) {
       this.#retryAtMs.set(to, clock.nowMs() + retryDelayMs)
       if (!this.#stopped)
-        onBackgroundError(`sending a snapshot to member ${to.toString(16)}`, error)
+        logBackgroundError(logger, `sending a snapshot to member ${to.toString(16)}`, error)
     } finally {
       transfer.capture.close()
       this.#transfers.delete(to)

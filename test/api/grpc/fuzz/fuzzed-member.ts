@@ -12,6 +12,7 @@ import { SimulatedClock } from '../../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../../sim/simulated-member.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 import { newHost, runningCalls } from '../../../support/hosts.js'
+import { backgroundErrorLogger } from '../../../support/listening-logger.js'
 
 /** The outcome of a request. */
 export interface Answer {
@@ -93,7 +94,7 @@ export class FuzzedMember implements AsyncDisposable {
         passwords: new PlainPasswords(),
         // Never advances, so leases do not expire and only requests change the state.
         leaseClock: new FakeClock(),
-        onBackgroundError: (_what, error) => noteFault(error),
+        logger: backgroundErrorLogger((_what, error) => noteFault(error)),
       },
       { onFatal: noteFault },
     )

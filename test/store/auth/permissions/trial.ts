@@ -17,6 +17,7 @@ import {
 import { assert } from '../../../sim/check/violation.js'
 import { SimulatedClock } from '../../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../../sim/simulated-member.js'
+import { backgroundErrorLogger } from '../../../support/listening-logger.js'
 import { bytes } from '../../../support/requests.js'
 import {
   bytesOf,
@@ -101,7 +102,10 @@ export class Trial {
     const broken = (what: string, error: unknown) => {
       throw new Error(what, { cause: error })
     }
-    const trial = new Trial(clock, await openSimulatedMember(clock, { onBackgroundError: broken }))
+    const trial = new Trial(
+      clock,
+      await openSimulatedMember(clock, { logger: backgroundErrorLogger(broken) }),
+    )
     await trial.prepare()
     return trial
   }
