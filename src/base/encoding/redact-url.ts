@@ -5,14 +5,14 @@
  * any delimiter, so everything from the first scheme to the last `@` goes. Call this before the text
  * is split or truncated.
  */
-export function redactUrl(text: string, replacement = '********@'): string {
+export function redactUrl(text: string): string {
   const at = text.lastIndexOf('@')
   const colon = text.indexOf(':')
   if (colon < 0 || at < colon) return text
   // A URL that was resolved as a path has only one slash left.
   const head = /^[^:]*:\/\/?/.exec(text)?.[0] ?? ''
   const isPath = /^\/(?:[a-z]:\/)?[^:]*$/i.test(text.slice(head.length, at))
-  return isPath ? text : head + replacement + text.slice(at + 1)
+  return isPath ? text : `${head}********${text.slice(at)}`
 }
 
 /** Applies {@link redactUrl} to the URLs in a finished message, such as one from the file system. */

@@ -28,6 +28,21 @@ test.for<[string, object, object?]>([
   expect(text).not.toMatch(/secret|c2VjcmV0|115,101,99/)
 })
 
+test.for([
+  ['name@b', 'b'],
+  ['name@b:2380', 'b:2380'],
+  ['name@http://b:2380', 'http://b:2380'],
+  ['name:/secret@b', 'b'],
+  ['http://name@b:2380', 'http://b:2380'],
+  ['http:///name@b', 'http://b'],
+  ['unix:///name:secret@b', 'unix://b'],
+  ['https://b:2380', 'https://b:2380'],
+  ['unix:///run/user@1000/peer.sock', 'unix:///run/user@1000/peer.sock'],
+])('the peer URL %s is logged as %s', ([url, logged]) => {
+  const request = { peerUrls: [url] }
+  expect(lineOf({ action: 'Cluster.MemberAdd', request }).peerUrls).toEqual([logged])
+})
+
 describe('a transaction', () => {
   const action = 'KV.Txn'
   const compare = [{ key: bytes('c'), value: bytes('secret') }]

@@ -4,7 +4,6 @@
 import { isUtf8 } from 'node:buffer'
 import { asBuffer, fromByteString, prefixEnd, toByteString } from '../../../base/encoding/bytes.js'
 import { abridge } from '../../../base/encoding/quoting.js'
-import { redactUrl } from '../../../base/encoding/redact-url.js'
 import { toHexId } from '../../../base/ids.js'
 import type {
   KeyChange,
@@ -95,7 +94,7 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
     targetMember: hexOf(
       request.brokerId ?? request.targetId ?? request.memberId ?? (isLease ? undefined : id),
     ),
-    peerUrls: request.peerUrls && listOf(request.peerUrls, (url) => redactUrl(url, '')),
+    peerUrls: request.peerUrls && listOf(request.peerUrls, withoutCredentials),
     isLearner: request.isLearner,
     alarm: request.alarm === undefined ? undefined : ['none', 'nospace', 'corrupt'][request.alarm],
     operation: operations[action]?.[request.action ?? 0],
@@ -192,6 +191,14 @@ function bytesFields(name: string, bytes: Uint8Array): AuditFields {
 
 function listOf<Item>(items: readonly Item[], textOf: (item: Item) => string): string[] {
   return items.slice(0, maxListItems).map((item) => abridge(textOf(item), maxNameBytes))
+}
+
+/** Stricter than `redactUrl`, which keeps `name@host` so that an error can quote an email address. */
+function withoutCredentials(url: string): string {
+  const at = url.lastIndexOf('@')
+  const isSocketPath = /^unixs?:\/\/\/[^:]*$/.test(url.slice(0, at))
+  if (at < 0 || isSocketPath) return url
+  return `${/^\w{1,5}:\/\//.exec(url)?.[0] ?? ''}${url.slice(at + 1)}`
 }
 
 function hexOf(id: bigint | undefined): string | undefined {
