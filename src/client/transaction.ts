@@ -1,11 +1,9 @@
-import { abortable, CancelSource, readCanceledError } from '../base/cancel-signal.js'
+import { abortable, readCanceledError } from '../base/cancel-signal.js'
 import { type ByteString, toByteString } from '../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
-import { systemRandom } from '../base/random.js'
 import { isPromise } from '../base/realm.js'
-import { backoffMs } from '../base/time/backoff.js'
-import { pause } from '../base/time/clock.js'
 import { deleteOp, PutRequest, RequestOp } from '../wire/index.js'
+import { Retries } from './concurrency/index.js'
 import type { ClientContext, Entry } from './context.js'
 import { fencedTxn, ownershipOf } from './coordination/lock.js'
 import type { KeyRange } from './keys.js'
@@ -52,6 +50,7 @@ export async function transact<Value, Result>(
   checkOptions(options, 'maxAttempts', 'ifHeld', 'reason', 'signal')
   const { maxAttempts = defaultMaxAttempts, ifHeld, signal, reason } = options
   const { clock, processRef } = context.connection
+  const retries = new Retries({ clock }, signal, { backoff })
   for (let attempts = 1; ; attempts++) {
     if (signal?.aborted) throw readCanceledError(signal.reason)
     if (ifHeld !== undefined) ownershipOf(ifHeld).checkHeld()
@@ -63,8 +62,7 @@ export async function transact<Value, Result>(
         `the transaction conflicted with other writes in every attempt (maxAttempts is ${maxAttempts}); nothing was written`,
       )
     }
-    const delayMs = backoffMs(backoff, attempts - 1, systemRandom)
-    await processRef.during(pause(clock, delayMs, signal ?? new CancelSource()))
+    await processRef.during(retries.pause())
   }
 }
 

@@ -1,4 +1,4 @@
-// Decides, for the whole client, which errors are worth a retry. The rules follow etcd's Go client.
+// Decides, for client and server, which errors are worth a retry. The rules follow etcd's Go client.
 
 import type { ErrorCode } from './error-catalogue.js'
 import { hasCode, MetastoreError } from './errors.js'

@@ -2,37 +2,74 @@ import { type CancelSignal, CancelSource, readCanceledError } from '../../base/c
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode, type MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
-import { backoffMs } from '../../base/time/backoff.js'
+import { type Backoff, backoffMs } from '../../base/time/backoff.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-
-const backoff = { firstMs: 50, maxMs: 1000 }
 
 export interface RetryOptions {
   readonly clock: Clock
+  /** Decides which errors are retried. Defaults to {@link isWorthRetrying}. */
+  readonly mayRetry?: ((error: unknown) => boolean) | undefined
   /** If this returns false, errors are final, so that a wrong address is reported. */
   readonly wasReached?: (() => boolean) | undefined
   /** Receives each error that is retried. */
   readonly onRetry?: ((error: MetastoreError) => void) | undefined
 }
 
-/** Paces the retries of one long-lived object. */
+/** How one kind of operation waits between its attempts. */
+export interface RetryPolicy {
+  /** Exponential with jitter, or a function of the number of earlier retries. */
+  readonly backoff: Backoff | ((retries: number) => number)
+  /** The backoff starts over after an attempt that lasted longer than this. By default, never. */
+  readonly resetAfterMs?: number
+  /** Returns what to throw if the signal aborts a wait. Defaults to the error of a canceled read. */
+  readonly abortError?: (reason: unknown, lastError: unknown) => unknown
+}
+
+const defaultPolicy: RetryPolicy = { backoff: { firstMs: 50, maxMs: 1000 }, resetAfterMs: 1000 }
+
+/** Whether an idempotent request is worth repeating after the connection has given up on it. */
+export function isWorthRetrying(error: unknown): boolean {
+  // Only an embedded server's `server-stopped` gets this far, and that server does not come back.
+  return isTemporary(error) && !hasCode(error, 'server-stopped')
+}
+
+/**
+ * Counts and paces the retries of one operation or long-lived object. {@link run} is the whole loop.
+ * A caller that does more between attempts calls {@link after}, {@link wait} or {@link pause}.
+ */
 export class Retries {
   readonly #options: RetryOptions
   readonly #signal: CancelSignal
+  readonly #policy: RetryPolicy
   #count = 0
   #startMs: number
 
-  constructor(options: RetryOptions, signal: CancelSignal = new CancelSource()) {
+  constructor(
+    options: RetryOptions,
+    signal: CancelSignal = new CancelSource(),
+    policy: RetryPolicy = defaultPolicy,
+  ) {
     this.#options = options
     this.#signal = signal
+    this.#policy = policy
     this.#startMs = options.clock.nowMs()
   }
 
-  /** Repeats `attempt` until it succeeds. It must be idempotent. */
-  async run<T>(attempt: () => Promise<T>): Promise<T> {
+  /** The number of retries since the backoff started over. */
+  get count(): number {
+    return this.#count
+  }
+
+  /** Starts the backoff over. */
+  reset(): void {
+    this.#count = 0
+  }
+
+  /** Repeats `attempt`, which must be idempotent, until it succeeds. Passes it {@link count}. */
+  async run<T>(attempt: (retries: number) => Promise<T>): Promise<T> {
     for (;;) {
       try {
-        return await attempt()
+        return await attempt(this.#count)
       } catch (error) {
         await this.after(error)
       }
@@ -41,19 +78,32 @@ export class Retries {
 
   /** Waits for the next attempt, or throws `error` if there should be none. */
   async after(error: unknown): Promise<void> {
-    // Only an embedded server reports `server-stopped` here. The network client fails over.
-    const isFinal = !isTemporary(error) || hasCode(error, 'server-stopped')
-    if (isFinal || this.#signal.aborted || this.#options.wasReached?.() === false) throw error
+    const { mayRetry = isWorthRetrying } = this.#options
+    if (this.#signal.aborted || !mayRetry(error) || this.#options.wasReached?.() === false) {
+      throw error
+    }
     this.#options.onRetry?.(error as MetastoreError)
-    await this.wait()
+    await this.wait(error)
   }
 
-  /** @throws MetastoreError if the signal aborts */
-  async wait(): Promise<void> {
+  /** Waits for the next attempt. Throws the policy's `abortError` if the signal aborts. */
+  async wait(lastError?: unknown): Promise<void> {
+    await this.pause()
+    if (!this.#signal.aborted) return
+    const { reason } = this.#signal
+    const { abortError } = this.#policy
+    throw abortError === undefined ? readCanceledError(reason) : abortError(reason, lastError)
+  }
+
+  /** Waits for the next attempt, or until `signal` aborts. Never throws. */
+  async pause(signal: CancelSignal = this.#signal): Promise<void> {
     const { clock } = this.#options
-    if (clock.nowMs() - this.#startMs > backoff.maxMs) this.#count = 0
-    await pause(clock, backoffMs(backoff, this.#count++, systemRandom), this.#signal)
-    if (this.#signal.aborted) throw readCanceledError(this.#signal.reason)
+    const { backoff, resetAfterMs = Number.POSITIVE_INFINITY } = this.#policy
+    if (clock.nowMs() - this.#startMs > resetAfterMs) this.reset()
+    const retries = this.#count++
+    const delayMs =
+      typeof backoff === 'function' ? backoff(retries) : backoffMs(backoff, retries, systemRandom)
+    await pause(clock, delayMs, signal)
     this.#startMs = clock.nowMs()
   }
 }

@@ -4,10 +4,8 @@ import { CancelSource } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../../base/errors/errors.js'
 import { encodeReport, type InstanceReport } from '../../base/instances/instance-report.js'
-import { systemRandom } from '../../base/random.js'
-import { backoffMs } from '../../base/time/backoff.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-import { awaitCleanup } from '../concurrency/index.js'
+import { awaitCleanup, Retries } from '../concurrency/index.js'
 import { type ClientConnection, ClientContext } from '../context.js'
 import { Registration } from '../coordination/registration.js'
 import { textValues, UnreadableValueError } from '../values.js'
@@ -142,7 +140,7 @@ export class Reporter {
 
   async #keepWriting(): Promise<void> {
     let written: string | undefined
-    let failures = 0
+    const retries = new Retries({ clock: this.#clock }, this.#closed, { backoff })
     // Verdicts that are given together make one write.
     await Promise.resolve()
     while (!this.#closed.aborted) {
@@ -152,20 +150,20 @@ export class Reporter {
         const text = encodeReport({ ...this.#identity, ...this.#state.summary })
         if (text !== written || this.#registration?.registered === false) await this.#write(text)
         written = text
-        failures = 0
+        retries.reset()
       } catch (error) {
         if (this.#closed.aborted || hasCode(error, 'client-closed')) return
         // The write may have been applied.
         written = undefined
         // An embedded server that stops is no failure.
-        if (failures++ === 0 && !hasCode(error, 'server-stopped')) {
+        if (retries.count === 0 && !hasCode(error, 'server-stopped')) {
           this.#options.onWarning(
             `cannot write the report under ${quote(this.#options.under)}, retrying: ${messageOf(error)}`,
           )
         }
       }
-      const waitMs = failures === 0 ? recheckMs : backoffMs(backoff, failures - 1, systemRandom)
-      await pause(this.#clock, waitMs, news)
+      if (written === undefined) await retries.pause(news)
+      else await pause(this.#clock, recheckMs, news)
     }
   }
 

@@ -2,12 +2,9 @@ import { type CancelSignal, CancelSource, withLinkedSource } from '../../base/ca
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { Mutex } from '../../base/mutex.js'
-import { systemRandom } from '../../base/random.js'
-import { backoffMs } from '../../base/time/backoff.js'
-import { pause } from '../../base/time/clock.js'
 import { EventType, FilterType } from '../../wire/index.js'
 import { untilClosed } from '../closing.js'
-import { awaitCleanup, SingleStreamWatch } from '../concurrency/index.js'
+import { awaitCleanup, Retries, SingleStreamWatch } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
 import { type LeaseOptions, readTtlSeconds } from '../lease.js'
@@ -126,7 +123,8 @@ export class Registration<Value> implements AsyncDisposable {
     if (clientClosed?.aborted) stop()
     clientClosed?.addEventListener('abort', stop)
     let claim: Claim | undefined = first
-    let failures = 0
+    const retries = new Retries({ clock }, this.#closed, { backoff })
+    let wasStable = true
     const onMissing = (): void => {
       this.#error ??= this.#lostError()
     }
@@ -138,7 +136,7 @@ export class Registration<Value> implements AsyncDisposable {
         this.#error = claim.session === undefined ? this.#displacedError() : undefined
         const sinceMs = clock.nowMs()
         await this.#untilChanged(claim)
-        if (clock.nowMs() - sinceMs >= backoff.maxMs) failures = 0
+        if (clock.nowMs() - sinceMs >= backoff.maxMs) wasStable = true
       } catch (error) {
         this.#error = this.#named(error)
         // Only an embedded server reports `server-stopped` here. The network client fails over.
@@ -146,9 +144,9 @@ export class Registration<Value> implements AsyncDisposable {
       }
       claim = undefined
       // Backs off from errors, and from a client that keeps deleting the key.
-      if (failures > 0)
-        await pause(clock, backoffMs(backoff, failures - 1, systemRandom), this.#closed)
-      failures++
+      if (wasStable) retries.reset()
+      else await retries.pause()
+      wasStable = false
     }
     clientClosed?.removeEventListener('abort', stop)
     await this.close().catch(() => {})

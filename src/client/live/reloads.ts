@@ -1,9 +1,8 @@
 import { type CancelSignal, type CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode } from '../../base/errors/errors.js'
-import { systemRandom } from '../../base/random.js'
-import { backoffMs } from '../../base/time/backoff.js'
-import { type Clock, pause } from '../../base/time/clock.js'
+import type { Clock } from '../../base/time/clock.js'
+import { Retries } from '../concurrency/index.js'
 
 const backoff = { firstMs: 50, maxMs: 2000 }
 /** Attempts at a first load that is interrupted by a disconnect, overload or a compaction. */
@@ -28,7 +27,7 @@ export interface ReloadOptions {
  */
 export async function keepReloading(options: ReloadOptions): Promise<void> {
   const { clock, closed } = options
-  let failures = 0
+  const retries = new Retries({ clock }, closed, { backoff })
   let lastError: string | undefined
   const onInSync = (): void => {
     lastError = undefined
@@ -38,15 +37,15 @@ export async function keepReloading(options: ReloadOptions): Promise<void> {
     const error = await withLinkedSource(closed, (source) => options.runSession(source, onInSync))
     if (closed.aborted) return
     if (hasCode(error, 'client-closed')) throw error
-    const givesUp = !options.hasLoaded() && failsFirstLoad(error, failures + 1)
+    const givesUp = !options.hasLoaded() && failsFirstLoad(error, retries.count + 1)
     if (givesUp && !(await options.outlasts?.(error))) throw error
     options.onInterrupted()
     // A service that runs on its last values would otherwise never hear of a bad certificate.
     const isNotable = !isOutage(error) || hasCode(error, 'tls-failed')
     if (isNotable && String(error) !== lastError) options.onError(error)
     lastError = String(error)
-    if (options.hasLoaded() && clock.nowMs() - startMs > backoff.maxMs) failures = 0
-    await pause(clock, backoffMs(backoff, failures++, systemRandom), closed)
+    if (options.hasLoaded() && clock.nowMs() - startMs > backoff.maxMs) retries.reset()
+    await retries.pause()
   }
 }
 

@@ -1,7 +1,8 @@
 import { hasCode } from '../../base/errors/errors.js'
-import { pause, systemClock } from '../../base/time/clock.js'
+import { systemClock } from '../../base/time/clock.js'
 import { snapshotMethod } from '../../wire/generated/maintenance-service.js'
 import { SnapshotRequest, SnapshotResponse } from '../../wire/index.js'
+import { Retries } from '../concurrency/index.js'
 import { remoteStoreOptions, type StoreOptions } from '../connect.js'
 import { Channel, callOn, type Link } from '../transport/channel.js'
 import { responsesOf } from '../transport/open-call.js'
@@ -42,19 +43,19 @@ export async function* readSnapshot(
   }
 }
 
-async function reach(channel: Channel, signal: AbortSignal): Promise<Link> {
+function reach(channel: Channel, signal: AbortSignal): Promise<Link> {
+  signal.throwIfAborted()
   const startMs = systemClock.nowMs()
-  for (let failures = 1; ; failures++) {
-    signal.throwIfAborted()
-    try {
-      return await channel.connect(signal)
-    } catch (error) {
-      // A login can lose its connection, or leave a member that is frozen or has no data.
-      const isLost =
-        hasCode(error, 'unreachable', 'connection-lost') ||
-        (hasCode(error, 'no-leader') && failures < channel.serverCount)
-      if (!isLost || channel.shouldGiveUp(error, startMs)) throw error
-    }
-    await pause(systemClock, channel.retryDelayMs(failures), signal)
+  const mayRetry = (error: unknown): boolean => {
+    // A login can lose its connection, or leave a member that is frozen or has no data.
+    const isLost =
+      hasCode(error, 'unreachable', 'connection-lost') ||
+      (hasCode(error, 'no-leader') && retries.count + 1 < channel.serverCount)
+    return isLost && !channel.shouldGiveUp(error, startMs)
   }
+  const retries: Retries = new Retries({ clock: systemClock, mayRetry }, signal, {
+    backoff: (count) => channel.retryDelayMs(count + 1),
+    abortError: (reason) => reason,
+  })
+  return retries.run(() => channel.connect(signal))
 }

@@ -7,6 +7,7 @@ import { isPromise } from '../../base/realm.js'
 import { Semaphore } from '../../base/semaphore.js'
 import type { Timer } from '../../base/time/clock.js'
 import { turnIfDue } from '../../base/time/time-slice.js'
+import { isWorthRetrying, Retries, type RetryOptions } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
 import { warn } from '../listeners.js'
 import { OutageWarning } from '../outage-warning.js'
@@ -18,7 +19,7 @@ import type { RecordPosition } from './partition-writer.js'
 import { pollPartitions } from './poll-partitions.js'
 import { SharedReads } from './shared-reads.js'
 import { StoredOffsets } from './stored-offsets.js'
-import { isWorthRetrying, isWorthRetryingAtStart, withRetries } from './topic-calls.js'
+import { topicRetryPolicy } from './topic-calls.js'
 
 export interface TopicRecord<Value> extends RecordPosition {
   readonly value: Value
@@ -125,7 +126,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     }
     outage.start()
     try {
-      const saving = withRetries(connection.clock, this.#stop, () => this.#save(), mayRetry)
+      const saving = this.#retried({ clock: connection.clock, mayRetry }, () => this.#save())
       await connection.processRef.during(saving)
     } finally {
       outage.stop()
@@ -193,17 +194,12 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const [topic, signal] = [this.#topic, this.#stop]
     const reads = SharedReads.of(rpc, clock)
     const describe = () => reads.request(signal, () => reads.calls.describe(topic, signal))
-    const { topicId, partitionCount } = await withRetries(
-      clock,
-      signal,
-      describe,
-      isWorthRetryingAtStart(connection),
-    )
+    const { topicId, partitionCount } = await this.#retried(connection, describe)
     const reader = new PartitionReader(reads, clock, { topic, topicId })
     this.#storedTopic = { topicId, partitionCount }
     const positions = await this.#startingOffsets(reader, partitionCount)
     this.#processed = new Map(positions)
-    await withRetries(clock, signal, async () =>
+    await this.#retried({ clock }, async () =>
       this.#stored?.save(this.#storedTopic, this.#processed),
     )
     const turns = new Semaphore(maxBatchesAhead)
@@ -240,7 +236,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const signal = this.#stop
     const { clock } = this.#context.connection
     const load = async () => this.#stored?.load(this.#storedTopic.topicId, signal)
-    const stored = await withRetries(clock, signal, load)
+    const stored = await this.#retried({ clock }, load)
     if (stored === undefined && start === 'latest') {
       const { known, late } = await latestOffsets(reader, clock, partitions, signal)
       this.#lateStarts = late
@@ -265,6 +261,10 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       if (offset !== undefined) offsets.set(each, offset)
     }
     return offsets
+  }
+
+  #retried<T>(options: RetryOptions, request: () => Promise<T>): Promise<T> {
+    return new Retries(options, this.#stop, topicRetryPolicy).run(request)
   }
 
   /** Returns undefined once closed. */

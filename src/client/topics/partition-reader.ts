@@ -4,8 +4,9 @@ import { hasCode } from '../../base/errors/errors.js'
 import type { Semaphore } from '../../base/semaphore.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { ReadRequest, ReadResponse } from '../../wire/index.js'
+import { Retries } from '../concurrency/index.js'
 import type { SharedReads } from './shared-reads.js'
-import { withRetries } from './topic-calls.js'
+import { topicRetryPolicy } from './topic-calls.js'
 
 /** Bound a consumer's memory, and how long one partition keeps the others waiting. */
 const consumerLimits = { maxRecords: 1000, maxBytes: 256 * 1024 }
@@ -234,7 +235,8 @@ export class PartitionReader {
   }
 
   #retried<T>(signal: CancelSignal, request: (retries: number) => Promise<T>): Promise<T> {
-    return withRetries(this.#clock, signal, request, this.#mayRetry)
+    const options = { clock: this.#clock, mayRetry: this.#mayRetry }
+    return new Retries(options, signal, topicRetryPolicy).run(request)
   }
 }
 

@@ -4,8 +4,9 @@ import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Random, randomPositiveId } from '../../base/random.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 import { nextTurn } from '../../base/time/timers.js'
+import { Retries } from '../concurrency/index.js'
 import type { SharedAppends } from './shared-appends.js'
-import { withRetries } from './topic-calls.js'
+import { topicRetryPolicy } from './topic-calls.js'
 
 /** Fits into a request whatever the server's `--max-request-bytes`, which gets 512 KiB of slack. */
 const maxBatchBytes = 500_000
@@ -134,7 +135,7 @@ export class PartitionWriter {
         return undefined
       }
     }
-    return withRetries(clock, signal, attempt)
+    return new Retries({ clock }, signal, topicRetryPolicy).run(attempt)
   }
 
   /** Also fails the waiting records, which would otherwise be stored after a gap. */

@@ -6,13 +6,14 @@ import { isPromise, isUint8Array } from '../../base/realm.js'
 import { type Timer, withDeadline } from '../../base/time/clock.js'
 import { turnIfDue } from '../../base/time/time-slice.js'
 import type { Topic } from '../../wire/index.js'
+import { Retries } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
 import { checkOptions, textBytes } from '../values.js'
 import { checkInteger, maxPartitions } from './arguments.js'
 import { PartitionWriter, type QueuedRecord, type RecordPosition } from './partition-writer.js'
 import { SharedAppends } from './shared-appends.js'
 import { SharedReads } from './shared-reads.js'
-import { isWorthRetryingAtStart, withRetries } from './topic-calls.js'
+import { topicRetryPolicy } from './topic-calls.js'
 
 export interface ProducerOptions {
   /** The limit on unacknowledged records, each counted with 512 extra bytes. Defaults to 64 MiB. */
@@ -268,7 +269,7 @@ export class Producer<Value> implements AsyncDisposable {
     const describe = () => reads.request(new CancelSource(), ask)
     if (this.#topic !== undefined) return describe()
     return withDeadline({ clock, timeoutMs: this.#timeoutMs }, (deadline) =>
-      withRetries(clock, deadline, describe, isWorthRetryingAtStart(connection)),
+      new Retries(connection, deadline, topicRetryPolicy).run(describe),
     )
   }
 

@@ -9,8 +9,9 @@ import { Semaphore } from '../../base/semaphore.js'
 import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 import { nextTurn } from '../../base/time/timers.js'
 import type { DescribeQuorumResponse, PartitionOffset, ReplicaStatus } from '../../wire/index.js'
+import { isWorthRetrying } from '../concurrency/index.js'
 import type { Rpc } from '../transport/rpc.js'
-import { isWorthRetrying, TopicCalls } from './topic-calls.js'
+import { TopicCalls } from './topic-calls.js'
 
 /** Together with the appends, below the 128 streams that nginx allows on a connection. */
 const maxRequests = 32

@@ -1,9 +1,5 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { systemRandom } from '../../base/random.js'
-import { backoffMs } from '../../base/time/backoff.js'
-import { type Clock, pause } from '../../base/time/clock.js'
 import {
   alterTopicConfigMethod,
   appendMethod,
@@ -17,12 +13,17 @@ import {
   waitMethod,
 } from '../../wire/generated/topics-service.js'
 import { type ReadRequest, Topic } from '../../wire/index.js'
-import type { ClientConnection } from '../context.js'
+import type { RetryPolicy } from '../concurrency/index.js'
 import type { Method, Rpc, RpcOptions } from '../transport/rpc.js'
 
 /** How long the server may wait for partitions to start or stop. */
 const waitsForPartitions = { serverWaitMs: 30_000 }
-const backoff = { firstMs: 20, maxMs: 1000 }
+
+/** For the requests of producers and consumers. One that runs out of time reports why it failed. */
+export const topicRetryPolicy: RetryPolicy = {
+  backoff: { firstMs: 20, maxMs: 1000 },
+  abortError: (_, lastError) => lastError,
+}
 
 type Signal = CancelSignal | undefined
 
@@ -67,39 +68,6 @@ export class TopicCalls {
         const message = 'the server does not support topics: they require metastore, not etcd'
         throw new MetastoreError('unimplemented', message, { cause: error })
       }
-    }
-  }
-}
-
-/** Whether an idempotent request is worth repeating after the connection has given up on it. */
-export function isWorthRetrying(error: unknown): boolean {
-  // Only an embedded server's error gets this far, and that server does not come back.
-  if (hasCode(error, 'server-stopped')) return false
-  return isTemporary(error)
-}
-
-/**
- * Like {@link isWorthRetrying}, for the first request of a consumer or producer. If the client has
- * never reached a server, the address is probably wrong.
- */
-export function isWorthRetryingAtStart(connection: ClientConnection): (error: unknown) => boolean {
-  return (error) => isWorthRetrying(error) && connection.wasReached?.() !== false
-}
-
-/** Repeats an idempotent request with backoff. Once `signal` aborts, throws the last error. */
-export async function withRetries<T>(
-  clock: Clock,
-  signal: CancelSignal,
-  request: (retries: number) => Promise<T>,
-  mayRetry = isWorthRetrying,
-): Promise<T> {
-  for (let retries = 0; ; retries++) {
-    try {
-      return await request(retries)
-    } catch (error) {
-      if (signal.aborted || !mayRetry(error)) throw error
-      await pause(clock, backoffMs(backoff, retries, systemRandom), signal)
-      if (signal.aborted) throw error
     }
   }
 }
