@@ -1,5 +1,5 @@
 import { quote } from '../../../base/encoding/quoting.js'
-import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { reservedPrefix } from '../../../base/reserved-prefix.js'
 import {
   type ConfigFormat,
@@ -13,19 +13,67 @@ import {
   neighborWarning,
   type StoredEntry,
 } from '../../../transfer/index.js'
-import { counted, drained, printProblem } from '../../output/printing.js'
+import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
+import { isGiven } from '../../parsing/flag.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { readPrefix } from '../stored-entries.js'
+import { ExportContent } from './export-content.js'
 import { configFileText, exportFormatOf, forTerminal } from './export-format.js'
-import { type ExportSource, withExportSource } from './export-source.js'
+import { type ExportSource, readKeys, withExportSource } from './export-source.js'
+import { exportToFile } from './export-watch.js'
+import { OutputFile } from './output-file.js'
+
+const fileFlags = ['output', 'watch', 'check', 'reload', 'dry-run'] as const
 
 /** Runs `metastore export`. */
 export async function runExport(
   command: Subcommand<'export'>,
   process: CommandProcess,
-): Promise<void> {
+): Promise<number> {
+  const { flags } = command
+  const path = flags.output
+  for (const name of fileFlags.filter((each) => isGiven(flags[each]))) {
+    if (path === undefined) throw configurationError(`--${name} requires --output`)
+    if (!String(flags[name]).trim()) throw configurationError(`--${name}: must not be empty`)
+  }
+  for (const name of (['at', 'from'] as const).filter((each) => isGiven(flags[each]))) {
+    if (flags.watch) throw configurationError(`--watch cannot be used with --${name}`)
+  }
+  if (flags.report !== undefined && !flags.watch)
+    throw configurationError('--report requires --watch')
+  if (flags.from === '') throw configurationError('--from: must not be empty')
+  if (flags.timeline !== undefined && flags.from === undefined) {
+    throw configurationError('--timeline requires --from')
+  }
+  const warn = (message: string) => printProblem(process.stderr, `warning: ${message}`)
+  if (path !== undefined) return exportToFile(new OutputFile(path, warn), command, process)
+  const isWhole = flags.format === 'raw' || command.operands.length > 1 || isGiven(flags.required)
+  if (isWhole) await printContent(command, process)
+  else await printPrefix(command, process)
+  return 0
+}
+
+/** Prints content that must be read as a whole first. */
+async function printContent(command: Subcommand<'export'>, process: CommandProcess): Promise<void> {
+  if (command.flags.json && command.flags.format === 'raw')
+    throw configurationError('--format raw cannot be used with --json')
+  const source = new ExportContent(command, process.stderr)
+  await withExportSource(command, process, async (from) => {
+    const { content } = await source.render(await readKeys(from, source))
+    if (process.stdout.isTTY) {
+      for (const line of content.toString().replace(/\n$/, '').split('\n')) {
+        printLine(process.stdout, line)
+      }
+    } else process.stdout.write(content)
+    await drained(process.stdout, from.signal)
+    from.signal?.throwIfAborted()
+  })
+}
+
+/** Prints one prefix, page by page if the format allows. */
+async function printPrefix(command: Subcommand<'export'>, process: CommandProcess): Promise<void> {
   const format = exportFormatOf(command)
   try {
     await withExportSource(command, process, (source) => write(source, format, command, process))

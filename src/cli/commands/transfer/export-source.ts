@@ -1,8 +1,11 @@
+import { fromByteString } from '../../../base/encoding/bytes.js'
+import type { StoredEntry } from '../../../transfer/index.js'
 import { pointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
-import type { RangeStore } from '../stored-entries.js'
+import { entryOf, type RangeStore, readPrefix } from '../stored-entries.js'
+import type { ExportContent, Keys } from './export-content.js'
 
 /** What an export reads: a cluster, or with `--from` a replayed archive. */
 export interface ExportSource {
@@ -26,4 +29,25 @@ export async function withExportSource<T>(
   return withStore(command, process, async (store) =>
     work({ store, at: await revisionOf(store, point) }),
   )
+}
+
+/** Reads all of the export's prefixes at one revision. */
+export async function readKeys({ store, at }: ExportSource, source: ExportContent): Promise<Keys> {
+  const layers: StoredEntry[][] = []
+  let revision = at
+  for (const prefix of source.prefixes) {
+    const pages: (readonly StoredEntry[])[] = []
+    if (source.isSingleKey) {
+      const { kvs, header } = await store.range({ key: fromByteString(prefix), revision })
+      pages.push(kvs.map(entryOf))
+      revision ||= header?.revision ?? 0
+    } else {
+      for await (const page of readPrefix(store, prefix, revision)) {
+        pages.push(page.entries)
+        revision = page.revision
+      }
+    }
+    layers.push(pages.flat())
+  }
+  return { layers, revision }
 }

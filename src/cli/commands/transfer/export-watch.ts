@@ -1,4 +1,4 @@
-// `metastore export` with `--output`, `--watch`, `--format raw`, `--required` or several prefixes.
+// `metastore export` with `--output`: writes a file once, or keeps it current with `--watch`.
 
 import { basename, resolve } from 'node:path'
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
@@ -16,91 +16,25 @@ import {
 import type { StoredEntry } from '../../../transfer/index.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
-import { isGiven } from '../../parsing/flag.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withoutCredentials, withStore } from '../client-flags.js'
 import { reporterOf } from '../report-flag.js'
-import { entryOf, readPrefix } from '../stored-entries.js'
 import { ExportContent, type Keys, MissingKeysError } from './export-content.js'
-import { type ExportSource, withExportSource } from './export-source.js'
+import { readKeys, withExportSource } from './export-source.js'
 import { ExportVerdicts } from './export-verdicts.js'
 import { FileUpdater, type UpdateEvent } from './file-updater.js'
-import { OutputFile } from './output-file.js'
+import type { OutputFile } from './output-file.js'
 import { ReloadMarker } from './reload-marker.js'
 import { fileVariable, runHook } from './shell-hook.js'
 
 /** How long a reload may go on after a stop signal. */
 const reloadGraceMs = 5000
 
-const fileFlags = ['output', 'watch', 'check', 'reload', 'dry-run'] as const
 const settingsFileName = /^\.env\.|\.(?:env|properties|toml|ya?ml|conf|cfg|ini|xml)$/i
 
-/** Runs `metastore export`, and leaves an export of a prefix to standard output to `runExport`. */
-export async function routeExport(
-  command: Subcommand<'export'>,
-  process: CommandProcess,
-): Promise<number> {
-  const { flags } = command
-  const path = flags.output
-  for (const name of fileFlags.filter((each) => isGiven(flags[each]))) {
-    if (path === undefined) throw configurationError(`--${name} requires --output`)
-    if (!String(flags[name]).trim()) throw configurationError(`--${name}: must not be empty`)
-  }
-  for (const name of (['at', 'from'] as const).filter((each) => isGiven(flags[each]))) {
-    if (flags.watch) throw configurationError(`--watch cannot be used with --${name}`)
-  }
-  if (flags.report !== undefined && !flags.watch)
-    throw configurationError('--report requires --watch')
-  if (flags.from === '') throw configurationError('--from: must not be empty')
-  if (flags.timeline !== undefined && flags.from === undefined) {
-    throw configurationError('--timeline requires --from')
-  }
-  const warn = (message: string) => printProblem(process.stderr, `warning: ${message}`)
-  if (path !== undefined) return exportToFile(new OutputFile(path, warn), command, process)
-  const isWhole = flags.format === 'raw' || command.operands.length > 1 || isGiven(flags.required)
-  if (isWhole) await printContent(command, process)
-  else await (await import('./export-command.js')).runExport(command, process)
-  return 0
-}
-
-async function printContent(command: Subcommand<'export'>, process: CommandProcess): Promise<void> {
-  if (command.flags.json && command.flags.format === 'raw')
-    throw configurationError('--format raw cannot be used with --json')
-  const source = new ExportContent(command, process.stderr)
-  await withExportSource(command, process, async (from) => {
-    const { content } = await source.render(await read(from, source))
-    if (process.stdout.isTTY) {
-      for (const line of content.toString().replace(/\n$/, '').split('\n')) {
-        printLine(process.stdout, line)
-      }
-    } else process.stdout.write(content)
-    await drained(process.stdout, from.signal)
-    from.signal?.throwIfAborted()
-  })
-}
-
-async function read({ store, at }: ExportSource, source: ExportContent): Promise<Keys> {
-  const layers: StoredEntry[][] = []
-  let revision = at
-  for (const prefix of source.prefixes) {
-    const pages: (readonly StoredEntry[])[] = []
-    if (source.isSingleKey) {
-      const { kvs, header } = await store.range({ key: fromByteString(prefix), revision })
-      pages.push(kvs.map(entryOf))
-      revision ||= header?.revision ?? 0
-    } else {
-      for await (const page of readPrefix(store, prefix, revision)) {
-        pages.push(page.entries)
-        revision = page.revision
-      }
-    }
-    layers.push(pages.flat())
-  }
-  return { layers, revision }
-}
-
-async function exportToFile(
+/** Returns the exit code. */
+export async function exportToFile(
   file: OutputFile,
   command: Subcommand<'export'>,
   process: CommandProcess,
@@ -116,7 +50,7 @@ async function exportToFile(
     )
   }
   if (flags['dry-run']) {
-    const keys = await withExportSource(command, process, (from) => read(from, source))
+    const keys = await withExportSource(command, process, (from) => readKeys(from, source))
     await printPreview(await previewOf(file, source, keys), command, process)
     return 0
   }
@@ -163,7 +97,7 @@ async function exportToFile(
   }
   if (flags.watch) return withStore(command, process, (store) => update({ store }))
   return withExportSource(command, process, async (from) => {
-    const keys = await read(from, source)
+    const keys = await readKeys(from, source)
     from.signal?.throwIfAborted()
     return update({ keys })
   })
