@@ -2,7 +2,7 @@ import { fromByteString } from '../../base/encoding/bytes.js'
 import { escapeControls, quote } from '../../base/encoding/quoting.js'
 import { type ByteString, type Change, toText } from '../../transfer/index.js'
 import type { CommandProcess } from '../serve/serve.js'
-import { dataField } from './key-output.js'
+import { dataField, keyField } from './key-output.js'
 import { counted, drained, printLine } from './printing.js'
 
 const colors: Record<string, number> = { '+': 32, '~': 33, '-': 31 }
@@ -31,7 +31,7 @@ export async function printJsonWithChanges(
   printLine(stdout, JSON.stringify({ ...result, changes: [] }).slice(0, -']}'.length))
   for (const [index, { key, before, after }] of changes.entries()) {
     const entryOf = (value: ByteString) => ({
-      ...dataField('key', fromByteString(key)),
+      ...keyField(key),
       ...dataField('value', fromByteString(value)),
     })
     const json = JSON.stringify({

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { type ByteString, fromByteString } from '../../base/encoding/bytes.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { toHexId } from '../../base/ids.js'
 import type { KeyValue } from '../../wire/index.js'
@@ -57,6 +58,10 @@ function readable(bytes: Buffer): string {
 export function dataField(name: string, bytes: Buffer): Record<string, string> {
   if (isUtf8(bytes)) return { [name]: bytes.toString() }
   return { [`${name}Base64`]: bytes.toString('base64') }
+}
+
+export function keyField(key: ByteString): Record<string, string> {
+  return dataField('key', fromByteString(key))
 }
 
 /** Returns the fields that `--json` prints. */

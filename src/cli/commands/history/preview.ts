@@ -1,6 +1,5 @@
 // The output that `rollback` and `undo` share.
 
-import { fromByteString } from '../../../base/encoding/bytes.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { ByteString, Change } from '../../../transfer/index.js'
 import {
@@ -9,7 +8,7 @@ import {
   printDiff,
   printJsonWithChanges,
 } from '../../output/diff-printing.js'
-import { dataField } from '../../output/key-output.js'
+import { keyField } from '../../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { SecretScreen } from '../../output/secret-screen.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
@@ -100,8 +99,4 @@ export class Preview {
     const result = { ...this.#subject, ...outcome, dryRun, skipped: this.#skippedKeys }
     return printJsonWithChanges(result, this.#changes, this.#process)
   }
-}
-
-export function keyField(key: ByteString): object {
-  return dataField('key', fromByteString(key))
 }

@@ -3,6 +3,7 @@ import { configurationError, MetastoreError } from '../../../base/errors/errors.
 import type { RemoteStore } from '../../../client/index.js'
 import { prepareAtomicWrite, type UndoPlan, WriteConflict } from '../../../transfer/index.js'
 import { ChangeCount, describeKey } from '../../output/diff-printing.js'
+import { keyField } from '../../output/key-output.js'
 import { printedCommand } from '../../output/printed-command.js'
 import { counted } from '../../output/printing.js'
 import { reasonOf } from '../../parsing/request-flags.js'
@@ -11,7 +12,7 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import { confirm } from '../prompts.js'
 import { transferStoreOf } from '../stored-entries.js'
-import { keyField, Preview } from './preview.js'
+import { Preview } from './preview.js'
 import { readUndoPlan } from './undo-reading.js'
 
 /** How often `--force` plans and writes, while other clients keep changing the keys. */

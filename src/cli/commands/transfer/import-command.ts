@@ -1,6 +1,5 @@
 import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
-import { fromByteString } from '../../../base/encoding/bytes.js'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
@@ -33,7 +32,7 @@ import {
   printDiff,
   printJsonWithChanges,
 } from '../../output/diff-printing.js'
-import { dataField } from '../../output/key-output.js'
+import { keyField } from '../../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import { SecretScreen } from '../../output/secret-screen.js'
@@ -235,7 +234,7 @@ class ImportRun {
     const count = new ChangeCount().add(changes)
     const masked = () => changes.map((change) => this.#secrets.mask(change))
     if (this.#flags.json) {
-      const skipped = plan.skipped.map((key) => dataField('key', fromByteString(key)))
+      const skipped = plan.skipped.map(keyField)
       const result = {
         ...count.toJSON(),
         unchanged: plan.unchanged,
