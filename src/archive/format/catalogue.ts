@@ -6,7 +6,7 @@ import { type Lineage, readLineage, timelineLineageKey } from './lineage.js'
 import type { BaseManifest } from './manifests.js'
 import { archiveFolder, snapshotDateMs } from './names.js'
 import type { Position } from './position.js'
-import { ArchiveReader, type Listing, type Stretch, type Survey } from './survey.js'
+import { type ArchiveContents, ArchiveReader, type Listing, type Stretch } from './survey.js'
 import { skippingUnreadable, type Unreadable } from './unreadable.js'
 
 /** Every state from `first` to `last` can be restored, unless a file turns out to be damaged. */
@@ -107,7 +107,7 @@ async function listOnce(
       return undefined
     }
     const empty = { timeline: id, runs: [], manifests: [], stretches: [], bases: [], problems: [] }
-    const survey: Survey = (await reader.survey(listing, id).catch(report)) ?? empty
+    const survey: ArchiveContents = (await reader.survey(listing, id).catch(report)) ?? empty
     const lineageKey = timelineLineageKey(id)
     const lineage = listing.keys.has(lineageKey)
       ? await readLineage(target, lineageKey, signal).catch(report)
@@ -151,7 +151,7 @@ function forkName(history: History, all: readonly History[]): string {
 }
 
 /** Retention deletes the oldest snapshots before their manifests, so those are not reported. */
-function missingSnapshots({ bases }: Survey, { files }: Listing): string[] {
+function missingSnapshots({ bases }: ArchiveContents, { files }: Listing): string[] {
   const oldest = bases.findIndex(({ snapshot }) => files.has(snapshot))
   return bases
     .slice(Math.max(oldest, 0))
@@ -160,7 +160,7 @@ function missingSnapshots({ bases }: Survey, { files }: Listing): string[] {
 
 export function describeTimeline(
   id: string,
-  survey: Survey,
+  survey: ArchiveContents,
   { stretches, bases, positions }: Contents,
   { files }: Listing,
 ): Timeline {

@@ -1,7 +1,7 @@
 import type { BaseManifest } from './manifests.js'
 import { areCompatible, type Position } from './position.js'
-import type { Segment } from './segment.js'
-import type { ArchiveReader, Stretch, Survey } from './survey.js'
+import type { ArchiveSegment } from './segment.js'
+import type { ArchiveContents, ArchiveReader, Stretch } from './survey.js'
 
 /** The writers that share a history, each with the last position at which it is known to. */
 export type History = ReadonlyMap<string, Position>
@@ -22,7 +22,10 @@ const endless: Position = { index: Number.POSITIVE_INFINITY, term: 0, revision: 
  * Groups the writers of a timeline by history, the longest first. There is more than one only if
  * their files contradict each other, as those of a cloned data directory do.
  */
-export async function findHistories(reader: ArchiveReader, survey: Survey): Promise<History[]> {
+export async function findHistories(
+  reader: ArchiveReader,
+  survey: ArchiveContents,
+): Promise<History[]> {
   const histories: Map<string, Position>[] = []
   for (const { writer, own, end } of writersOf(survey)) {
     let isPlaced = false
@@ -39,12 +42,14 @@ export async function findHistories(reader: ArchiveReader, survey: Survey): Prom
 }
 
 /** The part of a writer's history that the parents in run manifests prove. */
-export function ancestryOf(survey: Survey, writer: string): History {
+export function ancestryOf(survey: ArchiveContents, writer: string): History {
   return join(survey, new Map(), writer)
 }
 
 /** Returns each writer's own contents, starting with the one that got furthest. */
-export function writersOf(survey: Survey): { writer: string; own: Contents; end: Position }[] {
+export function writersOf(
+  survey: ArchiveContents,
+): { writer: string; own: Contents; end: Position }[] {
   const origins = [...survey.runs, ...survey.bases]
   return [...new Set(origins.map(({ writer }) => writer))]
     .flatMap((writer) => {
@@ -60,7 +65,7 @@ export function includes(history: History, writer: string, index: number): boole
   return index <= (history.get(writer)?.index ?? -1)
 }
 
-export function contentsOf(survey: Survey, history: History): Contents {
+export function contentsOf(survey: ArchiveContents, history: History): Contents {
   const holds = (writer: string, index: number) => includes(history, writer, index)
   const stretches = survey.stretches
     .filter(({ run, afterIndex }) => holds(run.writer, afterIndex + 1))
@@ -79,7 +84,7 @@ export function contentsOf(survey: Survey, history: History): Contents {
 }
 
 /** Adds all of `writer`, and its parents and children up to where they were continued. */
-function join(survey: Survey, history: Map<string, Position>, writer: string) {
+function join(survey: ArchiveContents, history: Map<string, Position>, writer: string) {
   const links = survey.manifests.filter(({ parent }) => parent !== undefined)
   const pending: [string, Position][] = [[writer, endless]]
   for (const [next, limit] of pending) {
@@ -110,7 +115,7 @@ async function compare(
   const [ofA, ofB] = [lastShared(a, b), lastShared(b, a)]
   const probe = (ofA?.index ?? -1) > (ofB?.index ?? -1) ? ofA : ofB
   if (probe === undefined) return 'same'
-  const segments: Segment[] = []
+  const segments: ArchiveSegment[] = []
   for (const side of [a, b]) {
     const stretch = stretchAt(side, probe.index)
     if (stretch === undefined) continue
@@ -122,7 +127,7 @@ async function compare(
 }
 
 /** Whether the segments pass through `probe`, with the same entries up to there. */
-function agree(segments: readonly Segment[], probe: Position): boolean {
+function agree(segments: readonly ArchiveSegment[], probe: Position): boolean {
   const bounds = segments.flatMap(({ after, last }) => [after, last])
   if (!bounds.every((bound) => areCompatible(bound, probe))) return false
   const from = Math.max(...segments.map(({ after }) => after.index))

@@ -52,12 +52,12 @@ export { highestRevisionOf, raisedRevision } from './restore-revision.js'
 export { applyRetention } from './retention.js'
 export {
   type ArchivedEntry,
+  type ArchiveSegment,
   type Compress,
   compressInline,
   compressInThreadPool,
   encodeSegment,
   maxRunSegments,
-  type Segment,
   segmentTargetBytes,
 } from './segment.js'
 export { findSharedRevision, type RevisionAt } from './shared-revision.js'

@@ -4,11 +4,11 @@ import type { Target } from '../target/index.js'
 import { covers, parseSegmentKey, type SegmentId, segmentKey } from './names.js'
 import { isSamePosition } from './position.js'
 import {
+  type ArchiveSegment,
   type Compress,
   decodeParts,
   encodeMerged,
   entryHeaderBytes,
-  type Segment,
   segmentTargetBytes,
 } from './segment.js'
 import { fewestSegments, holds, stretchesOf } from './survey.js'
@@ -96,8 +96,8 @@ export class RunMerge {
   }
 
   /** Reads as many of the files as fit together. */
-  async #gather(ids: readonly SegmentId[]): Promise<{ parts: Segment[]; files: number }> {
-    const parts: Segment[] = []
+  async #gather(ids: readonly SegmentId[]): Promise<{ parts: ArchiveSegment[]; files: number }> {
+    const parts: ArchiveSegment[] = []
     let [files, bytes] = [0, 0]
     for (const id of ids) {
       const end = parts.at(-1)?.last
@@ -115,7 +115,7 @@ export class RunMerge {
     return { parts, files }
   }
 
-  async #store(parts: readonly Segment[]): Promise<SegmentId> {
+  async #store(parts: readonly ArchiveSegment[]): Promise<SegmentId> {
     const { target, compress, signal } = this.#options
     const { key, bytes } = await encodeMerged(parts, compress)
     const decoded = decodeParts(key, bytes)
@@ -139,7 +139,7 @@ export class RunMerge {
   async #read(
     id: SegmentId,
     get: (key: string) => Promise<Buffer | undefined>,
-  ): Promise<Segment[] | undefined> {
+  ): Promise<ArchiveSegment[] | undefined> {
     const { onProblem, signal } = this.#options
     const key = segmentKey(id)
     try {
@@ -155,7 +155,10 @@ export class RunMerge {
   }
 }
 
-function isSameSegment({ entries, ...rest }: Segment, other: Segment | undefined): boolean {
+function isSameSegment(
+  { entries, ...rest }: ArchiveSegment,
+  other: ArchiveSegment | undefined,
+): boolean {
   if (other === undefined) return false
   const { entries: others, ...otherRest } = other
   return (

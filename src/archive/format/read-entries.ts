@@ -4,7 +4,7 @@ import type { BaseManifest } from './manifests.js'
 import { type SegmentId, segmentKey } from './names.js'
 import { lastRestorable, type Plan, pastTest } from './plan.js'
 import { areCompatible, type Position } from './position.js'
-import type { Segment } from './segment.js'
+import type { ArchiveSegment } from './segment.js'
 import { ArchiveReader, fewestSegments, type Stretch } from './survey.js'
 
 const prefetchedSegments = 8
@@ -20,7 +20,7 @@ export async function* readEntries(
   { timeline, point, through }: Plan,
   base: BaseManifest,
   signal?: AbortSignal,
-): AsyncGenerator<Segment> {
+): AsyncGenerator<ArchiveSegment> {
   const reader = new ArchiveReader(target, signal)
   let at = base.position
   const isPast = pastTest(timeline, point)
@@ -52,7 +52,7 @@ async function* follow(
   { run }: Stretch,
   from: Position,
   end: Position,
-): AsyncGenerator<Segment | string> {
+): AsyncGenerator<ArchiveSegment | string> {
   const failed = new Set<string>()
   let at = from
   // After a failure, the next listing may show the files that the segment was merged from or into.
@@ -81,7 +81,7 @@ async function* follow(
 async function* readAhead(
   reader: ArchiveReader,
   ids: readonly SegmentId[],
-): AsyncGenerator<{ id: SegmentId; parts: Segment[] | MetastoreError }> {
+): AsyncGenerator<{ id: SegmentId; parts: ArchiveSegment[] | MetastoreError }> {
   const fetching = new Map<SegmentId, Promise<Buffer>>()
   try {
     for (const [place, id] of ids.entries()) {
@@ -101,12 +101,12 @@ async function* readAhead(
   }
 }
 
-function continues({ after, last, entries }: Segment, at: Position): boolean {
+function continues({ after, last, entries }: ArchiveSegment, at: Position): boolean {
   const term = entries[at.index - after.index - 1]?.term ?? after.term
   return term === at.term && areCompatible(after, at) && areCompatible(at, last)
 }
 
-function trim(segment: Segment, after: Position, end: Position): Segment {
+function trim(segment: ArchiveSegment, after: Position, end: Position): ArchiveSegment {
   const last = end.index < segment.last.index ? end : segment.last
   const offset = segment.after.index
   const entries = segment.entries.slice(after.index - offset, last.index - offset)

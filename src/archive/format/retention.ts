@@ -23,7 +23,7 @@ import {
   runKey,
   runManifestName,
 } from './names.js'
-import { ArchiveReader, inParallel, type Listing, type Survey } from './survey.js'
+import { type ArchiveContents, ArchiveReader, inParallel, type Listing } from './survey.js'
 
 export interface RetentionOptions {
   readonly target: Target
@@ -118,14 +118,14 @@ async function trimMemberLists(
 }
 
 /** The entry whose segment shows that `fork` differs. Without it, the two would be merged. */
-function lastOverlap(survey: Survey, history: History, fork: History): number {
+function lastOverlap(survey: ArchiveContents, history: History, fork: History): number {
   const end = contentsOf(survey, fork).positions.at(-1)?.index ?? 0
   return contentsOf(survey, history)
     .stretches.filter(({ afterIndex }) => afterIndex < end)
     .reduce((index, { last }) => Math.max(index, Math.min(last.index, end)), 0)
 }
 
-function isWhole(history: History, survey: Survey, { writer }: Origin): boolean {
+function isWhole(history: History, survey: ArchiveContents, { writer }: Origin): boolean {
   const end = writersOf(survey).find((each) => each.writer === writer)?.end
   return end !== undefined && includes(history, writer, end.index)
 }
@@ -134,7 +134,7 @@ function isWhole(history: History, survey: Survey, { writer }: Origin): boolean 
  * A clone of the cluster that is far behind in the log looks like an earlier period, except that
  * its files are newer than the anchor.
  */
-function clones(survey: Survey, origin: Origin, anchor: BaseManifest): History[] {
+function clones(survey: ArchiveContents, origin: Origin, anchor: BaseManifest): History[] {
   const ancestry = ancestryOf(survey, origin.writer)
   return writersOf(survey)
     .filter(({ writer, own, end }) => {

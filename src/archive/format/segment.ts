@@ -20,7 +20,7 @@ export interface ArchivedEntry {
   readonly data: Uint8Array
 }
 
-export interface Segment {
+export interface ArchiveSegment {
   readonly run: RunId
   /** The position before the first entry. */
   readonly after: Position
@@ -73,7 +73,7 @@ const partsSchema = v.array(
 )
 const maxPartsBytes = 64 * 1024 * 1024
 
-export function encodeSegment(segment: Segment, compress: Compress): Promise<ArchiveFile> {
+export function encodeSegment(segment: ArchiveSegment, compress: Compress): Promise<ArchiveFile> {
   return encode(segment, undefined, compress)
 }
 
@@ -82,7 +82,7 @@ export function encodeSegment(segment: Segment, compress: Compress): Promise<Arc
  * recovers them. The clock must not step back in any of them.
  */
 export async function encodeMerged(
-  parts: readonly Segment[],
+  parts: readonly ArchiveSegment[],
   compress: Compress,
 ): Promise<ArchiveFile> {
   const [first, final] = [parts[0], parts.at(-1)]
@@ -102,7 +102,7 @@ export async function encodeMerged(
 }
 
 async function encode(
-  segment: Segment,
+  segment: ArchiveSegment,
   parts: string | undefined,
   compress: Compress,
 ): Promise<ArchiveFile> {
@@ -134,7 +134,7 @@ function encodeEntries(entries: readonly ArchivedEntry[]): Buffer {
  * Returns the segments that a file was merged from, or else its only one.
  * @throws `data-corrupt`, or `program-too-old` for a newer version
  */
-export function decodeParts(key: string, bytes: Buffer): Segment[] {
+export function decodeParts(key: string, bytes: Buffer): ArchiveSegment[] {
   const { segment, table } = decode(key, bytes)
   if (table === undefined) return [segment]
   const json = decompress(key, Buffer.from(table, 'base64'), maxPartsBytes)
@@ -159,7 +159,10 @@ export function decodeParts(key: string, bytes: Buffer): Segment[] {
   return parts
 }
 
-function decode(key: string, bytes: Buffer): { segment: Segment; table: string | undefined } {
+function decode(
+  key: string,
+  bytes: Buffer,
+): { segment: ArchiveSegment; table: string | undefined } {
   const header = openHeader('archiveSegment', { key, bytes }, headerSchema)
   const { after, entryBytes, parts: table, ...notes } = header
   const id = parseSegmentKey(key)
@@ -181,7 +184,7 @@ function decode(key: string, bytes: Buffer): { segment: Segment; table: string |
   return { segment, table }
 }
 
-function isComplete({ after, last, entries }: Segment): boolean {
+function isComplete({ after, last, entries }: ArchiveSegment): boolean {
   return (
     entries.length === last.index - after.index &&
     entries.at(-1)?.term === last.term &&

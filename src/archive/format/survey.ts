@@ -24,7 +24,7 @@ import {
   segmentKey,
 } from './names.js'
 import type { Position } from './position.js'
-import { decodeParts, type Segment } from './segment.js'
+import { type ArchiveSegment, decodeParts } from './segment.js'
 
 /** Segments of one run without a hole. Their names are listed again when they are needed. */
 export interface Stretch {
@@ -37,7 +37,7 @@ export interface Stretch {
 }
 
 /** The files of one timeline. Its size depends on the number of runs, not of segments. */
-export interface Survey {
+export interface ArchiveContents {
   readonly timeline: string
   readonly runs: readonly RunId[]
   readonly manifests: readonly RunManifest[]
@@ -84,7 +84,7 @@ export class ArchiveReader {
     listing: Listing,
     timeline: string,
     select: (runs: RunId[], bases: readonly BaseManifest[]) => RunId[] = (runs) => runs,
-  ): Promise<Survey> {
+  ): Promise<ArchiveContents> {
     const problems: string[] = []
     const bases: BaseManifest[] = []
     const isOwn = (id: BaseId | RunId) => id.timeline === timeline
@@ -134,7 +134,7 @@ export class ArchiveReader {
    * Returns the segments that a file was merged from, or else its only one. Returns the error if it
    * is damaged or missing, and throws any other.
    */
-  async parts(id: SegmentId): Promise<Segment[] | MetastoreError> {
+  async parts(id: SegmentId): Promise<ArchiveSegment[] | MetastoreError> {
     return this.decode(id, this.fetch(id))
   }
 
@@ -144,7 +144,7 @@ export class ArchiveReader {
   }
 
   /** Like {@link parts}, for a file that is already being fetched. */
-  async decode(id: SegmentId, bytes: Promise<Buffer>): Promise<Segment[] | MetastoreError> {
+  async decode(id: SegmentId, bytes: Promise<Buffer>): Promise<ArchiveSegment[] | MetastoreError> {
     try {
       return decodeParts(segmentKey(id), await bytes)
     } catch (error) {
@@ -154,7 +154,7 @@ export class ArchiveReader {
   }
 
   /** Returns an intact segment of the run that holds the entry `index`, if there is one. */
-  async segmentAt(run: RunId, index: number): Promise<Segment | undefined> {
+  async segmentAt(run: RunId, index: number): Promise<ArchiveSegment | undefined> {
     const failed = new Set<string>()
     for (;;) {
       // A segment that has gone missing may have been merged since the last listing.

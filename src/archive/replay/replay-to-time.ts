@@ -2,7 +2,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import type { KeyValueState } from '../../store/mvcc/index.js'
 import { specOf } from '../../store/mvcc/index.js'
 import type { Command } from '../../wire/index.js'
-import type { Segment } from '../format/index.js'
+import type { ArchiveSegment } from '../format/index.js'
 import { commandOf, type Replayer } from './replayer.js'
 
 /** Entries that wait for a later one are kept up to this size. Beyond it, they are read again. */
@@ -22,11 +22,11 @@ const entryBytes = 200
  */
 export async function replayToTime(
   replayer: Replayer,
-  read: () => AsyncIterable<Segment>,
+  read: () => AsyncIterable<ArchiveSegment>,
   timeMs: number,
 ): Promise<void> {
   const isBeyond = ({ stamp }: Command) => (stamp?.timeMs ?? 0) > timeMs
-  let held: Segment[] = []
+  let held: ArchiveSegment[] = []
   let heldBytes = 0
   for await (const segment of read()) {
     const { lastIndex, glitchIndex } = scan(segment, timeMs)
@@ -49,7 +49,10 @@ export async function replayToTime(
 }
 
 /** Finds the last command, and the last report of a clock glitch, at or before the time. */
-function scan({ entries }: Segment, timeMs: number): { lastIndex: number; glitchIndex: number } {
+function scan(
+  { entries }: ArchiveSegment,
+  timeMs: number,
+): { lastIndex: number; glitchIndex: number } {
   let [lastIndex, glitchIndex] = [0, 0]
   for (const entry of entries) {
     const command = commandOf(entry)

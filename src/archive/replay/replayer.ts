@@ -9,7 +9,7 @@ import {
   Sweeper,
 } from '../../store/mvcc/index.js'
 import { Command } from '../../wire/index.js'
-import type { ArchivedEntry, BaseManifest, Segment } from '../format/index.js'
+import type { ArchivedEntry, ArchiveSegment, BaseManifest } from '../format/index.js'
 import { Expectations, noPause } from './expectations.js'
 import type { Workspace } from './workspace.js'
 
@@ -64,7 +64,7 @@ export class Replayer {
    * `program-too-old`
    */
   async apply(
-    segment: Segment,
+    segment: ArchiveSegment,
     { lastIndex = segment.last.index, lastRevision, isBeyond }: Limits,
   ): Promise<boolean> {
     const { state, expectations } = this

@@ -37,7 +37,7 @@ export interface Instance {
 }
 
 /** The instances at one revision. */
-export interface Survey {
+export interface InstanceSurvey {
   readonly revision: number
   readonly instances: readonly Instance[]
   readonly skipped: Reports['skipped']
@@ -108,7 +108,7 @@ export class Surveyor {
     revision: number,
     { found, skipped }: Reports,
     settings: ReadonlyMap<string, readonly SettingEntry[]>,
-  ): Survey {
+  ): InstanceSurvey {
     const observed = new Map<string, Observed>()
     for (const [id, entries] of settings) {
       const unleased = markOf(entries.filter(({ isLeased }) => !isLeased))

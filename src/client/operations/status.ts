@@ -55,12 +55,12 @@ export async function surveyMembers(
   checkOptions(options, 'timeoutMs', 'signal')
   const { timeoutMs = defaultTimeoutMs, signal } = options
   if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs must be greater than 0, got ${timeoutMs}`)
-  const survey = new Survey(rpc, clock, timeoutMs)
-  const stop = (): void => survey.stop()
+  const query = new StatusQuery(rpc, clock, timeoutMs)
+  const stop = (): void => query.stop()
   signal?.addEventListener('abort', stop)
   try {
     if (signal?.aborted) stop()
-    const result = await survey.run()
+    const result = await query.run()
     if (!signal?.aborted) return result
   } catch (error) {
     if (!signal?.aborted) throw error
@@ -77,7 +77,7 @@ interface Found extends MemberReport {
 }
 
 /** One round of status requests. */
-class Survey {
+class StatusQuery {
   readonly #rpc: Rpc
   readonly #clock: Clock
   readonly #timeoutMs: number

@@ -3,7 +3,7 @@
 import { escapeControls, excerpt } from '../../base/encoding/quoting.js'
 import type { Rejection } from '../../base/instances/instance-report.js'
 import type { InstanceState } from '../../base/instances/instance-state.js'
-import type { Instance, Survey } from '../../base/instances/survey.js'
+import type { Instance, InstanceSurvey } from '../../base/instances/survey.js'
 import { formatCount } from '../base/format.js'
 import { linkToRevision } from '../base/route.js'
 
@@ -32,7 +32,7 @@ export function InstanceLine({ instance: { report, state } }: { readonly instanc
 }
 
 /** Counts the instances by state, and says what they reject. */
-export function InstanceSummary({ survey }: { readonly survey: Survey }) {
+export function InstanceSummary({ survey }: { readonly survey: InstanceSurvey }) {
   const { instances } = survey
   const having = (state: string) => instances.filter((instance) => instance.state === state)
   const rejections = new Map<string, { rejection: Rejection; hosts: string[] }>()

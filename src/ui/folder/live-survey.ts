@@ -1,11 +1,11 @@
 import { markOf, parseReport } from '../../base/instances/instance-report.js'
 import {
   checkScopeCount,
+  type InstanceSurvey,
   type ReportEntry,
   readReports,
   type Scope,
   type SettingEntry,
-  type Survey,
   Surveyor,
 } from '../../base/instances/survey.js'
 import { type Bytes, bytesOf, fromBase64, prefixRange, textOf, toBase64 } from '../base/bytes.js'
@@ -43,7 +43,7 @@ export class LiveSurvey {
   }
 
   /** Reads the reports and their settings at one revision. The keys of the result are bytes. */
-  async read(): Promise<Survey> {
+  async read(): Promise<InstanceSurvey> {
     const folder = prefixRange(this.#folder)
     const request = { ...folder, count_only: true }
     const { header, count } = await this.#server.call<RangeResponse>('kv/range', request)

@@ -7,9 +7,9 @@ import { keyAfter } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import {
   checkScopeCount,
+  type InstanceSurvey,
   readReports,
   type Scope,
-  type Survey,
   Surveyor,
 } from '../../../base/instances/survey.js'
 import { systemClock as clock } from '../../../base/time/clock.js'
@@ -24,7 +24,7 @@ export interface FollowOptions {
   readonly prefix: string
   readonly signal: CancelSignal
   /** Returns whether to stop. */
-  onSurvey(survey: Survey): boolean
+  onSurvey(survey: InstanceSurvey): boolean
   /** If present, outages are waited out. */
   readonly onOutage?: ((error: unknown) => void) | undefined
 }
@@ -40,7 +40,7 @@ export function followInstances(options: FollowOptions): Promise<void> {
   const { signal, onSurvey, onOutage } = options
   let scopes: Scopes = new Map()
   return withLinkedSource(signal, (closed) => {
-    const deliver = (survey: Survey): void => {
+    const deliver = (survey: InstanceSurvey): void => {
       if (onSurvey(survey)) closed.abort(undefined)
     }
     const runSession = async (session: CancelSource): Promise<unknown> => {
@@ -74,7 +74,7 @@ async function followScopes(
   scopes: Scopes,
   source: CancelSource,
   { store, prefix }: FollowOptions,
-  deliver: (survey: Survey) => void,
+  deliver: (survey: InstanceSurvey) => void,
 ): Promise<{ readonly scopes: Scopes } | { readonly error: unknown }> {
   checkScopeCount(scopes)
   const all = [...scopes].map(([id, scope]) => ({ id, range: rangeOfScope(scope) }))

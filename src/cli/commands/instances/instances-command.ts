@@ -1,6 +1,6 @@
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
-import type { Instance, Survey } from '../../../base/instances/survey.js'
+import type { Instance, InstanceSurvey } from '../../../base/instances/survey.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { folderOf } from '../../../client/config/prefix-snapshot.js'
 import type { RemoteStore } from '../../../client/index.js'
@@ -18,7 +18,7 @@ const defaultTimeoutMs = 60_000
 const maxUndos = 20
 
 interface Outcome {
-  readonly survey: Survey
+  readonly survey: InstanceSurvey
   readonly disappeared: readonly Instance[]
   /** Set if the wait ended in an outage, so that the survey may be out of date. */
   readonly outage?: string | undefined
@@ -55,7 +55,7 @@ async function observe(store: RemoteStore, prefix: string, timeoutMs?: number): 
   const timedOut = new CancelSource()
   const timer = isWaiting ? systemClock.schedule(timeoutMs, () => timedOut.abort(undefined)) : null
   const missing = new Map<string, Instance>()
-  let last: Survey | undefined
+  let last: InstanceSurvey | undefined
   let outage: string | undefined
   const onOutage = (error: unknown): void => {
     outage = messageOf(error)
@@ -87,14 +87,14 @@ async function observe(store: RemoteStore, prefix: string, timeoutMs?: number): 
   }
 }
 
-function isDecided({ instances }: Survey): boolean {
+function isDecided({ instances }: InstanceSurvey): boolean {
   return (
     instances.some(({ state }) => state === 'rejecting' || state === 'unknown') ||
     (instances.length > 0 && instances.every(({ state }) => state === 'current'))
   )
 }
 
-function failureOf({ instances }: Survey): string | undefined {
+function failureOf({ instances }: InstanceSurvey): string | undefined {
   if (instances.length === 0) return 'timed out waiting for an instance'
   const failures = [
     ['rejecting', 'the settings are rejected by'],
@@ -110,7 +110,10 @@ function failureOf({ instances }: Survey): string | undefined {
 }
 
 /** Groups the instances that reject one key, and finds the undo from the most advanced of them. */
-async function rejectionsOf({ instances }: Survey, options: UndoOptions): Promise<Rejected[]> {
+async function rejectionsOf(
+  { instances }: InstanceSurvey,
+  options: UndoOptions,
+): Promise<Rejected[]> {
   const groups = new Map<string, Instance[]>()
   for (const instance of instances.filter(({ state }) => state === 'rejecting')) {
     const { rejected, prefixes } = instance.report

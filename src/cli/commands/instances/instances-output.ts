@@ -2,7 +2,7 @@
 
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
 import type { Rejection } from '../../../base/instances/instance-report.js'
-import type { Instance, Survey } from '../../../base/instances/survey.js'
+import type { Instance, InstanceSurvey } from '../../../base/instances/survey.js'
 import { formatTable } from '../../output/printing.js'
 import type { Undo } from './find-undo.js'
 
@@ -18,7 +18,7 @@ export interface Rejected {
   readonly undo: Undo | undefined
 }
 
-export function linesOf({ instances }: Survey, rejections: readonly Rejected[]): string[] {
+export function linesOf({ instances }: InstanceSurvey, rejections: readonly Rejected[]): string[] {
   if (instances.length === 0) return []
   const rows = instances.map(({ key, report, state }) => [
     excerpt(key),
@@ -41,7 +41,7 @@ function describeRejection({ instances, rejection, undo }: Rejected): string[] {
 }
 
 export function jsonOf(
-  { revision, instances, skipped }: Survey,
+  { revision, instances, skipped }: InstanceSurvey,
   rejections: readonly Rejected[],
   disappeared: readonly Instance[],
 ): object {
@@ -74,7 +74,7 @@ export function jsonOf(
 }
 
 export function warningsOf(
-  { instances, skipped }: Survey,
+  { instances, skipped }: InstanceSurvey,
   prefix: string,
   disappeared: readonly Instance[],
 ): string[] {
