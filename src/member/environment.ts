@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { AuditLog, MemberActivities, MemberStatuses, WaitingState } from '../api/grpc/index.js'
-import type { WorkCounts } from '../api/http/index.js'
+import type { MemberBackups, WorkCounts } from '../api/http/index.js'
 import type { Catalogue, Compress, MergeTuning } from '../archive/format/index.js'
 import type { openTarget, Target } from '../archive/target/index.js'
 import type { FileSystem } from '../base/disk/file-system.js'
@@ -219,7 +219,7 @@ export interface ClientListenerOptions extends ListenerOptions {
   readonly predecessor?: WaitingListener | undefined
   readonly store: ReplicatedStore
   readonly topics: Topics
-  readonly statuses: MemberStatuses & MemberActivities
+  readonly statuses: MemberStatuses & MemberActivities & MemberBackups
   readonly audit?: AuditLog | undefined
 }
 

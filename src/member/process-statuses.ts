@@ -6,6 +6,7 @@ import {
   statusOf,
   statusTimeoutMs,
 } from '../api/grpc/index.js'
+import type { BackupReport, MemberBackups } from '../api/http/index.js'
 import { asProgram, program } from '../base/caller.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { toHexId } from '../base/ids.js'
@@ -23,7 +24,8 @@ import {
   type GetClusterStatusResponse,
   MemberStatus,
 } from '../wire/index.js'
-import type { MemberStoreOptions } from './open-store.js'
+import type { PeerHost } from './peer-host.js'
+import type { ConnectedStartup } from './startup.js'
 import { certificateStatuses } from './tls-status.js'
 
 export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
@@ -34,10 +36,8 @@ const backupGraceMs = 5 * 60_000
 const unhealthyKinds = ['member-unconfirmed', 'backup-unused'] as const
 
 export interface ProcessStatusesOptions
-  extends Pick<
-    MemberStoreOptions,
-    'configuration' | 'environment' | 'tls' | 'peers' | 'problems' | 'work'
-  > {
+  extends Pick<ConnectedStartup, 'configuration' | 'environment' | 'tls' | 'problems'> {
+  readonly peers: PeerHost
   readonly store: ReplicatedStore
   readonly activity: ActivityLog
 }
@@ -46,10 +46,11 @@ export interface ProcessStatusesOptions
  * Reports the status of this member, its certificates, its backups and its clients' activity, and
  * fetches those of peers.
  */
-export class ProcessStatuses implements MemberStatuses, MemberActivities {
+export class ProcessStatuses implements MemberStatuses, MemberActivities, MemberBackups {
   readonly activity: ActivityLog
   readonly #options: ProcessStatusesOptions
   readonly #startMs: number
+  #backupSource: (() => BackupReport) | undefined
 
   constructor(options: ProcessStatusesOptions) {
     this.#options = options
@@ -57,20 +58,30 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities {
     this.#startMs = options.environment.clock.nowMs()
   }
 
+  /** The backups are created later than the statuses, which they read to choose a writer. */
+  registerBackups(source: () => BackupReport): void {
+    this.#backupSource = source
+  }
+
+  backups(): BackupReport {
+    return this.#backupSource?.() ?? {}
+  }
+
   own(): MemberStatus {
-    const { environment, store, tls, peers, problems, work } = this.#options
+    const { environment, store, tls, peers, problems } = this.#options
     const memberId = store.getRaftStatus().nodeId
     const findings = problems.current()
     const descriptions = unhealthyKinds.flatMap((kind) =>
       findings.filter(({ id }) => id === kind).map(({ detail }) => `${detail}; ${hintFor(kind)}`),
     )
     const peerIds = peers.members.map(({ id }) => id).filter((id) => id !== memberId)
+    const backups = this.backups()
     return MemberStatus.create({
       memberId,
       status: statusOf(store, versions),
       certificates: certificateStatuses(tls),
-      backups: this.#backupStatus(),
-      archive: work.archive?.(),
+      backups: this.#backupStatus(backups),
+      archive: backups.archive,
       problems: { descriptions, findings },
       version: environment.tuning?.release?.version ?? metastoreVersion,
       historySeconds: store.historySeconds,
@@ -126,11 +137,13 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities {
     return [{ name, atLeastMs: dateMs - environment.clock.dateMs(), atMostMs: dateMs - sentMs }]
   }
 
-  #backupStatus(): BackupStatus | undefined {
-    const { configuration, environment, work } = this.#options
+  #backupStatus({
+    lastBackupMs,
+    isFailing: failing = false,
+  }: BackupReport): BackupStatus | undefined {
+    const { configuration, environment } = this.#options
     if (configuration.backups === undefined) return undefined
     const { clock } = environment
-    const { lastBackupMs, isBackupFailing: failing } = work
     // The member that wrote it may have a clock that is ahead.
     const ageMs =
       lastBackupMs === undefined ? undefined : Math.max(0, clock.dateMs() - lastBackupMs)

@@ -1,6 +1,5 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { WorkCounts } from '../../src/api/http/index.js'
 import { decodeBase, encodeBase, snapshotName } from '../../src/archive/format/index.js'
 import { maxStallMs } from '../../src/archive/snapshots/stall-limit.js'
 import { openTarget } from '../../src/archive/target/index.js'
@@ -53,7 +52,6 @@ const warningsOf = ({ lines }) => lines.filter(({ level }) => level === 'warn')
 async function startBackups(path: string, directoryId: bigint, snapshot, overrides = {}) {
   const clock = new FakeClock()
   const lines: Line[] = []
-  const work = new WorkCounts()
   const status = StatusResponse.create({ leader: 1n })
   const { startMs = 0, configuration, ...options } = overrides
   const backups = new ScheduledBackups({
@@ -63,14 +61,13 @@ async function startBackups(path: string, directoryId: bigint, snapshot, overrid
     owner: { directoryId, isOfCluster: (id) => id === directoryId },
     clusterStatus: async () => ({ members: [MemberStatus.create({ memberId: 1n, status })] }),
     clock: withoutStallTimer(clock),
-    work,
     logger: recordingLogger(lines),
     dateMs: () => startMs + clock.nowMs(),
     ...options,
   })
   const idle = () => waitFor('the next check is scheduled', () => clock.timerCount === 1)
   const next = () => clock.advance(2 * minuteMs - 1).then(idle)
-  return { backups, clock, work, lines, idle, next, [Symbol.asyncDispose]: () => backups.close() }
+  return { backups, clock, lines, idle, next, [Symbol.asyncDispose]: () => backups.close() }
 }
 
 test('a replacement applies retention to the backups of a removed member', async () => {
@@ -133,7 +130,7 @@ test.each([
   const snapshot = () => (isDamaged ? damaged(server.store.snapshot()) : server.store.snapshot())
   await using member = await startBackups(folder.path, 1n, snapshot, { target })
   await member.idle()
-  expect(member.work).toMatchObject({ isBackupFailing: true, lastBackupMs: undefined })
+  expect(member.backups).toMatchObject({ isBackupFailing: true, lastBackupMs: undefined })
   expect(await readdir(folder.path, { recursive: true })).toEqual(['owners'])
   isDamaged = false
   await member.next()
@@ -233,7 +230,7 @@ test('backups without an owner are kept and reported once, and do not delay the 
   const snapshot = () => server.store.snapshot()
   await using member = await startBackups(folder.path, 1n, snapshot, { startMs: 10 })
   await member.idle()
-  expect(member.work.lastBackupMs).toBe(10)
+  expect(member.backups.lastBackupMs).toBe(10)
   await member.next()
   await member.next()
   expect(await readdir(folder.path)).toEqual([...unowned, expect.stringMatching(/db$/), 'owners'])
@@ -250,7 +247,7 @@ test('a base of 0.4.0 has no marker, but counts for the schedule', async () => {
     const options = { archive: archiveOf(), startMs }
     await using writer = await startBackups(folder.path, 1n, snapshot, options)
     await writer.idle()
-    expect([writer.work.lastBackupMs, warningsOf(writer)]).toEqual([5, []])
+    expect([writer.backups.lastBackupMs, warningsOf(writer)]).toEqual([5, []])
     await rm(`${folder.path}/owners`, { recursive: true, force: true })
   }
 })
@@ -286,7 +283,7 @@ test('a missing delete permission is a warning, and retention catches up once it
   await member.idle()
   await member.next()
   expect(minutesOf(await readdir(folder.path))).toHaveLength(2)
-  expect(member.work.isBackupFailing).toBe(false)
+  expect(member.backups.isBackupFailing).toBe(false)
   expect(member.lines.map(({ level }) => level)).toEqual(['info', 'warn', 'info', 'warn'])
   isDenied = false
   await member.next()

@@ -33,7 +33,7 @@ async function archivedCluster(options: Options = {}) {
     },
   })
   const { objects } = cluster.bucket
-  const status = (name: string) => cluster.machine(name).port?.services.work.archive?.()
+  const status = (name: string) => cluster.machine(name).port?.services.statuses.backups().archive
   const writers = () => cluster.running.filter((name) => status(name)?.writing)
   const put = async (name: string, count = 1) => {
     for (let at = 0; at < count; at++) {

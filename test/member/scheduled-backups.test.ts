@@ -1,6 +1,5 @@
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { WorkCounts } from '../../src/api/http/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { writesBackup } from '../../src/archive/writer/writer-choice.js'
 import { ScheduledBackups } from '../../src/member/backup/scheduled-backups.js'
@@ -62,7 +61,6 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   const clusterStatus = async () => ({ members: statuses(member.cluster) })
   const target = await openTarget(directory)
   const start = () => {
-    const work = new WorkCounts()
     const store = {
       getRaftStatus: () => ({ ...server.store.getRaftStatus(), nodeId: 1n }),
       range: () => server.store.range({ key: 'k' }),
@@ -77,12 +75,11 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
       target,
       owner,
       clock: withoutStallTimer(clock),
-      work,
       clusterStatus,
       logger: recordingLogger(lines),
       dateMs: () => clock.nowMs(),
     })
-    return { backups, work }
+    return { backups }
   }
   // The next check is scheduled when the current one finishes.
   const isIdle = () => waitFor('the next look is planned', () => clock.timerCount === 1)
@@ -99,7 +96,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   const farAhead = 'metastore-1999-01-01T00-00-00.000Z.db'
   await writeFile(`${directory}/${farAhead}`, 'dated by a wrong clock')
   await passMinute()
-  expect(first.work.lastBackupMs).toBe(0)
+  expect(first.backups.lastBackupMs).toBe(0)
   await passMinute()
   expect(await readdir(directory)).toEqual([nameAt(0), nameAt(2), farAhead, 'notes.txt', 'owners'])
   await rm(`${directory}/${farAhead}`)
@@ -108,7 +105,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
 
   const second = start()
   await isIdle()
-  expect(second.work.lastBackupMs).toBe(2 * minuteMs)
+  expect(second.backups.lastBackupMs).toBe(2 * minuteMs)
   await passMinute()
   member.isBroken = true
   await passMinute()
@@ -117,13 +114,13 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
     message: 'backup failed',
     fields: { lastBackup: '1970-01-01T00:02:00.000Z' },
   })
-  expect(second.work.isBackupFailing).toBe(true)
+  expect(second.backups.isBackupFailing).toBe(true)
   member.isBroken = false
   await passMinute()
   expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt', 'owners'])
   expect(lines.at(-1)).toMatchObject({ message: 'saved backup', fields: { lastAgeSeconds: 180 } })
 
-  expect(second.work.isBackupFailing).toBe(false)
+  expect(second.backups.isBackupFailing).toBe(false)
   member.cluster = 'Lf'
   await passMinute()
   await passMinute()
@@ -154,7 +151,6 @@ test.each([
       target: await openTarget(directory),
       owner,
       clock: withoutStallTimer(clock),
-      work: new WorkCounts(),
       clusterStatus: async () => ({ members: statuses('L') }),
       logger: recordingLogger([]),
       dateMs: () => clock.nowMs(),

@@ -1,3 +1,4 @@
+export type { BackupReport, MemberBackups } from './member-backups.js'
 export type { SiteMember, SiteSettings } from './site.js'
 export { siteMember, siteServices, waitingSiteMember } from './site-member.js'
 export type { StatusSources } from './status-endpoints.js'

@@ -11,6 +11,7 @@ import type { ReplicatedStore } from '../../store/index.js'
 import type { ArchiveStatus } from '../../wire/index.js'
 import { type MemberStatuses, reportedSizes, statusNumbers } from '../grpc/index.js'
 import type { Responder } from './exchange.js'
+import type { MemberBackups } from './member-backups.js'
 import { certificateExpiries, problemSampler } from './problem-metrics.js'
 import type { PeerCounts, WorkCounts } from './work-counts.js'
 
@@ -32,7 +33,7 @@ export interface MetricsSources {
   readonly versions: { readonly api: string }
   readonly calls: Pick<CallStarter, 'methods'>
   readonly work: WorkCounts
-  readonly statuses: MemberStatuses
+  readonly statuses: MemberStatuses & MemberBackups
 }
 
 type NumberField<T> = { [Key in keyof T]: T[Key] extends number ? Key : never }[keyof T]
@@ -208,7 +209,7 @@ export class MetricsEndpoint {
     )
     gauge('metastore_leases', 'Active leases.', () => storage().leases)
     gauge('metastore_backup_age_seconds', 'Age of the latest scheduled backup.', () => {
-      const { lastBackupMs } = this.#sources.work
+      const { lastBackupMs } = this.#sources.statuses.backups()
       return lastBackupMs === undefined ? [] : [{ value: (Date.now() - lastBackupMs) / 1000 }]
     })
     gauge(
@@ -237,7 +238,7 @@ export class MetricsEndpoint {
     const gauge = this.#adder('gauge')
     const counter = this.#adder('counter')
     const samples = (read: (status: ArchiveStatus) => number) => () => {
-      const status = this.#sources.work.archive?.()
+      const status = this.#sources.statuses.backups().archive
       return status === undefined ? [] : [{ value: read(status) }]
     }
     gauge(

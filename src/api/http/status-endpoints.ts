@@ -5,12 +5,13 @@ import type { MemberStatuses } from '../grpc/index.js'
 import { debugVariables } from './debug-variables.js'
 import type { Responder } from './exchange.js'
 import { HealthEndpoints } from './health.js'
+import type { MemberBackups } from './member-backups.js'
 import type { WorkCounts } from './work-counts.js'
 
 export interface StatusSources {
   readonly store: ReplicatedStore
   readonly work: WorkCounts
-  readonly statuses: MemberStatuses
+  readonly statuses: MemberStatuses & MemberBackups
   readonly calls: CallStarter
   /** Reported by `/version`. */
   readonly versions: { readonly api: string; readonly storage: string }

@@ -4,7 +4,6 @@ import type { CallContext } from '../../net/rpc/call-context.js'
 import type { ConnectionLimit } from '../../net/rpc/connection-limit.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import { TopicCounts } from '../../topics/controller/index.js'
-import type { ArchiveStatus } from '../../wire/index.js'
 
 /** Bounds the label values that clients can create. Further versions are counted as `unknown`. */
 const maxClientVersions = 16
@@ -17,12 +16,6 @@ const networkSeconds = doubled(0.0001, 16)
 /** A member's counters, exposed by `/metrics`. */
 export class WorkCounts {
   leaderChanges = 0
-  /** Unix time in milliseconds of the latest valid backup, if one is known. */
-  lastBackupMs: number | undefined
-  /** Whether a backup is due and the last attempt failed. */
-  isBackupFailing = false
-  /** Reads the status of continuous backup. Undefined if it is off. */
-  archive: (() => ArchiveStatus) | undefined
   /** Successful and failed `/health` checks. */
   healthy = 0
   unhealthy = 0

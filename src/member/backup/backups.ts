@@ -1,4 +1,5 @@
 import { clusterStatus } from '../../api/grpc/index.js'
+import type { BackupReport } from '../../api/http/index.js'
 import { compressInThreadPool, maxRunSegments } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { ContinuousBackup } from '../../archive/writer/index.js'
@@ -32,20 +33,19 @@ export class Backups {
     this.#target = target
     const continuous = this.#openContinuous()
     this.#continuous = continuous
-    data.work.archive = continuous && (() => continuous.status())
+    data.statuses.registerBackups(() => this.#report())
     const log = data.store.appliedLog
     this.#recovery = continuous && log && new RecoveryCheck(data, target, continuous, log)
     data.problems.register(() => [...(this.#recovery?.problems() ?? []), ...this.#gapProblems()])
   }
 
   start(topics: Topics): void {
-    const { store, work, peers } = this.#data
+    const { store, peers } = this.#data
     const { clock, logger } = this.#data.environment
     this.#scheduled = new ScheduledBackups({
       configuration: this.#configuration,
       store,
       topics,
-      work,
       logger,
       target: this.#target,
       owner: peers.directory,
@@ -65,10 +65,17 @@ export class Backups {
   /** Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort()
-    // From here on, peers take over instead of waiting for this member.
-    this.#data.work.archive = undefined
     await this.#continuous?.close()
     await this.#scheduled?.close()
+  }
+
+  #report(): BackupReport {
+    return {
+      lastBackupMs: this.#scheduled?.lastBackupMs,
+      isFailing: this.#scheduled?.isBackupFailing,
+      // Once this member is closing, peers take over instead of waiting for it.
+      archive: this.#closing.signal.aborted ? undefined : this.#continuous?.status(),
+    }
   }
 
   readonly #clusterStatus = (signal: CancelSignal) => {

@@ -1,4 +1,3 @@
-import type { WorkCounts } from '../../api/http/index.js'
 import {
   type BaseManifest,
   encodeBase,
@@ -32,8 +31,6 @@ import type { ExportRecordsRequest, GetClusterStatusResponse } from '../../wire/
 import type { BackupConfiguration } from '../configuration/index.js'
 import { uploadBackup } from './upload-backup.js'
 
-type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
-
 export interface ScheduledBackupsOptions {
   readonly configuration: BackupConfiguration
   readonly store: Pick<ReplicatedStore, 'snapshot' | 'getRaftStatus' | 'range'>
@@ -46,8 +43,6 @@ export interface ScheduledBackupsOptions {
   readonly clock: Clock
   /** Wall-clock time in milliseconds since the Unix epoch. */
   readonly dateMs: () => number
-  /** Updated with the time of the last successful backup and whether backups are failing. */
-  readonly work: BackupCounts
   /** Called when the backups that were in the target have disappeared. */
   readonly onGap?: () => void
   readonly logger: Logger
@@ -65,6 +60,10 @@ const closeTimeoutMs = 5000
  * is shared.
  */
 export class ScheduledBackups {
+  /** Unix time in milliseconds of the latest valid backup, if one is known. */
+  lastBackupMs: number | undefined
+  /** Whether a backup is due and the last attempt failed. */
+  isBackupFailing = false
   readonly #options: ScheduledBackupsOptions & SharedTarget
   readonly #closing = new AbortController()
   readonly #retention: SnapshotRetention
@@ -115,17 +114,17 @@ export class ScheduledBackups {
 
   /** Writes a backup if one is due and schedules the next check. Never rejects. */
   async #check(): Promise<void> {
-    const { configuration, clock, logger, work } = this.#options
+    const { configuration, clock, logger } = this.#options
     try {
       await this.#saveIfDue().catch((error: unknown) => {
         if (!(error instanceof NotWriterError)) throw error
       })
-      work.isBackupFailing = this.#lacksRecords
+      this.isBackupFailing = this.#lacksRecords
     } catch (error) {
       if (this.#closing.signal.aborted) return
-      work.isBackupFailing = true
+      this.isBackupFailing = true
       this.#options.archive?.onFailure?.(error)
-      const lastBackup = work.lastBackupMs && new Date(work.lastBackupMs).toISOString()
+      const lastBackup = this.lastBackupMs && new Date(this.lastBackupMs).toISOString()
       logger.error('backup failed', { error, lastBackup: lastBackup ?? 'none' })
     }
     if (this.#closing.signal.aborted) return
@@ -135,14 +134,14 @@ export class ScheduledBackups {
   }
 
   async #saveIfDue(): Promise<void> {
-    const { configuration, archive, store, dateMs, work, clusterStatus } = this.#options
+    const { configuration, archive, store, dateMs, clusterStatus } = this.#options
     const { signal } = this.#closing
     const last = await this.#findLast()
     // An archive checks its own files, and each new timeline starts without a backup.
-    if (last === undefined && work.lastBackupMs !== undefined && archive === undefined) {
+    if (last === undefined && this.lastBackupMs !== undefined && archive === undefined) {
       await this.#reportIfGone()
     }
-    work.lastBackupMs = last?.dateMs
+    this.lastBackupMs = last?.dateMs
     // Another member may have written a complete backup since.
     if (last?.files.includes(recordsPathOf(last.snapshot))) this.#lacksRecords = false
     if (last !== undefined && dateMs() - last.dateMs < configuration.everyMs) return
@@ -182,7 +181,7 @@ export class ScheduledBackups {
     origin: Origin | undefined,
     signal: AbortSignal,
   ): Promise<BaseManifest | undefined> {
-    const { store, dateMs, work } = this.#options
+    const { store, dateMs } = this.#options
     const retention = this.#retention
     await retention.beforeAttempt()
     const startMs = dateMs()
@@ -210,9 +209,9 @@ export class ScheduledBackups {
     this.#logSaved(
       name,
       saved,
-      work.lastBackupMs && Math.round((startMs - work.lastBackupMs) / 1000),
+      this.lastBackupMs && Math.round((startMs - this.lastBackupMs) / 1000),
     )
-    work.lastBackupMs = startMs
+    this.lastBackupMs = startMs
     await retention.afterBackup(name)
     return base
   }

@@ -168,7 +168,9 @@ test("a writer merges its own segments and its predecessor's, unless it cannot d
   const early = await write(cluster, 'early', 12)
   expect(segments().length).toBeGreaterThanOrEqual(12)
   expect(cluster.logs('a').some(({ message }) => message.includes('failed to merge'))).toBe(true)
-  expect(cluster.machine('a').port?.services.work.archive?.()).toMatchObject({ failures: 0 })
+  expect(cluster.machine('a').port?.services.statuses.backups().archive).toMatchObject({
+    failures: 0,
+  })
 
   cluster.kill('a')
   cluster.bucket.rejects = () => false

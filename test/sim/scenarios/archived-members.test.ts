@@ -47,7 +47,8 @@ async function add(cluster: SimulatedCluster, name: string, isLearner = true) {
 }
 
 function writerFirst(cluster: SimulatedCluster) {
-  const writes = (name: string) => cluster.machine(name).port?.services.work.archive?.().writing
+  const writes = (name: string) =>
+    cluster.machine(name).port?.services.statuses.backups().archive.writing
   const writers = cluster.running.filter(writes)
   expect(writers).toHaveLength(1)
   return [...new Set([...writers, ...cluster.running])] as [string, string, string]

@@ -38,7 +38,9 @@ async function problemsAfterRestart(cluster: SimulatedCluster, name = 'a', flags
 const filesOf = ({ bucket }: SimulatedCluster, ending: string) =>
   [...bucket.objects.keys()].filter((name) => name.endsWith(ending))
 const standbyOf = (cluster: SimulatedCluster) =>
-  cluster.running.find((name) => !cluster.machine(name).port.services.work.archive().writing)
+  cluster.running.find(
+    (name) => !cluster.machine(name).port.services.statuses.backups().archive.writing,
+  )
 
 test.for(['.db', '.seg', '.base', 'restores', 'current'])(
   'a member that may not read the %s files says so until it may',

@@ -3,7 +3,6 @@ import { basename, dirname } from 'node:path'
 import { Readable } from 'node:stream'
 import { brotliDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { WorkCounts } from '../../../src/api/http/index.js'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { systemFileSystem as files } from '../../../src/base/disk/file-system.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
@@ -215,7 +214,6 @@ test('scheduled backups prune records with their snapshot, but keep the last com
   await using folder = await temporaryFolder('records')
   const clock = new FakeClock()
   const lines: Line[] = []
-  const work = new WorkCounts()
   const status = StatusResponse.create({ leader: 1n })
   const empty = new Records(new MemoryRecordStore())
   const configuration = { directory: folder.path, everyMs: 1000, keep: 1, includesRecords: true }
@@ -238,7 +236,6 @@ test('scheduled backups prune records with their snapshot, but keep the last com
     target: await openTarget(folder.path),
     owner: { directoryId: 1n, isOfCluster: () => true },
     clock: withoutStallTimer(clock),
-    work,
     logger: recordingLogger(lines),
     dateMs: () => clock.nowMs(),
   })
@@ -254,10 +251,10 @@ test('scheduled backups prune records with their snapshot, but keep the last com
   isOffline = true
   await next()
   expect(await next()).toEqual(['1.db', '1.db.records', '3.db'])
-  expect(work.isBackupFailing).toBe(true)
+  expect(backups.isBackupFailing).toBe(true)
   isOffline = false
   expect(await next()).toEqual(['4.db', '4.db.records'])
-  expect(work.isBackupFailing).toBe(false)
+  expect(backups.isBackupFailing).toBe(false)
   configuration.includesRecords = false
   expect(await next()).toEqual(['5.db'])
   expect(lines.at(-1)?.message).toContain('topic records are left out')

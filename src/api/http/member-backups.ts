@@ -1,0 +1,15 @@
+import type { ArchiveStatus } from '../../wire/index.js'
+
+/** A member's backups as they are now. Empty if it takes none. */
+export interface BackupReport {
+  /** Unix time in milliseconds of the latest valid backup, if one is known. */
+  readonly lastBackupMs?: number | undefined
+  /** Whether a backup is due and the last attempt failed. */
+  readonly isFailing?: boolean | undefined
+  /** Undefined if continuous backup is off. */
+  readonly archive?: ArchiveStatus | undefined
+}
+
+export interface MemberBackups {
+  backups(): BackupReport
+}
