@@ -270,7 +270,8 @@ export class Peer {
     this.#warnings.warn('replacing a peer connection', { reason })
     if (link === this.#direct) this.#renewal?.hurry()
     if (link !== this.#reverse) return
-    // Only the peer can open a tunnel, so this one is kept until the peer would do so at once.
+    // Only the peer can open a tunnel, and it spaces out its offers. Closing this one before the
+    // next is due could leave no link to the peer, and Raft messages would be dropped until then.
     this.#reverseTimer = this.#whenNextTunnelIsDue(this.#peerTunnelOfferedAtMs, () => {
       this.#closeReverse()
       this.#linksChanged()
