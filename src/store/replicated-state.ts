@@ -385,8 +385,8 @@ export class ReplicatedState implements StateMachine {
     }
   }
 
-  #check({ progress }: ReceivedState, source: SnapshotSource): void {
-    const { appliedIndex, revision } = progress
+  #check({ applied }: ReceivedState, source: SnapshotSource): void {
+    const { appliedIndex, revision } = applied
     // This member may have advanced past the snapshot by now. That is not corruption: the Raft core
     // then ignores the snapshot.
     const overtaken = this.appliedIndex > source.index

@@ -12,7 +12,7 @@ import {
 } from './format.js'
 import type { CommittedEntries, CommittedReader } from './log-storage.js'
 import { corruptAt } from './recovery.js'
-import type { Segment } from './segment.js'
+import type { WalSegment } from './segment.js'
 import type { SegmentWriter } from './segment-writer.js'
 
 /** Bytes read and parsed per event loop turn. A single frame may be larger. */
@@ -32,11 +32,11 @@ export function committedReaderAfter(
 class SegmentCursor implements CommittedReader {
   readonly #segments: SegmentWriter
   readonly #entries: FinalEntries
-  #segment: Segment
+  #segment: WalSegment
   #offset: number
   #wantedBytes = readBytes
 
-  constructor(segments: SegmentWriter, start: Segment, index: number) {
+  constructor(segments: SegmentWriter, start: WalSegment, index: number) {
     this.#segments = segments
     this.#segment = start
     this.#offset = start.headerBytes

@@ -1,5 +1,5 @@
 import { LogCorruptError, type ReplayedSegments } from './recovery.js'
-import { type Segment, segmentPath } from './segment.js'
+import { segmentPath, type WalSegment } from './segment.js'
 
 /** The durable part of a shared log. Stored outside the log, it shows whether any is missing. */
 export interface LogExtent {
@@ -32,8 +32,8 @@ export function requireExtent(
 ): void {
   if (read === undefined) throw new LogCorruptError(directory, 0, 'all segments are missing')
   const { segments } = read
-  const first = (segments[0] as Segment).header.sequence
-  const last = (segments.at(-1) as Segment).header
+  const first = (segments[0] as WalSegment).header.sequence
+  const last = (segments.at(-1) as WalSegment).header
   if (last.sequence < known.lastSegment) throw missing(directory, last.sequence + 1)
   const marked = segments[known.lastSegment - first]
   const end = segments[known.lastSegment - first + 1]?.header.previousEnd ?? read.end

@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { asDiskError } from './disk-io.js'
-import { type Segment, segmentPath } from './segment.js'
+import { segmentPath, type WalSegment } from './segment.js'
 
 const prefix = 'newest-segment-'
 const namePattern = /^newest-segment-[0-9a-f]{16}$/
@@ -29,7 +29,7 @@ export class NewestSegment {
   static async check(
     fileSystem: FileSystem,
     logDirectory: string,
-    segments: readonly Segment[],
+    segments: readonly WalSegment[],
   ): Promise<NewestSegment> {
     const names = await fileSystem.list(dirname(logDirectory)).catch((error: unknown) => {
       throw asDiskError(`listing ${dirname(logDirectory)}`, error)

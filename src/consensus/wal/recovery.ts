@@ -19,17 +19,17 @@ import {
   decodeSegmentHeader,
   headerUnitBytes,
   type LogOwner,
-  type Segment,
   type SegmentHeader,
   segmentHeaderBytes,
   segmentPath,
   segmentSequence,
+  type WalSegment,
 } from './segment.js'
 
 /** The result of replaying a log's segments. */
 export interface ReplayedSegments {
   /** All segments, oldest first; at least one. */
-  readonly segments: readonly Segment[]
+  readonly segments: readonly WalSegment[]
   /** End offset of the last segment's frames. */
   readonly end: number
   readonly tornTail: TornTail | undefined
@@ -49,7 +49,7 @@ export async function openLogDirectory(
   { fileSystem, directory }: { readonly fileSystem: FileSystem; readonly directory: string },
   owner: LogOwner,
   describeMismatch: (found: LogOwner) => string,
-): Promise<Segment[]> {
+): Promise<WalSegment[]> {
   await makeDurableDirectory(fileSystem, directory)
   const segments = await listSegments(fileSystem, directory)
   for (const { path, header } of segments) {
@@ -60,8 +60,11 @@ export async function openLogDirectory(
 }
 
 /** The segments of a directory with their headers, oldest first; empty if there is no log. */
-export async function listSegments(fileSystem: FileSystem, directory: string): Promise<Segment[]> {
-  const segments: Segment[] = []
+export async function listSegments(
+  fileSystem: FileSystem,
+  directory: string,
+): Promise<WalSegment[]> {
+  const segments: WalSegment[] = []
   for (const name of await fileSystem.list(directory)) {
     const sequence = segmentSequence(name)
     if (sequence === undefined) continue
@@ -84,14 +87,14 @@ export async function listSegments(fileSystem: FileSystem, directory: string): P
 
 /** Omits the oldest segments, which hold only applied entries beyond the limits of `retain`. */
 export function segmentsToReplay(
-  segments: readonly Segment[],
+  segments: readonly WalSegment[],
   applied: number,
   retain: RetentionLimits,
-): readonly Segment[] {
+): readonly WalSegment[] {
   const unapplied = segments.findIndex(({ header }) => header.previous.index > applied)
   let first = (unapplied === -1 ? segments.length : unapplied) - 1
   for (let bytes = 0; first > 0; first--) {
-    const { previous, previousEnd } = (segments[first] as Segment).header
+    const { previous, previousEnd } = (segments[first] as WalSegment).header
     if (applied - previous.index >= retain.entries || bytes >= retain.bytes) break
     bytes += previousEnd
   }
@@ -105,7 +108,7 @@ export function segmentsToReplay(
  */
 export async function replayLog(
   fileSystem: FileSystem,
-  segments: readonly Segment[],
+  segments: readonly WalSegment[],
   applied: number,
   retain: RetentionLimits,
 ): Promise<ReplayedLog | undefined> {
@@ -129,7 +132,7 @@ type PayloadReader = (payload: Buffer) => string | undefined
  */
 export async function replaySegments(
   fileSystem: FileSystem,
-  segments: readonly Segment[],
+  segments: readonly WalSegment[],
   readPayload: PayloadReader,
 ): Promise<ReplayedSegments> {
   let end = 0
@@ -150,7 +153,7 @@ export async function replaySegments(
 }
 
 /** @throws MetastoreError `log-corrupt` if the header or the file's size is wrong */
-export async function readSegmentHeader(fileSystem: FileSystem, path: string): Promise<Segment> {
+export async function readSegmentHeader(fileSystem: FileSystem, path: string): Promise<WalSegment> {
   const handle = await fileSystem.open(path, 'read')
   try {
     const fileBytes = await handle.size()
@@ -176,11 +179,11 @@ class SegmentReader {
   readonly #file: BufferedFileReader
   #position: number
   #lastFrame: Buffer | undefined
-  readonly #segment: Segment
+  readonly #segment: WalSegment
   readonly #handle: FileHandle
   readonly #readPayload: PayloadReader
 
-  constructor(segment: Segment, handle: FileHandle, readPayload: PayloadReader) {
+  constructor(segment: WalSegment, handle: FileHandle, readPayload: PayloadReader) {
     this.#segment = segment
     this.#handle = handle
     this.#readPayload = readPayload

@@ -8,7 +8,7 @@ import {
   parseFrameHeader,
 } from './format.js'
 import { LogCorruptError, readSegmentHeader } from './recovery.js'
-import { headerUnitBytes, type Segment } from './segment.js'
+import { headerUnitBytes, type WalSegment } from './segment.js'
 
 /** The salt's position in a segment header. */
 const saltPosition = 52
@@ -20,7 +20,7 @@ const saltPosition = 52
  */
 export async function verifySegment(
   fileSystem: FileSystem,
-  { path, header, headerBytes }: Segment,
+  { path, header, headerBytes }: WalSegment,
   end: number,
   onRead: (bytes: number) => Promise<boolean>,
 ): Promise<void> {

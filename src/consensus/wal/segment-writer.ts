@@ -11,9 +11,9 @@ import type { ReplayedSegments } from './recovery.js'
 import {
   type LogOwner,
   type OpenSegment,
-  type Segment,
   SegmentAllocator,
   type SegmentHeader,
+  type WalSegment,
 } from './segment.js'
 import type { WriteStall } from './write-stall.js'
 
@@ -58,7 +58,7 @@ export class SegmentWriter {
   readonly #allocator: SegmentAllocator
   readonly #options: SegmentWriterOptions
   /** Full segments, oldest first. */
-  readonly #sealed: Segment[]
+  readonly #sealed: WalSegment[]
   #current: OpenSegment
   /** End offset of the current segment's frames, all of which are on disk. */
   #position: number
@@ -66,7 +66,7 @@ export class SegmentWriter {
 
   private constructor(
     options: SegmentWriterOptions,
-    sealed: Segment[],
+    sealed: WalSegment[],
     current: OpenSegment,
     position: number,
   ) {
@@ -101,7 +101,7 @@ export class SegmentWriter {
     options: SegmentWriterOptions,
     read: ReplayedSegments,
   ): Promise<SegmentWriter> {
-    const last = read.segments.at(-1) as Segment
+    const last = read.segments.at(-1) as WalSegment
     const current = await openForWriting(options.fileSystem, last, read)
     return new SegmentWriter(options, read.segments.slice(0, -1), current, read.end)
   }
@@ -121,7 +121,7 @@ export class SegmentWriter {
   }
 
   /** All segments, oldest first. */
-  get all(): readonly Segment[] {
+  get all(): readonly WalSegment[] {
     return [...this.#sealed, this.#current]
   }
 
@@ -267,7 +267,7 @@ function newAllocator({ fileSystem, directory, isSparse = false }: SegmentWriter
  */
 async function openForWriting(
   fileSystem: FileSystem,
-  segment: Segment,
+  segment: WalSegment,
   { end, tornTail, lastFrame }: ReplayedSegments,
 ): Promise<OpenSegment> {
   try {

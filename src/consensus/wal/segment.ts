@@ -18,14 +18,14 @@ import type { LoggedConfiguration } from './log-storage.js'
 export const segmentNamePattern = /^[0-9a-f]{16}\.log$/
 
 /** One file of the log. */
-export interface Segment {
+export interface WalSegment {
   readonly path: string
   readonly header: SegmentHeader
   readonly headerBytes: number
 }
 
 /** The segment that is being written. */
-export interface OpenSegment extends Segment {
+export interface OpenSegment extends WalSegment {
   readonly handle: FileHandle
 }
 

@@ -25,7 +25,7 @@ import { type EncodedBatch, GroupCommit } from './group-commit.js'
 import { announcingWriter, type LogExtent, requireExtent } from './log-extent.js'
 import type { TornTail } from './log-storage.js'
 import { corruptAt, openLogDirectory, replaySegments } from './recovery.js'
-import type { Segment } from './segment.js'
+import type { WalSegment } from './segment.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
 import { WriteOrder } from './write-order.js'
 
@@ -179,7 +179,7 @@ export class SharedLog {
   }
 
   /** All segments, oldest first, each with the end offset of its durable frames. */
-  get segments(): readonly { readonly segment: Segment; readonly end: number }[] {
+  get segments(): readonly { readonly segment: WalSegment; readonly end: number }[] {
     const { all, position } = this.#segments
     return all.map((segment, at) => ({ segment, end: all[at + 1]?.header.previousEnd ?? position }))
   }
@@ -191,7 +191,7 @@ export class SharedLog {
 
   get extent(): LogExtent {
     const { all, position: end } = this.#segments
-    const { sequence: lastSegment, salt } = (all.at(-1) as Segment).header
+    const { sequence: lastSegment, salt } = (all.at(-1) as WalSegment).header
     return { firstSegment: this.#firstNeeded, lastSegment, salt, end, isClosed: false }
   }
 

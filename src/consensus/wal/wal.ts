@@ -29,7 +29,7 @@ import {
   replayLog,
   segmentsToReplay,
 } from './recovery.js'
-import { type LogOwner, type Segment, segmentPath } from './segment.js'
+import { type LogOwner, segmentPath, type WalSegment } from './segment.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
 import { WriteOrder } from './write-order.js'
 
@@ -225,7 +225,7 @@ async function continueLog(
 ) {
   const { installedSnapshot } = options
   const { replay, segments, end: position } = read
-  const last = segments.at(-1) as Segment
+  const last = segments.at(-1) as WalSegment
   const applied = replay.appliedPosition
   const mustReplace = installedSnapshot !== undefined && replay.lacks(installedSnapshot)
   if (applied === undefined && !mustReplace) {
@@ -248,9 +248,9 @@ async function continueLog(
 }
 
 /** If the log starts after the applied index, either side of the gap may have lost a file. */
-function causeOfGap(options: WriteAheadLogOptions, segments: readonly Segment[]): string {
+function causeOfGap(options: WriteAheadLogOptions, segments: readonly WalSegment[]): string {
   const { applied, directory, stateFiles = 'the stored state' } = options
-  const { previous, sequence } = (segments[0] as Segment).header
+  const { previous, sequence } = (segments[0] as WalSegment).header
   if (applied >= previous.index) return ''
   const segment = segmentPath(directory, sequence - 1)
   return `: either ${segment} is missing, or ${stateFiles} is missing or incomplete`

@@ -4,7 +4,7 @@ import { crc32c } from '../../base/encoding/crc32c.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { classifyDamage, frameBytes, frameHeaderBytes, isZero } from '../../consensus/wal/format.js'
 import { corruptAt } from '../../consensus/wal/recovery.js'
-import { decodeSegmentHeader, type Segment, segmentMagic } from '../../consensus/wal/segment.js'
+import { decodeSegmentHeader, segmentMagic, type WalSegment } from '../../consensus/wal/segment.js'
 
 // WAL format 1 differs from format 2 in its frame checksums only: CRC-32C instead of CRC-32.
 
@@ -16,7 +16,7 @@ const headerChecksumAt = 16
 const headerFieldsAt = 20
 const headerBlockBytes = 4096
 
-export interface VersionedSegment extends Segment {
+export interface VersionedSegment extends WalSegment {
   readonly isFormat1: boolean
 }
 
@@ -74,7 +74,7 @@ function headerChecksum(bytes: Buffer): number {
  * @throws MetastoreError `log-corrupt`
  */
 export function* readPayloads(
-  { path, header, headerBytes }: Segment,
+  { path, header, headerBytes }: WalSegment,
   file: Buffer,
   end: number | undefined,
   onTornTail: (offset: number) => void,

@@ -16,7 +16,11 @@ import {
   writeSnapshot,
 } from '../../consensus/wal/format.js'
 import { corruptAt } from '../../consensus/wal/recovery.js'
-import { encodeSegmentHeader, type Segment, segmentSequence } from '../../consensus/wal/segment.js'
+import {
+  encodeSegmentHeader,
+  segmentSequence,
+  type WalSegment,
+} from '../../consensus/wal/segment.js'
 import { Command, CommandHeader } from '../../wire/index.js'
 import type { MigrationContext, StagedFile } from './context.js'
 import { readPayloads, readSegment, type VersionedSegment } from './wal-v1-reader.js'
@@ -72,7 +76,7 @@ export async function stageLog(
 }
 
 interface SegmentConversion {
-  readonly segment: Segment
+  readonly segment: WalSegment
   /** End offset of the old frames. Undefined for the last segment. */
   readonly end: number | undefined
   /** End offset of the previous segment's converted frames. */
@@ -143,7 +147,7 @@ function convertEntry(entry: Entry): Entry {
 }
 
 /** Finds the end offset in a segment already installed by an interrupted migration. */
-function endOfFrames({ header, headerBytes }: Segment, file: Buffer): number {
+function endOfFrames({ header, headerBytes }: WalSegment, file: Buffer): number {
   for (let position = headerBytes; ; ) {
     const frame = parseFrameHeader(file.subarray(position), header.salt)
     if (frame === undefined) return position

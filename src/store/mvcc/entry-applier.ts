@@ -11,7 +11,7 @@ import { historyVersion, type Release, requireVersion } from './release.js'
 import type { InfoTable } from './revision-info/info-table.js'
 import { requiredVersionRow } from './rows/rows.js'
 import { runSteps, type Steps } from './steps.js'
-import type { Progress } from './stored-state.js'
+import type { AppliedMeta } from './stored-state.js'
 import type { AlarmTable } from './tables/alarm-table.js'
 import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
 
@@ -28,16 +28,16 @@ interface EntryApplierParts {
 /** Runs the commands of log entries and stages their changes, which its owner commits. */
 export class EntryApplier {
   readonly #parts: EntryApplierParts
-  #staged: Progress
+  #staged: AppliedMeta
   #requiredVersion: string
 
-  constructor(parts: EntryApplierParts, progress: Progress, requiredVersion: string) {
+  constructor(parts: EntryApplierParts, applied: AppliedMeta, requiredVersion: string) {
     this.#parts = parts
-    this.#staged = progress
+    this.#staged = applied
     this.#requiredVersion = requiredVersion
   }
 
-  get staged(): Progress {
+  get staged(): AppliedMeta {
     return this.#staged
   }
 

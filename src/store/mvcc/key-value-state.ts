@@ -60,7 +60,12 @@ import {
 } from './snapshot.js'
 import { type Usage, usageAt } from './space.js'
 import type { Pause, Steps } from './steps.js'
-import { type Progress, readStoredState, recoverChanges, type StoredState } from './stored-state.js'
+import {
+  type AppliedMeta,
+  readStoredState,
+  recoverChanges,
+  type StoredState,
+} from './stored-state.js'
 import { estimateRowBytes, sweepStep } from './sweep-step.js'
 import type { SweepTarget } from './sweeper.js'
 import { AlarmTable } from './tables/alarm-table.js'
@@ -115,7 +120,7 @@ export class KeyValueState implements History, SweepTarget {
   #savedIndex!: SavedIndex
   #reservation!: PrefixReservation
   #applier!: EntryApplier
-  #committed!: Progress
+  #committed!: AppliedMeta
   /** Leases and alarms at the last commit, for backups. {@link leases} and {@link alarms} include uncommitted changes. */
   #committedTables!: { readonly leaseCount: number; readonly alarms: readonly Alarm[] }
 
@@ -138,8 +143,8 @@ export class KeyValueState implements History, SweepTarget {
   static async open(engine: Engine, options: KeyValueStateOptions = {}): Promise<KeyValueState> {
     const stored = await readStoredState(engine, options.release ?? thisRelease)
     const state = new KeyValueState(engine, stored, options)
-    const savedRevision = options.index ? stored.progress.revision : await state.#savedIndex.load()
-    await recoverChanges(engine, state.#index, savedRevision, stored.progress)
+    const savedRevision = options.index ? stored.applied.revision : await state.#savedIndex.load()
+    await recoverChanges(engine, state.#index, savedRevision, stored.applied)
     state.#reservation.refresh()
     return state
   }
@@ -156,7 +161,7 @@ export class KeyValueState implements History, SweepTarget {
    * Call in the same tick as the received rows replace the engine's. In-flight reads keep their
    * original index and rows.
    */
-  install({ index, progress, requiredVersion, leases, alarms, auth, info }: ReceivedState): void {
+  install({ index, applied, requiredVersion, leases, alarms, auth, info }: ReceivedState): void {
     this.#infos = new InfoTable(this.#engine, info)
     this.#index = index
     this.#cache = new RowCache(this.#rowCacheBytes, index.records)
@@ -186,9 +191,9 @@ export class KeyValueState implements History, SweepTarget {
       release: this.#release,
       onRequiredVersion: this.#onRequiredVersion,
     }
-    this.#applier = new EntryApplier(parts, progress, requiredVersion)
+    this.#applier = new EntryApplier(parts, applied, requiredVersion)
     this.#onRequiredVersion?.(requiredVersion)
-    this.#committed = progress
+    this.#committed = applied
     this.#committedTables = { leaseCount: leases.length, alarms }
     this.alarms.replace(alarms)
     this.leases.replace(leases)
@@ -306,7 +311,7 @@ export class KeyValueState implements History, SweepTarget {
 
   /** Runs a diff or a rollback plan on the current committed state. Checks no permissions. */
   compare<Request, Result>(
-    read: (reader: CommittedReader, readable: Progress, request: Request) => Steps<Result>,
+    read: (reader: CommittedReader, readable: AppliedMeta, request: Request) => Steps<Result>,
     request: Request,
     share?: ByteShare,
   ): Result | Promise<Result> {

@@ -22,13 +22,13 @@ import {
 import { decodeLease, type Lease } from './tables/lease-table.js'
 
 /** The applied index, the revisions and the quota after an entry. Readers see them once the entry is committed. */
-export interface Progress extends Meta {
+export interface AppliedMeta extends Meta {
   readonly quota: SetQuota
 }
 
 /** The in-memory state other than the key index. */
 export interface StoredState {
-  readonly progress: Progress
+  readonly applied: AppliedMeta
   /** The oldest version of metastore that understands the rows. */
   readonly requiredVersion: string
   readonly leases: readonly Lease[]
@@ -49,7 +49,7 @@ export async function readStoredState(
     const quota = view.get(quotaRow)
     const meta = decodeMeta(view.get(metaRow))
     return {
-      progress: {
+      applied: {
         ...meta,
         quota: quota === undefined ? SetQuota.create() : SetQuota.decode(quota),
       },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { announcingWriter, requireExtent } from '../../../src/consensus/wal/log-extent.js'
-import type { Segment } from '../../../src/consensus/wal/segment.js'
+import type { WalSegment } from '../../../src/consensus/wal/segment.js'
 
 const known = { firstSegment: 1, lastSegment: 3, salt: 3, end: 5000, isClosed: false }
 
@@ -8,7 +8,7 @@ const known = { firstSegment: 1, lastSegment: 3, salt: 3, end: 5000, isClosed: f
 function logOf(sequences: readonly number[], writer: number) {
   const segments = sequences.map((sequence) => {
     const header = { sequence, salt: sequence, previousEnd: 6000, previous: { index: writer } }
-    return { path: `/log/${sequence}`, header } as Segment
+    return { path: `/log/${sequence}`, header } as WalSegment
   })
   return { segments, end: 6000, tornTail: undefined, lastFrame: undefined }
 }
