@@ -4,7 +4,7 @@ import { configurationError, MetastoreError, messageOf } from '../base/errors/er
 import { toHexId } from '../base/ids.js'
 import { RateLimitedLogger } from '../base/logging/logger.js'
 import { type MemberOffset, offsetAmong } from '../base/member-offset.js'
-import { entriesLost, type NodeStorage } from '../consensus/driver/index.js'
+import { entriesLost, type NodeStorage, requestTimeoutFor } from '../consensus/driver/index.js'
 import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
 import { MemoryEngine, type ReplaceableEngine } from '../store/engine/index.js'
 import {
@@ -26,9 +26,6 @@ import { automaticRowCacheBytes } from './row-cache-size.js'
 import { entriesLostError, removedError } from './start/errors.js'
 import { mayBeForced } from './start/start-plan.js'
 import type { IdentifiedStartup } from './startup.js'
-
-/** As in etcd, the request timeout is this plus two election timeouts. */
-const requestGraceMs = 5000
 
 export interface MemberStoreOptions extends IdentifiedStartup {
   /** Location of the log and snapshots. Undefined if nothing is persisted. */
@@ -168,7 +165,7 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
     tickMs: heartbeatIntervalMs,
     electionTicks: Math.floor(electionTimeoutMs / heartbeatIntervalMs),
     heartbeatTicks: 1,
-    requestTimeoutMs: tuning?.requestTimeoutMs ?? requestGraceMs + 2 * electionTimeoutMs,
+    requestTimeoutMs: tuning?.requestTimeoutMs ?? requestTimeoutFor(electionTimeoutMs),
     catchUpEntries: configuration.snapshotCatchUpEntries,
     initialElectionTickAdvance: configuration.initialElectionTickAdvance,
     isSeed: isSeed(options),

@@ -5,7 +5,7 @@ import type { MemberOffset } from '../base/member-offset.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
 import type { ForceOutcome } from '../consensus/driver/index.js'
-import { RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
+import { nodeDefaults, RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
 import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
 import { AuthService } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
@@ -13,6 +13,7 @@ import { BcryptPasswords, type Passwords } from './auth/passwords.js'
 import { backgroundTurnOf } from './background-turn.js'
 import { ClusterTime, type WallClocks } from './cluster-time.js'
 import type { StoreContext } from './context.js'
+import { storeDefaults } from './defaults.js'
 import type { ReplaceableEngine } from './engine/index.js'
 import { ReadBudget } from './kv/read-budget.js'
 import { LeaseService } from './lease/lease-service.js'
@@ -43,24 +44,15 @@ import { WatchHub } from './watch/index.js'
 
 /** How far a gRPC message may exceed the request size limit, as in etcd. */
 const messageOverheadBytes = 512 * 1024
-const defaultRequestTimeoutMs = 7_000
-const defaultTokenTtlMs = 300_000
-const defaultBcryptCost = 10
-/** etcd's defaults. */
-const defaultMemberLimits: MemberLimits = {
-  maxLearners: 1,
-  strict: true,
-  autoPromote: false,
-}
 
 export interface StoreLimits {
   /** Maximum operations in each part of a transaction. etcd's default is 128. */
   readonly maxTxnOperations: number
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
-  /** Cluster-wide storage quota, set by the member that started last. Defaults to 0 (unlimited). */
+  /** Cluster-wide storage quota, set by the member that started last. 0 means no limit. */
   readonly quotaBytes?: number
-  /** Whether a quota alarm clears automatically when space is freed. Defaults to true. */
+  /** Whether a quota alarm clears automatically when space is freed. */
   readonly quotaAlarmClears?: boolean
   /** Cache size for recently used keys and values. 0 disables the cache. Defaults to 64 MiB. */
   readonly rowCacheBytes?: number
@@ -68,6 +60,7 @@ export interface StoreLimits {
   readonly keysPerTurn?: number | undefined
 }
 
+/** See {@link storeDefaults} for the defaults that are not given here. */
 export interface OpenStoreOptions {
   /** The store takes ownership and closes the engine, even if opening fails. */
   readonly engine: ReplaceableEngine
@@ -99,7 +92,7 @@ export interface OpenStoreOptions {
   readonly progressIntervalMs: number
   /** Password hasher, owned by the store. Defaults to bcrypt with etcd's default cost. */
   readonly passwords?: Passwords | undefined
-  /** Idle timeout of a simple token. etcd's default is 300 s. */
+  /** Idle timeout of a simple token. */
   readonly tokenTtlMs?: number | undefined
   /** Issue JWTs at login. Defaults to simple tokens, which members keep in memory. */
   readonly jsonWebTokens?: JsonWebTokens | undefined
@@ -214,7 +207,9 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
   }
 }
 
-function quotaOf({ quotaBytes: bytes = 0, quotaAlarmClears = true }: StoreLimits) {
+function quotaOf(limits: StoreLimits) {
+  const bytes = limits.quotaBytes ?? storeDefaults.quotaBytes
+  const quotaAlarmClears = limits.quotaAlarmClears ?? storeDefaults.quotaAlarmClears
   return { bytes, alarmStays: bytes > 0 && !quotaAlarmClears }
 }
 
@@ -277,12 +272,12 @@ function connect(
   const publisher = new SelfPublisher({ ...context, release, quota: quotaOf(limits) })
   const auth = new AuthService({
     ...context,
-    passwords: options.passwords ?? new BcryptPasswords(defaultBcryptCost),
-    tokenTtlMs: options.tokenTtlMs ?? defaultTokenTtlMs,
+    passwords: options.passwords ?? new BcryptPasswords(storeDefaults.bcryptCost),
+    tokenTtlMs: options.tokenTtlMs ?? storeDefaults.tokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
     onPermissionsChanged: () => hub.permissionsChanged(),
   })
-  const { memberId, requestTimeoutMs = defaultRequestTimeoutMs } = options.node
+  const { memberId, requestTimeoutMs = nodeDefaults.requestTimeoutMs } = options.node
   return new ReplicatedStore({
     ...context,
     gate: new ServingGate({ ...context, memberId, requestTimeoutMs }),
@@ -367,7 +362,7 @@ function contextOf(
 }
 
 function openLeases(options: OpenStoreOptions, context: StoreContext): LeaseService {
-  const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
+  const { requestTimeoutMs = nodeDefaults.requestTimeoutMs } = options.node
   return new LeaseService({
     ...context,
     leaseClock: options.leaseClock,
@@ -394,7 +389,7 @@ function openCluster(
     onMembers(members.list())
     state.onMembers(() => onMembers(members.list()))
   }
-  const limits = { ...defaultMemberLimits, ...options.memberLimits }
+  const limits = { ...storeDefaults.memberLimits, ...options.memberLimits }
   const cluster = new ClusterService({
     ...context,
     limits,

@@ -9,6 +9,7 @@ export {
 export type { CommittedReader } from '../wal/log-storage.js'
 export { segmentNamePattern } from '../wal/segment.js'
 export { createLogOfRestored, restoredPosition } from './bootstrap.js'
+export { nodeDefaults, requestTimeoutFor } from './defaults.js'
 export { changesToSoleVoter, type ForceOutcome } from './force-new-cluster.js'
 export { chooseSuccessor } from './leader/leadership.js'
 export type { NodeStorage, ProposeOptions, RaftNodeOptions, WaitOptions } from './options.js'

@@ -8,6 +8,7 @@ import type { Random } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
 import { setImmediate } from '../../base/time/timers.js'
 import type { MemberId } from '../raft/index.js'
+import { nodeDefaults } from './defaults.js'
 import type { ForceNewClusterOptions } from './force-new-cluster.js'
 import type { StateStorage } from './proposals/write-throttle.js'
 import type { StateMachine } from './state-machine.js'
@@ -43,6 +44,7 @@ export interface ProposalLimits {
   readonly bytes: number
 }
 
+/** See {@link nodeDefaults} for the defaults that are not given here. */
 export interface RaftNodeOptions {
   /** Shifts the preparation of log segments. Default 0. */
   readonly offset?: MemberOffset | undefined
@@ -64,27 +66,27 @@ export interface RaftNodeOptions {
   readonly random: Random
   /** By default, nothing is logged. */
   readonly logger?: Logger | undefined
-  /** Milliseconds between ticks. Default 100. */
+  /** Milliseconds between ticks. */
   readonly tickMs?: number
-  /** Ticks without a leader before a member starts an election. Default 10. */
+  /** Ticks without a leader before a member starts an election. */
   readonly electionTicks?: number
   /**
    * Speeds up the first election after startup. Once a member can reach a majority, it waits one
    * heartbeat interval instead of a full election timeout. In a new group, the voter with the
-   * lowest ID campaigns immediately. Default true.
+   * lowest ID campaigns immediately.
    */
   readonly initialElectionTickAdvance?: boolean
   /** Whether all other logs are empty. This member alone can win, so it campaigns immediately. */
   readonly isSeed?: boolean
   /** Ticks between heartbeats. Default 1. */
   readonly heartbeatTicks?: number
-  /** Default timeout for proposals and reads. Default 7,000. */
+  /** Default timeout for proposals and reads. */
   readonly requestTimeoutMs?: number
   readonly proposalLimits?: ProposalLimits
   /**
    * Number of applied entries retained for lagging followers, up to 64 MiB. A
    * follower that is further behind is served from {@link NodeStorage.catchUpBytes}, or receives a
-   * snapshot. A single-member group retains none. Default 10,000.
+   * snapshot. A single-member group retains none.
    */
   readonly catchUpEntries?: number
   /** Called once on a fatal error. The node is then closed. */
@@ -169,15 +171,16 @@ function catchUpBytesOf({ storage, catchUpEntries = shortLogEntries }: RaftNodeO
 
 export function settingsOf(options: RaftNodeOptions): NodeSettings {
   return {
-    tickMs: options.tickMs ?? 100,
-    electionTicks: options.electionTicks ?? 10,
+    tickMs: options.tickMs ?? nodeDefaults.tickMs,
+    electionTicks: options.electionTicks ?? nodeDefaults.electionTicks,
     heartbeatTicks: options.heartbeatTicks ?? 1,
-    initialElectionTickAdvance: options.initialElectionTickAdvance ?? true,
+    initialElectionTickAdvance:
+      options.initialElectionTickAdvance ?? nodeDefaults.initialElectionTickAdvance,
     isSeed: options.isSeed ?? false,
-    requestTimeoutMs: options.requestTimeoutMs ?? 7_000,
+    requestTimeoutMs: options.requestTimeoutMs ?? nodeDefaults.requestTimeoutMs,
     proposalLimits: options.proposalLimits ?? { count: 32_768, bytes: 128 * mebibyte },
     snapshotThresholdBytes: options.storage?.snapshotThresholdBytes ?? 64 * mebibyte,
-    catchUpEntries: options.catchUpEntries ?? 10_000,
+    catchUpEntries: options.catchUpEntries ?? nodeDefaults.catchUpEntries,
     catchUpBytes: catchUpBytesOf(options),
     logger: options.logger ?? silentLogger,
     defer: options.defer ?? ((callback) => void setImmediate(callback)),
