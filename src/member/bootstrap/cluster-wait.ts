@@ -43,7 +43,7 @@ export class ClusterWait {
         return true
       } catch (error) {
         if (this.#ended.aborted) break
-        if (!isTemporary(error)) throw error
+        if (!isLeaderless(error)) throw error
         await pause(this.#options.clock, this.#options.retryIntervalMs, this.#ended)
       }
     }
@@ -67,6 +67,6 @@ export class ClusterWait {
 }
 
 /** Whether the error is expected while the cluster has no leader. */
-function isTemporary(error: unknown): boolean {
+function isLeaderless(error: unknown): boolean {
   return hasCode(error, 'request-timed-out', 'no-leader', 'leader-changed', 'leader-failed')
 }
