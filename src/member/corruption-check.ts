@@ -1,10 +1,11 @@
-import { BackgroundTask } from '../base/background-task.js'
 import { asProgram } from '../base/caller.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
+import type { JobName } from '../base/job-table.js'
+import { Job } from '../base/jobs.js'
 import type { Logger } from '../base/logging/logger.js'
-import { type Clock, pause, withDeadline } from '../base/time/clock.js'
+import { type Clock, withDeadline } from '../base/time/clock.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { AlarmAction, AlarmType, type HashKVResponse } from '../wire/index.js'
 import type { CorruptionCheckConfiguration } from './configuration/index.js'
@@ -28,9 +29,6 @@ export interface CorruptionCheckOptions {
 
 /** A member that takes longer to return its hash is skipped. */
 const responseTimeoutMs = 600_000
-
-/** Gives a restarted member time to catch up and accept reconnecting clients. */
-const afterStartMs = 5000
 
 type Check = (signal: CancelSignal) => Promise<unknown>
 
@@ -89,7 +87,7 @@ export function judge(
  */
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions
-  readonly #tasks: BackgroundTask[] = []
+  readonly #jobs: Job[] = []
   /** Revision of the last compaction whose check is settled. */
   #checkedCompaction = -1
 
@@ -97,13 +95,19 @@ export class CorruptionCheck {
     const logger = options.logger.with({ caller: 'member/corruption-check.ts' })
     this.#options = { ...options, logger }
     const { compactionMs, everythingMs } = options.configuration
-    if (compactionMs > 0) this.#repeat(compactionMs, (signal) => this.#checkCompaction(signal))
-    if (everythingMs > 0) this.#repeat(everythingMs, (signal) => this.#compare(0, signal))
+    if (compactionMs > 0) {
+      const check: Check = (signal) => this.#checkCompaction(signal)
+      this.#start('comparing the hashes of a compaction', check, compactionMs)
+    }
+    if (everythingMs > 0) {
+      const check: Check = (signal) => this.#compare(0, signal)
+      this.#start('comparing the hashes of all data', check, everythingMs)
+    }
   }
 
   /** Cancels running checks. Idempotent. */
   async close(): Promise<void> {
-    await Promise.all(this.#tasks.map((task) => task.close()))
+    await Promise.all(this.#jobs.map((job) => job.close()))
   }
 
   /**
@@ -120,37 +124,25 @@ export class CorruptionCheck {
    * Schedules a background comparison of this member's current data with its peers. Call only once.
    */
   checkAfterStart(): void {
-    const { configuration, store, clock } = this.#options
+    const { configuration, store } = this.#options
     if (configuration.everythingMs === 0) return
     // Later writes were not loaded from disk, and peers may not have applied them yet.
     const { revision } = store.header()
     const check: Check = (signal) =>
       this.#compare(revision > store.compactedRevision ? revision : 0, signal)
-    const task = new BackgroundTask(async (closing) => {
-      await pause(clock, afterStartMs, closing)
-      await this.#attempt(check, closing)
-    })
-    this.#tasks.push(task)
+    this.#start('comparing hashes after a start', check)
   }
 
-  /** The interval starts when a check finishes, so that slow checks do not pile up. */
-  #repeat(intervalMs: number, check: Check): void {
-    const { clock, store } = this.#options
-    const task = new BackgroundTask(async (closing) => {
-      while (!closing.aborted) {
-        await pause(clock, intervalMs, closing)
-        if (store.getRaftStatus().state === 'leader') await this.#attempt(check, closing)
-      }
+  #start(name: JobName, check: Check, intervalMs?: number): void {
+    const { clock, store, peerIds, logger } = this.#options
+    const job = new Job(name, {
+      clock,
+      pauseMs: () => intervalMs,
+      isLeader: () => store.getRaftStatus().state === 'leader',
+      run: (signal) => (peerIds().length > 0 ? check(signal) : undefined),
+      onError: (error) => logger.warn('corruption check failed to complete', { error }),
     })
-    this.#tasks.push(task)
-  }
-
-  async #attempt(check: Check, closing: CancelSignal): Promise<void> {
-    const { peerIds, logger } = this.#options
-    if (closing.aborted || peerIds().length === 0) return
-    await check(closing).catch((error: unknown) => {
-      if (!closing.aborted) logger.warn('corruption check failed to complete', { error })
-    })
+    this.#jobs.push(job)
   }
 
   async #checkCompaction(signal: CancelSignal): Promise<void> {

@@ -1,3 +1,4 @@
+import { jobTable } from '../../base/job-table.js'
 import { RunMerge, type RunMergeOptions } from './merge-run.js'
 import {
   baseKey,
@@ -22,7 +23,7 @@ export interface MergeTuning {
 export const defaultMergeTuning: MergeTuning = {
   batchSegments: 100,
   graceMs: 10 * 60_000,
-  intervalMs: 60_000,
+  intervalMs: jobTable['merging archive segments'].everyMs,
 }
 
 export interface MergerOptions extends RunMergeOptions {

@@ -1,8 +1,8 @@
-import { BackgroundTask } from '../../base/background-task.js'
 import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { pause, withDeadline } from '../../base/time/clock.js'
+import { Job } from '../../base/jobs.js'
+import { withDeadline } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { ArchiveStatus, MemberStatus } from '../../wire/index.js'
 import {
@@ -42,7 +42,6 @@ export interface ContinuousBackupOptions
 /** The memory for entries that may not be archived yet. */
 export const appliedLogBytes = 64 * 1024 * 1024
 
-const electionIntervalMs = 1000
 /** A writer keeps its role through a leader election, but not through a partition. */
 const maxLeaderlessMs = 3000
 /** A member that failed is eligible again once another has written this long without failing. */
@@ -64,7 +63,7 @@ export class ContinuousBackup implements BaseArchive {
   readonly #writer: ArchiveWriter
   readonly #merges: MergeTask
   readonly #closing = new AbortController()
-  #elections: BackgroundTask | undefined
+  #elections: Job | undefined
   #baseRequest = new AbortController()
   #isRetaining = false
   /** A base that was stored while retention was running. */
@@ -94,12 +93,10 @@ export class ContinuousBackup implements BaseArchive {
 
   /** Call once, when bases can be taken. */
   start(): void {
-    void this.#merges.run()
-    this.#elections = new BackgroundTask(async (closing) => {
-      while (!closing.aborted) {
-        await this.#elect(closing, true)
-        await pause(this.#options.clock, electionIntervalMs, closing)
-      }
+    this.#merges.start()
+    this.#elections = new Job('electing the writer of the archive', {
+      clock: this.#options.clock,
+      run: (closing) => this.#elect(closing, true),
     })
   }
 

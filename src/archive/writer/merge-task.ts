@@ -1,7 +1,8 @@
 import { isNoSpace } from '../../base/disk/io-errors.js'
+import { startJob } from '../../base/jobs.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { isError } from '../../base/realm.js'
-import { type Clock, pause } from '../../base/time/clock.js'
+import type { Clock } from '../../base/time/clock.js'
 import {
   defaultMergeTuning,
   Merger,
@@ -47,25 +48,25 @@ export class MergeTask {
     for (let cause = error; isError(cause); cause = cause.cause) this.#isFull ||= isNoSpace(cause)
   }
 
-  /** Runs until the signal aborts. Never rejects. */
-  async run(): Promise<void> {
+  /** Runs until the signal aborts. Call only once. */
+  start(): void {
     const { clock, logger, signal } = this.#options
-    const { intervalMs } = this.#tuning
     let [intervals, backoff] = [1, 1]
-    for (;;) {
-      await pause(clock, intervals * intervalMs, signal)
-      if (signal.aborted) return
-      try {
+    startJob('merging archive segments', {
+      clock,
+      signal,
+      pauseMs: () => intervals * this.#tuning.intervalMs,
+      run: async () => {
         intervals = (await this.#step()) ? busyShare : 1
         backoff = 1
-      } catch (error) {
-        if (signal.aborted) return
+      },
+      onError: (error) => {
         logger.warn('failed to merge segments of the continuous backup', { error })
         this.onFailure(error)
         intervals = backoff
         backoff = Math.min(maxBackoff, 2 * backoff)
-      }
-    }
+      },
+    })
   }
 
   async #step(): Promise<boolean> {

@@ -1,11 +1,12 @@
-import { BackgroundTask } from '../background-task.js'
 import type { CancelSignal } from '../cancel-signal.js'
-import { type Clock, pause } from '../time/clock.js'
+import { jobTable } from '../job-table.js'
+import { Job } from '../jobs.js'
+import type { Clock } from '../time/clock.js'
 import { DiskReserve } from './disk-reserve.js'
 import { type DiskSpace, type FileSystem, measureSpace, unlimitedSpace } from './file-system.js'
 
 const mebibyte = 1024 * 1024
-const pollMs = 1000
+const pollMs = jobTable['measuring free disk space'].everyMs
 /** A write triggers a new measurement if the last one is older than this, unless space is ample. */
 const freshMs = 50
 /** More than another program can fill between two polls. */
@@ -95,7 +96,7 @@ export class DiskGuard implements SpaceGuard {
   #measuredSnapshots: SnapshotSizes | undefined
   #storedBytes: (() => number) | undefined
   #stopped: Parameters<DiskGuardOptions['onChange']>[0] = 'nothing'
-  #polling: BackgroundTask | undefined
+  #polling: Job | undefined
   #isClosed = false
 
   private constructor(options: DiskGuardOptions) {
@@ -219,16 +220,17 @@ export class DiskGuard implements SpaceGuard {
   #pollIfLimited(): void {
     const storedBytes = this.#storedBytes
     if (storedBytes === undefined || this.#isClosed || !Number.isFinite(this.totalBytes)) return
-    this.#polling ??= new BackgroundTask(async (closing) => {
-      while (!closing.aborted) {
-        this.#engineBytes = storedBytes()
-        this.#recentKeyBytes = Math.floor(this.#recentKeyBytes / 2)
-        await this.#keepReserves(closing)
-        this.#report()
-        await pause(this.#options.clock, pollMs, closing)
-        await this.#measure()
-      }
-    })
+    let isMeasured = true
+    const run = async (closing: CancelSignal): Promise<void> => {
+      if (!isMeasured) await this.#measure()
+      isMeasured = false
+      if (closing.aborted) return
+      this.#engineBytes = storedBytes()
+      this.#recentKeyBytes = Math.floor(this.#recentKeyBytes / 2)
+      await this.#keepReserves(closing)
+      this.#report()
+    }
+    this.#polling ??= new Job('measuring free disk space', { clock: this.#options.clock, run })
   }
 
   async #keepReserves(closing: CancelSignal): Promise<void> {

@@ -57,9 +57,9 @@ export class Backups {
     })
     if (this.#continuous === undefined) return
     this.#continuous.start()
-    // Never awaited, because a call to a hung file system cannot be canceled.
-    void keepTimelineCurrent(this.#data, this.#target, this.#continuous, this.#closing.signal)
-    void this.#recovery?.run(this.#closing.signal)
+    // Closing does not wait for these, because a call to a hung file system cannot be canceled.
+    keepTimelineCurrent(this.#data, this.#target, this.#continuous, this.#closing.signal)
+    this.#recovery?.start(this.#closing.signal)
   }
 
   /** Idempotent. */

@@ -4,14 +4,13 @@ import { type ContinuousBackup, CurrentKeeper } from '../../archive/writer/index
 import { program } from '../../base/caller.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import { startJob } from '../../base/jobs.js'
 import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
-import { pause } from '../../base/time/clock.js'
 import type { OpenedData } from '../open-data.js'
 import { identityFromFlags } from '../start/facts.js'
 import { startsEmpty } from '../start/start-plan.js'
 
 const standbyPollMs = 500
-const checkMs = 5000
 
 /** A timeline that a restore may choose instead of this cluster's. */
 interface Rival {
@@ -22,13 +21,13 @@ interface Rival {
   readonly isUnused: boolean
 }
 
-/** While this member writes the archive, makes its timeline the current one or reports that it is not. Never rejects. */
-export async function keepTimelineCurrent(
+/** While this member writes the archive, makes its timeline the current one or reports that it is not. */
+export function keepTimelineCurrent(
   data: OpenedData,
   target: Target,
   backup: ContinuousBackup,
   signal: AbortSignal,
-): Promise<void> {
+): void {
   const { clock, logger } = data.environment
   const location = target.locate()
   const wasEmpty = startsEmpty(data.start.kind) || data.store.recorded.revision <= 1
@@ -43,9 +42,14 @@ export async function keepTimelineCurrent(
   let rival: Rival | undefined
   data.problems.register(() => (rival ? [describe(data, location, rival)] : []))
   let isFailing = false
-  while (!signal.aborted) {
-    const origin = backup.status().archivedIndex > 0 ? backup.origin() : undefined
-    try {
+  let isStandby = true
+  startJob('keeping the timeline current', {
+    clock,
+    signal,
+    pauseMs: () => (isStandby ? standbyPollMs : undefined),
+    run: async () => {
+      const origin = backup.status().archivedIndex > 0 ? backup.origin() : undefined
+      isStandby = origin === undefined
       const found = origin ? await keeper.check(origin.timeline, signal) : []
       if (found !== judged) {
         const reported = rival?.timeline.id
@@ -54,12 +58,12 @@ export async function keepTimelineCurrent(
       }
       judged = found
       isFailing = false
-    } catch (error) {
-      if (!isFailing && !signal.aborted) logger.warn('cannot check the current timeline', { error })
+    },
+    onError: (error) => {
+      if (!isFailing) logger.warn('cannot check the current timeline', { error })
       isFailing = true
-    }
-    await pause(clock, origin === undefined ? standbyPollMs : checkMs, signal)
-  }
+    },
+  })
 }
 
 /** Chooses the timeline with the most revisions that this cluster lacks. One fork may be its own past. */

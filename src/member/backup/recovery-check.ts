@@ -10,9 +10,9 @@ import { restoreSpaceBytes } from '../../archive/replay/restore-space.js'
 import type { Target } from '../../archive/target/index.js'
 import type { ContinuousBackup } from '../../archive/writer/index.js'
 import { hasCode } from '../../base/errors/errors.js'
+import { startJob } from '../../base/jobs.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import { backoffBoundMs } from '../../base/time/backoff.js'
-import { pause } from '../../base/time/clock.js'
 import type { AppliedLog } from '../../store/index.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
 import type { OpenedData } from '../open-data.js'
@@ -20,7 +20,6 @@ import type { ArchiveFacts } from '../start/facts.js'
 import { votersOf } from '../start/find-members.js'
 import { readArchive } from '../start/read-archive.js'
 
-const pollMs = 500
 const intervalMs = 30 * 60_000
 const retries = { firstMs: 2000, maxMs: 5 * 60_000 }
 
@@ -37,6 +36,10 @@ export class RecoveryCheck {
   #isUnproven: boolean
   #archivedVoters: string
   #found: Problem[] = []
+  /** The backup's state at the last rehearsal, and when that finished. */
+  #checked = { state: '', atMs: 0 }
+  /** How many rehearsals in a row have found a problem. */
+  #failures = 0
   /** What the last rehearsal would have loaded. */
   #loaded: { readonly base: BaseManifest; readonly recordsBytes: number | undefined } | undefined
   /** A replay passes through the store's largest size since the snapshot, even after a compaction. */
@@ -61,36 +64,39 @@ export class RecoveryCheck {
     return [...found, problem('backup-behind', `the backup does not have ${lacking} yet`)]
   }
 
+  /** Runs until the signal aborts. Call only once. */
+  start(signal: AbortSignal): void {
+    const { clock } = this.#data.environment
+    const run = () => this.#rehearseIfDue(signal)
+    startJob('checking that the backup restores', { clock, signal, run })
+  }
+
   /** Never rejects. */
-  async run(signal: AbortSignal): Promise<void> {
+  async #rehearseIfDue(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#data.environment
-    let checked = { state: '', atMs: 0 }
-    let failures = 0
-    for (; !signal.aborted; await pause(clock, pollMs, signal)) {
-      this.#measure()
-      const { writing, failing, gaps } = this.#backup.status()
-      if (failing || !this.#hasMembership) continue
-      this.#archivedVoters = describeVoters(this.#log.membership.members)
-      const state = `${writing} ${gaps} ${this.#archivedVoters}`
-      const healthyMs = this.#spaceProblems().length === 0 ? intervalMs : retries.maxMs
-      const waitMs = failures === 0 ? healthyMs : backoffBoundMs(retries, failures - 1)
-      if (state === checked.state && clock.nowMs() < checked.atMs + waitMs) continue
-      const found = await this.#rehearse(signal).catch((error: unknown) => {
-        if (failures > 0 && !signal.aborted) logger.warn('cannot restore the backup', { error })
-        // The error names paths, and every user may read the status.
-        return this.#unrestorable(
-          hasCode(error, 'backup-denied')
-            ? 'may not read all of the backup'
-            : 'would fail to restore the backup',
-        )
-      })
-      failures = found.length === 0 ? 0 : failures + 1
-      checked = { state, atMs: clock.nowMs() }
-      // A single failure may be a lost request, or a race with the writer.
-      if (failures === 1) continue
-      this.#found = found
-      this.#isUnproven = false
-    }
+    this.#measure()
+    const { writing, failing, gaps } = this.#backup.status()
+    if (failing || !this.#hasMembership) return
+    this.#archivedVoters = describeVoters(this.#log.membership.members)
+    const state = `${writing} ${gaps} ${this.#archivedVoters}`
+    const healthyMs = this.#spaceProblems().length === 0 ? intervalMs : retries.maxMs
+    const waitMs = this.#failures === 0 ? healthyMs : backoffBoundMs(retries, this.#failures - 1)
+    if (state === this.#checked.state && clock.nowMs() < this.#checked.atMs + waitMs) return
+    const found = await this.#rehearse(signal).catch((error: unknown) => {
+      if (this.#failures > 0 && !signal.aborted) logger.warn('cannot restore the backup', { error })
+      // The error names paths, and every user may read the status.
+      return this.#unrestorable(
+        hasCode(error, 'backup-denied')
+          ? 'may not read all of the backup'
+          : 'would fail to restore the backup',
+      )
+    })
+    this.#failures = found.length === 0 ? 0 : this.#failures + 1
+    this.#checked = { state, atMs: clock.nowMs() }
+    // A single failure may be a lost request, or a race with the writer.
+    if (this.#failures === 1) return
+    this.#found = found
+    this.#isUnproven = false
   }
 
   get #hasMembership(): boolean {

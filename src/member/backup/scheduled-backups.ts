@@ -19,9 +19,11 @@ import { type BaseArchive, NotWriterError, writesBackup } from '../../archive/wr
 import { program } from '../../base/caller.js'
 import { abortable } from '../../base/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
+import { jobTable } from '../../base/job-table.js'
+import { startJob } from '../../base/jobs.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { Mutex } from '../../base/mutex.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
+import type { Clock } from '../../base/time/clock.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { BaseState, SnapshotOptions } from '../../store/maintenance/snapshots.js'
@@ -49,7 +51,7 @@ export interface ScheduledBackupsOptions {
 }
 
 /** How often to check whether a backup is due. Also the retry delay after a failure. */
-const checkIntervalMs = 60_000
+const checkIntervalMs = jobTable['writing a backup if one is due'].everyMs
 
 /** How long a shutdown waits for a canceled backup, which may be stuck on a network file system. */
 const closeTimeoutMs = 5000
@@ -67,7 +69,6 @@ export class ScheduledBackups {
   readonly #options: ScheduledBackupsOptions & SharedTarget
   readonly #closing = new AbortController()
   readonly #retention: SnapshotRetention
-  #timer: Timer | undefined
   /** Serializes checks and backups. */
   readonly #queue = new Mutex()
   /** The last backup that this member wrote should have had records, but has none. */
@@ -77,7 +78,12 @@ export class ScheduledBackups {
     const logger = options.logger.with({ caller: 'member/backup/scheduled-backups.ts' })
     this.#options = { ...options, logger, signal: this.#closing.signal }
     this.#retention = new SnapshotRetention(this.#options)
-    void this.#queue.run(() => this.#check())
+    startJob('writing a backup if one is due', {
+      clock: options.clock,
+      signal: this.#closing.signal,
+      pauseMs: () => Math.min(checkIntervalMs, options.configuration.everyMs),
+      run: () => this.#queue.run(() => this.#check()),
+    })
   }
 
   /**
@@ -102,7 +108,6 @@ export class ScheduledBackups {
   /** Cancels a backup in progress. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort(new MetastoreError('server-stopped'))
-    this.#timer?.cancel()
     await new Promise<void>((resolve) => {
       const timeout = this.#options.clock.schedule(closeTimeoutMs, resolve)
       void this.#queue.idle.then(() => {
@@ -112,9 +117,9 @@ export class ScheduledBackups {
     })
   }
 
-  /** Writes a backup if one is due and schedules the next check. Never rejects. */
+  /** Writes a backup if one is due. Never rejects. */
   async #check(): Promise<void> {
-    const { configuration, clock, logger } = this.#options
+    const { logger } = this.#options
     try {
       await this.#saveIfDue().catch((error: unknown) => {
         if (!(error instanceof NotWriterError)) throw error
@@ -127,10 +132,6 @@ export class ScheduledBackups {
       const lastBackup = this.lastBackupMs && new Date(this.lastBackupMs).toISOString()
       logger.error('backup failed', { error, lastBackup: lastBackup ?? 'none' })
     }
-    if (this.#closing.signal.aborted) return
-    this.#timer = clock.schedule(Math.min(checkIntervalMs, configuration.everyMs), () => {
-      void this.#queue.run(() => this.#check())
-    })
   }
 
   async #saveIfDue(): Promise<void> {

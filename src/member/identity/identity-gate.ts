@@ -1,9 +1,10 @@
 import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import { Job } from '../../base/jobs.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import { hintFor } from '../../base/problems/kinds.js'
-import { type Clock, type Timer, withDeadline } from '../../base/time/clock.js'
+import { type Clock, withDeadline } from '../../base/time/clock.js'
 import type { PeerMessage } from '../../consensus/driver/index.js'
 import { Introduction, type TakenPartResponse } from '../../wire/index.js'
 import type { Gate } from './gated-transport.js'
@@ -71,7 +72,7 @@ export class IdentityGate implements Gate {
   readonly #asking = new Map<bigint, Promise<void>>()
   readonly #listeners = new Set<(peer: bigint) => void>()
   #store: IdentityStore | undefined
-  #retry: Timer | undefined
+  #retry: Job | undefined
   #isReplaced = false
   /** The peers to which the gate stays closed, whatever they present. */
   #shut: Set<bigint> | 'all' = new Set()
@@ -119,7 +120,11 @@ export class IdentityGate implements Gate {
     if (alone !== undefined) directory.assume(alone)
     this.#store = store
     this.#introduceToAll()
-    this.#retryLater()
+    this.#retry = new Job('introducing this member to its peers', {
+      clock: this.#options.clock,
+      pauseMs: () => this.#options.retryIntervalMs,
+      run: () => this.#introduceAgain(),
+    })
   }
 
   connected(peer: bigint): void {
@@ -181,7 +186,7 @@ export class IdentityGate implements Gate {
   /** Resolves when nothing is being stored. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort(new MetastoreError('server-stopped'))
-    this.#retry?.cancel()
+    void this.#retry?.close()
     await this.directory.close()
   }
 
@@ -307,17 +312,13 @@ export class IdentityGate implements Gate {
     this.#options.onOutvoted(store.recorded, foreign, hasQuorumWithout(voters, ids))
   }
 
-  #retryLater(): void {
-    const { clock, retryIntervalMs } = this.#options
-    this.#retry = clock.schedule(retryIntervalMs, () => {
-      this.#retryLater()
-      // The store may have closed or failed, and only an admitted member would read it.
-      if (!this.directory.isAdmitted && this.waiting.length > 0)
-        this.#warnings.warn(awaitedConfirmation, { hint: hintFor('member-unconfirmed') })
-      for (const peer of this.#connectedPeers()) {
-        if (!this.isOpenTo(peer)) void this.#introduceTo(peer)
-      }
-    })
+  #introduceAgain(): void {
+    // The store may have closed or failed, and only an admitted member would read it.
+    if (!this.directory.isAdmitted && this.waiting.length > 0)
+      this.#warnings.warn(awaitedConfirmation, { hint: hintFor('member-unconfirmed') })
+    for (const peer of this.#connectedPeers()) {
+      if (!this.isOpenTo(peer)) void this.#introduceTo(peer)
+    }
   }
 
   #openStore(): IdentityStore {

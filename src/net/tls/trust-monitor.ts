@@ -1,13 +1,16 @@
 import type { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
+import { jobTable } from '../../base/job-table.js'
+import { Job } from '../../base/jobs.js'
 import type { RateLimitedLogger } from '../../base/logging/logger.js'
 import type { ClientCertificate } from '../../base/problems/client-certificates.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
+import type { Clock } from '../../base/time/clock.js'
 import { chainOf, commonNameOf, peerCertificateOf, subjectText } from './certificate-fields.js'
 import type { Credentials, LoadedCredentials } from './credentials.js'
 import { hasLostTrust } from './lost-trust.js'
 
-export const reloadIntervalMs = 1000
+/** How soon a change of the TLS files is noticed. */
+export const reloadIntervalMs = jobTable['closing untrusted connections'].everyMs
 /** Time for a copy of several files to finish, and for peers to replace their connections. */
 const settleMs = 4000
 const reportIntervalMs = 60_000
@@ -34,7 +37,7 @@ export class TrustMonitor {
   readonly #options: TrustMonitorOptions
   readonly #clock: Clock
   readonly #holders = new Map<string, Holder>()
-  #timer: Timer | undefined
+  #job: Job | undefined
   #loaded: LoadedCredentials | undefined
   #settledAtMs = 0
   #reportAtMs = 0
@@ -50,14 +53,17 @@ export class TrustMonitor {
     if (certificate === undefined) return
     const key = String(chainOf(certificate).map((each) => each.fingerprint256))
     const holder = this.#holders.get(key) ?? { certificate, trustedBy, sockets: new Set() }
-    if (this.#holders.size === 0) this.#schedule()
+    if (this.#holders.size === 0) {
+      const run = () => this.#check()
+      this.#job = new Job('closing untrusted connections', { clock: this.#clock, run })
+    }
     this.#holders.set(key, holder)
     holder.sockets.add(socket)
     socket.once('close', () => {
       holder.sockets.delete(socket)
       this.report(certificate, 'closed')
       if (holder.sockets.size === 0) this.#holders.delete(key)
-      if (this.#holders.size === 0) this.#timer?.cancel()
+      if (this.#holders.size === 0) void this.#job?.close()
     })
     this.report(certificate, 'connected')
   }
@@ -71,18 +77,15 @@ export class TrustMonitor {
     })
   }
 
-  #schedule(): void {
-    this.#timer = this.#clock.schedule(reloadIntervalMs, () => {
-      this.#schedule()
-      const nowMs = this.#clock.nowMs()
-      const loaded = this.#options.credentials.current
-      if (loaded !== this.#loaded) this.#settledAtMs = nowMs + settleMs
-      this.#loaded = loaded
-      if (nowMs >= this.#settledAtMs) this.#closeUntrusted(loaded)
-      if (nowMs < this.#reportAtMs) return
-      this.#reportAtMs = nowMs + reportIntervalMs
-      for (const { certificate } of this.#holders.values()) this.report(certificate, 'open')
-    })
+  #check(): void {
+    const nowMs = this.#clock.nowMs()
+    const loaded = this.#options.credentials.current
+    if (loaded !== this.#loaded) this.#settledAtMs = nowMs + settleMs
+    this.#loaded = loaded
+    if (nowMs >= this.#settledAtMs) this.#closeUntrusted(loaded)
+    if (nowMs < this.#reportAtMs) return
+    this.#reportAtMs = nowMs + reportIntervalMs
+    for (const { certificate } of this.#holders.values()) this.report(certificate, 'open')
   }
 
   #closeUntrusted(loaded: LoadedCredentials): void {

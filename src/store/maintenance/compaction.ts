@@ -2,6 +2,7 @@ import { asProgram } from '../../base/caller.js'
 import { abortable, CancelSource, writeCanceledError } from '../../base/cancel-signal.js'
 import type { SpaceGuard } from '../../base/disk/disk-guard.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { Job } from '../../base/jobs.js'
 import { type MemberOffset, offsetWindowMs } from '../../base/member-offset.js'
 import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 import { CompactionRequest, type CompactionResponse } from '../../wire/index.js'
@@ -256,7 +257,7 @@ export interface AutoCompactorOptions {
 /** Compacts on a schedule while this member is the leader. Followers keep sampling revisions. */
 export class AutoCompactor implements LeaderDuties {
   readonly #options: AutoCompactorOptions
-  #timer: Timer | undefined
+  readonly #job: Job
   #leads = false
   #busy = false
   #closed = false
@@ -264,7 +265,11 @@ export class AutoCompactor implements LeaderDuties {
   constructor(options: AutoCompactorOptions) {
     this.#options = options
     this.#anchor()
-    this.#look()
+    this.#job = new Job('auto-compaction', {
+      clock: options.clock,
+      pauseMs: () => options.schedule.checkMs,
+      run: () => this.#look(),
+    })
   }
 
   promote(): void {
@@ -280,7 +285,7 @@ export class AutoCompactor implements LeaderDuties {
   /** Idempotent. */
   close(): void {
     this.#closed = true
-    this.#timer?.cancel()
+    void this.#job.close()
   }
 
   #anchor(): void {
@@ -288,9 +293,9 @@ export class AutoCompactor implements LeaderDuties {
     schedule.anchor(clock.nowMs(), revision())
   }
 
+  /** Does not wait for the compaction, so that the sampling continues. */
   #look(): void {
     const { clock, schedule, revision, compactedRevision } = this.#options
-    this.#timer = clock.schedule(schedule.checkMs, () => this.#look())
     const target = schedule.look(clock.nowMs(), revision())
     if (target === undefined || this.#busy || !this.#leads) return
     if (target <= compactedRevision()) schedule.done(clock.nowMs())

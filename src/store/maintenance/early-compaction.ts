@@ -1,7 +1,7 @@
-import { BackgroundTask } from '../../base/background-task.js'
 import { program } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { Job } from '../../base/jobs.js'
 import { pause } from '../../base/time/clock.js'
 import { CompactionRequest } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
@@ -13,7 +13,6 @@ import type { StoredTimes } from './stored-retention.js'
 
 /** What Kubernetes keeps, so watchers and paginated reads are known to cope with it. */
 const leastHistoryMs = 5 * 60_000
-const checkMs = 1000
 const retryMs = 10_000
 /** The engine's size and the free space are measured in the background. */
 const measureMs = 3000
@@ -42,7 +41,7 @@ export class EarlyCompactor {
   readonly #parts: EarlyCompactorParts
   readonly #times: StoredTimes
   readonly #floor: CompactionSchedule
-  readonly #task: BackgroundTask
+  readonly #job: Job
   /** The compacted revision up to which the disk's free space is known to include the gain. */
   #reclaimedRevision = 0
   #reclaiming: Promise<void> | undefined
@@ -54,12 +53,10 @@ export class EarlyCompactor {
     this.#floor.anchor(parts.clock.nowMs(), parts.state.revision)
     // A snapshot brings the record and much history at once, which must cause no warning.
     parts.state.onMembers(() => this.#readSetting())
-    this.#task = new BackgroundTask(async (closing) => {
-      while (!closing.aborted) {
-        await this.#check(closing).catch((error: unknown) => this.#backOff(error, closing))
-        await pause(parts.clock, checkMs, closing)
-      }
-      await this.#reclaiming
+    this.#job = new Job('early compaction', {
+      clock: parts.clock,
+      run: (closing) =>
+        this.#check(closing).catch((error: unknown) => this.#backOff(error, closing)),
     })
   }
 
@@ -72,8 +69,9 @@ export class EarlyCompactor {
   }
 
   /** Idempotent. */
-  close(): Promise<void> {
-    return this.#task.close()
+  async close(): Promise<void> {
+    await this.#job.close()
+    await this.#reclaiming
   }
 
   #readSetting(): void {

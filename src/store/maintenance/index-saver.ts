@@ -1,12 +1,11 @@
-import { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { pause } from '../../base/time/clock.js'
+import { Job } from '../../base/jobs.js'
 import type { StoreContext } from '../context.js'
 import type { IndexFolder, Pause } from '../mvcc/index.js'
 
 /** Where and when the key index is saved. */
 export interface IndexSaving extends IndexFolder {
-  /** Minimum interval between saves. Defaults to 10 s. */
+  /** Minimum interval between saves. Defaults to that in the job table. */
   readonly intervalMs?: number
   /**
    * Minimum number of changes since the last save. Defaults to roughly what startup can read in 0.1
@@ -20,7 +19,6 @@ export interface IndexSaverParts
   readonly saving: IndexSaving
 }
 
-const defaultIntervalMs = 10_000
 const defaultLeastChanges = 20_000
 /**
  * The pause is this multiple of the last save's duration, which bounds the overhead for large
@@ -37,11 +35,22 @@ const finalSaveTimeoutMs = 7000
 /** Saves the key index to speed up the next startup: periodically, and at shutdown. */
 export class IndexSaver {
   readonly #parts: IndexSaverParts
-  readonly #task: BackgroundTask
+  readonly #job: Job
+  /** The number of unsaved changes after the last run. */
+  #changesBefore: number
+  #dueMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: IndexSaverParts) {
     this.#parts = parts
-    this.#task = new BackgroundTask((closing) => this.#run(closing))
+    this.#changesBefore = parts.state.keyValues.unsavedChanges
+    this.#job = new Job('saving the key index', {
+      clock: parts.clock,
+      pauseMs: () => parts.saving.intervalMs,
+      run: async (closing) => {
+        await this.#saveIfDue(closing)
+        this.#changesBefore = parts.state.keyValues.unsavedChanges
+      },
+    })
   }
 
   /** The time limit that {@link saveFinally} would have now, or 0 if it would not save. */
@@ -51,7 +60,7 @@ export class IndexSaver {
 
   /** Stops the periodic saves, aborting one that is in progress. Idempotent. */
   close(): Promise<void> {
-    return this.#task.close()
+    return this.#job.close()
   }
 
   /** Saves if that shortens the downtime. Call after {@link close}, once nothing is applied. */
@@ -68,22 +77,17 @@ export class IndexSaver {
     return unsavedChanges >= Math.max(slowStartChanges, keyCount / keysPerChange)
   }
 
-  async #run(closing: CancelSignal): Promise<void> {
+  async #saveIfDue(closing: CancelSignal): Promise<void> {
     const { state, saving, clock, backgroundTurn } = this.#parts
-    const { intervalMs = defaultIntervalMs, leastChanges = defaultLeastChanges } = saving
-    for (let dueMs = clock.nowMs(); ; ) {
-      const before = state.keyValues.unsavedChanges
-      await pause(clock, intervalMs, closing)
-      if (closing.aborted) return
-      const { unsavedChanges } = state.keyValues
-      if (unsavedChanges < leastChanges) continue
-      // Once a bulk load has ended, there is no throughput left to protect.
-      const isUrgent = this.#isFarBehind && unsavedChanges - before < leastChanges
-      const startedMs = clock.nowMs()
-      if (startedMs < dueMs && !isUrgent) continue
-      await this.#save(backgroundTurn, () => !closing.aborted)
-      dueMs = clock.nowMs() + (clock.nowMs() - startedMs) * pausePerSave
-    }
+    const { leastChanges = defaultLeastChanges } = saving
+    const { unsavedChanges } = state.keyValues
+    if (unsavedChanges < leastChanges) return
+    // Once a bulk load has ended, there is no throughput left to protect.
+    const isUrgent = this.#isFarBehind && unsavedChanges - this.#changesBefore < leastChanges
+    const startedMs = clock.nowMs()
+    if (startedMs < this.#dueMs && !isUrgent) return
+    await this.#save(backgroundTurn, () => !closing.aborted)
+    this.#dueMs = clock.nowMs() + (clock.nowMs() - startedMs) * pausePerSave
   }
 
   async #save(betweenSteps: Pause, shouldContinue: () => boolean): Promise<void> {

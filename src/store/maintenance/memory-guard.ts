@@ -1,14 +1,13 @@
 import { program } from '../../base/caller.js'
 import { CancelSource } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { Timer } from '../../base/time/clock.js'
+import { startJob } from '../../base/jobs.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { MemoryStatus } from '../store.js'
 import { budgetOf, type MemoryLimits, needsCompaction } from './data-limit.js'
 import { isMemoryAlarm, memoryAlarmId, ownerOf } from './memory-alarms.js'
 
-const idleCheckMs = 1000
 /** Large values can fill the memory engine within a second, so writes trigger checks too. */
 const busyCheckMs = 10
 /** A container's limit can change while it runs. */
@@ -55,7 +54,6 @@ export class MemoryGuard {
   #limitsMs: number
   #compactedMs: number
   #checkedMs = Number.NEGATIVE_INFINITY
-  #timer: Timer | undefined
   #isChanging = false
 
   constructor(parts: MemoryGuardParts) {
@@ -72,7 +70,8 @@ export class MemoryGuard {
     state.onCompaction(() => {
       this.#compactedMs = clock.nowMs()
     })
-    if (memory !== undefined) this.#schedule(memory)
+    if (memory === undefined) return
+    startJob('checking memory', { clock, signal: this.#closing, run: () => this.#poll(memory) })
   }
 
   get budgetBytes(): number {
@@ -103,7 +102,6 @@ export class MemoryGuard {
   /** Idempotent. */
   close(): void {
     this.#closing.abort(new MetastoreError('server-stopped'))
-    this.#timer?.cancel()
   }
 
   #uncompactedMs(): number {
@@ -114,17 +112,14 @@ export class MemoryGuard {
       : Number.POSITIVE_INFINITY
   }
 
-  #schedule(memory: MemoryOptions): void {
+  #poll(memory: MemoryOptions): void {
     const { clock } = this.#parts
-    this.#timer = clock.schedule(idleCheckMs, () => {
-      this.#schedule(memory)
-      if (clock.nowMs() - this.#limitsMs >= limitsReadMs) {
-        this.#limits = memory.limits()
-        this.#limitsMs = clock.nowMs()
-      }
-      this.#check()
-      if (this.#obsoleteAlarm() !== undefined) void this.#change(() => this.#clear())
-    })
+    if (clock.nowMs() - this.#limitsMs >= limitsReadMs) {
+      this.#limits = memory.limits()
+      this.#limitsMs = clock.nowMs()
+    }
+    this.#check()
+    if (this.#obsoleteAlarm() !== undefined) void this.#change(() => this.#clear())
   }
 
   #check(): void {

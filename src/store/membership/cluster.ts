@@ -3,9 +3,10 @@ import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-si
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import { Job } from '../../base/jobs.js'
 import { Mutex } from '../../base/mutex.js'
 import { randomPositiveId } from '../../base/random.js'
-import { pause, type Timer } from '../../base/time/clock.js'
+import { pause } from '../../base/time/clock.js'
 import { chooseSuccessor, type MemberChange } from '../../consensus/driver/index.js'
 import {
   AddedMember,
@@ -49,9 +50,6 @@ import { type MemberInfo, type Members, wireMember } from './members.js'
 /** A learner cannot be promoted while it lags by more than this many entries. */
 const maxLagOfPromoted = 1000
 
-/** How often the leader checks whether a learner has caught up. */
-const healIntervalMs = 500
-
 /** How often a new leader checks whether all members have responded. */
 const responsePollMs = 10
 
@@ -88,7 +86,7 @@ export class ClusterService implements Cluster {
   readonly members: Members
   readonly #parts: ClusterServiceParts
   readonly #release: () => void
-  #timer: Timer | undefined
+  #healing: Job | undefined
   /** When this member became leader, and when it last heard from each peer since. */
   #leadsSinceMs = 0
   readonly #heardMs = new Map<bigint, number>()
@@ -105,16 +103,20 @@ export class ClusterService implements Cluster {
       promote: () => {
         this.#leadsSinceMs = parts.clock.nowMs()
         this.#heardMs.clear()
-        this.#healLater()
+        this.#healing = new Job('promoting a learner', {
+          clock: parts.clock,
+          isLeader: () => parts.node.status().state === 'leader',
+          run: () => this.#checkFollowers(),
+        })
       },
-      demote: () => this.#timer?.cancel(),
+      demote: () => void this.#healing?.close(),
     })
   }
 
   /** Idempotent. */
   close(): void {
     this.#release()
-    this.#timer?.cancel()
+    void this.#healing?.close()
   }
 
   /** Sets what the leader does before it removes a running member. Other changes wait for it. */
@@ -230,20 +232,18 @@ export class ClusterService implements Cluster {
     return MemberListResponse.encode(MemberListResponse.create({ members }))
   }
 
-  #healLater(): void {
+  /** Does not wait for other changes, during which it must still note who is active. */
+  #checkFollowers(): void {
     const { clock, onBackgroundError } = this.#parts
-    this.#timer = clock.schedule(healIntervalMs, () => {
-      this.#healLater()
-      for (const { id, active } of this.#parts.node.followers) {
-        if (active) this.#heardMs.set(id, clock.nowMs())
-      }
-      const healing = this.#changes.run(() => this.#heal())
-      healing.catch((error: unknown) => {
-        // Retried later, by this leader or the next.
-        const isExpected = error instanceof MetastoreError && error.status === 'Unavailable'
-        if (!isExpected && !hasCode(error, 'not-leader'))
-          onBackgroundError('promoting a learner', error)
-      })
+    for (const { id, active } of this.#parts.node.followers) {
+      if (active) this.#heardMs.set(id, clock.nowMs())
+    }
+    const healing = this.#changes.run(() => this.#heal())
+    healing.catch((error: unknown) => {
+      // Retried later, by this leader or the next.
+      const isExpected = error instanceof MetastoreError && error.status === 'Unavailable'
+      if (!isExpected && !hasCode(error, 'not-leader'))
+        onBackgroundError('promoting a learner', error)
     })
   }
 

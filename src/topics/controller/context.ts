@@ -1,4 +1,4 @@
-import type { Logger } from '../../base/logging/logger.js'
+import type { Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
@@ -14,6 +14,6 @@ export interface BrokerContext {
   readonly logger: Logger
   readonly counts: TopicCounts
   readonly capacity: ReplicaCapacity
-  /** Called when background work fails. It is retried. */
-  readonly onError: (what: string, error: unknown) => void
+  /** For failures of background work. See `logTopicError`. */
+  readonly warnings: Pick<RateLimitedLogger, 'warn'>
 }

@@ -1,40 +1,32 @@
-import { BackgroundTask } from '../../base/background-task.js'
 import { essentialTopicController, program } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { offsetsFolder, withoutOffsets } from '../../base/consumer-offsets.js'
+import type { Job } from '../../base/jobs.js'
 import { pause } from '../../base/time/clock.js'
 import { isAtRevision, type RequestOp } from '../../wire/index.js'
+import { startBrokerJob } from './broker-jobs.js'
 import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata/metadata.js'
 import { type Deletion, deletionKey, encodeDeletion } from './metadata/metadata-schema.js'
 import { put, remove, txn } from './metadata/requests.js'
 
-/** Deletions within one interval share a scan. */
-const intervalMs = 5_000
 const keysPerPage = 1_000
 const pagePauseMs = 10
 /** A broker that misses more deletions sets the replicas of the oldest aside. */
 const defaultMaxDeletions = 10_000
 const zeroByte = Buffer.from([0])
 
-export interface SweeperOptions extends Pick<BrokerContext, 'store' | 'clock' | 'onError'> {
+export interface SweeperOptions extends Pick<BrokerContext, 'store' | 'clock' | 'warnings'> {
   readonly metadata: Pick<Metadata, 'deletions'>
   /** How many deletion records are kept. */
   readonly maxDeletions?: number
 }
 
-/** Runs on the cluster leader. Clears the consumer offsets of deleted topics, and drops old records. */
-export function startSweeper(options: SweeperOptions): BackgroundTask {
-  const { store, clock, onError } = options
-  return new BackgroundTask(async (signal) => {
-    while (!signal.aborted) {
-      await pause(clock, intervalMs, signal)
-      if (signal.aborted || store.getRaftStatus().state !== 'leader') continue
-      await sweep(options, signal).catch((error: unknown) => {
-        if (!signal.aborted) onError('clearing the offsets of a deleted topic', error)
-      })
-    }
-  })
+/** Clears the consumer offsets of deleted topics, and drops old records. */
+export function startSweeper(options: SweeperOptions): Job {
+  return startBrokerJob('clearing the offsets of a deleted topic', options, (signal) =>
+    sweep(options, signal),
+  )
 }
 
 async function sweep(options: SweeperOptions, signal: CancelSignal): Promise<void> {

@@ -1,6 +1,6 @@
-import type { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import type { Job } from '../../base/jobs.js'
 import { pause } from '../../base/time/clock.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import {
@@ -65,16 +65,16 @@ export class LocalBroker {
   /** The number of long polls in flight, by member. */
   readonly #longPolls = new Map<bigint, number>()
   readonly #heartbeat: Heartbeat
-  readonly #cleaner: BackgroundTask
+  readonly #cleaner: Job
 
   /** Starts immediately and takes ownership of `groups`. */
   constructor(options: LocalBrokerOptions) {
-    const { memberId, store, groups, network, clock, logger, counts, capacity, onError } = options
+    const { memberId, store, groups, network, clock, logger, counts, capacity, warnings } = options
     this.memberId = memberId
     this.groups = groups
     this.#context = options
     this.#network = network
-    const metadata = new Metadata({ store, clock, onError })
+    const metadata = new Metadata({ store, clock, warnings })
     this.metadata = metadata
     const ask = this.ask.bind(this)
     const reaches = this.reaches.bind(this)
@@ -100,7 +100,7 @@ export class LocalBroker {
       clock,
       logger,
       ask,
-      onError,
+      warnings,
     })
     this.#heartbeat = new Heartbeat({
       memberId,
@@ -108,10 +108,10 @@ export class LocalBroker {
       metadata,
       capacity,
       clock,
-      onError,
+      warnings,
       leaseSeconds: options.brokerTimeoutSeconds,
     })
-    this.#cleaner = startCleaner({ groups, metadata, clock, onError })
+    this.#cleaner = startCleaner({ store, groups, metadata, clock, warnings })
     const callsOf = (id: bigint) =>
       new BrokerCalls(network.transport(id), (request, signal) => this.#handle(request, signal))
     this.#calls = callsOf(brokerCallsId)

@@ -1,15 +1,12 @@
-import { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
-import { pause } from '../../base/time/clock.js'
+import type { Job } from '../../base/jobs.js'
 import type { Retention } from '../partitions/index.js'
+import { logTopicError, startBrokerJob } from './broker-jobs.js'
 import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata/metadata.js'
 import { groupIdOf, type TopicMetadata } from './metadata/metadata-schema.js'
 import { invalidTopic } from './placement/placement.js'
-
-/** How often leaders enforce retention. */
-const intervalMs = 10_000
 
 const names = ['retention.ms', 'retention.bytes'] as const
 
@@ -27,26 +24,23 @@ export function readConfig(name: string, value: string): number | undefined {
   throw invalidTopic(`${name} must be a non-negative integer or -1, got ${quote(value)}`)
 }
 
-export interface CleanerOptions extends Pick<BrokerContext, 'groups' | 'clock' | 'onError'> {
+export interface CleanerOptions
+  extends Pick<BrokerContext, 'store' | 'groups' | 'clock' | 'warnings'> {
   readonly metadata: Metadata
 }
 
 /** Enforces retention on the partitions that this member leads. */
-export function startCleaner(options: CleanerOptions): BackgroundTask {
-  const { metadata, clock } = options
-  return new BackgroundTask(async (closing) => {
-    while (!closing.aborted) {
-      await pause(clock, intervalMs, closing)
-      for (const topic of [...metadata.topics.values()]) {
-        if (topic.config.size > 0) await clean(topic, options, closing)
-      }
+export function startCleaner(options: CleanerOptions): Job {
+  return startBrokerJob('removing old records', options, async (closing) => {
+    for (const topic of [...options.metadata.topics.values()]) {
+      if (topic.config.size > 0) await clean(topic, options, closing)
     }
   })
 }
 
 async function clean(
   { id, partitions, config }: TopicMetadata,
-  { groups, onError }: CleanerOptions,
+  { groups, warnings }: CleanerOptions,
   closing: CancelSignal,
 ): Promise<void> {
   const retention: Retention = {
@@ -58,6 +52,6 @@ async function clean(
     if (closing.aborted || groups.status(group)?.role !== 'leader') continue
     await groups
       .removeOld(group, retention)
-      .catch((error: unknown) => onError('removing old records', error))
+      .catch((error: unknown) => logTopicError(warnings, 'removing old records', error))
   }
 }

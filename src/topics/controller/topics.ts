@@ -1,6 +1,6 @@
-import type { BackgroundTask } from '../../base/background-task.js'
 import { anonymous } from '../../base/caller.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import type { Job } from '../../base/jobs.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { CallerOptions, ReplicatedStore } from '../../store/index.js'
@@ -21,6 +21,7 @@ import type {
 import type { PartitionGroups } from '../partitions/index.js'
 import { acceptLoss } from './accept-loss.js'
 import type { AdmittedOptions } from './access.js'
+import { logTopicError } from './broker-jobs.js'
 import { Catalog } from './catalog.js'
 import { startSweeper } from './deletions.js'
 import type { HealthMonitor } from './health/health-monitor.js'
@@ -60,9 +61,9 @@ type Handler<Request, Response> = (request: Request, options: CallerOptions) => 
 /** Components that run once topic metadata exists. */
 interface Work {
   readonly broker: LocalBroker
-  readonly backup: BackgroundTask | undefined
-  readonly healer: BackgroundTask
-  readonly sweeper: BackgroundTask
+  readonly backup: Job | undefined
+  readonly healer: Job
+  readonly sweeper: Job
   readonly resizer: Resizer
   readonly readiness: Readiness
   readonly changes: TopicChanges
@@ -230,7 +231,9 @@ export class Topics {
 
   #beginSoon(): void {
     if (this.#work !== undefined || this.#isClosed) return
-    this.#begin().catch((error: unknown) => this.#warn('opening partition storage', error))
+    this.#begin().catch((error: unknown) =>
+      logTopicError(this.#warnings, 'opening partition storage', error),
+    )
   }
 
   #begin(): Promise<Work> {
@@ -248,7 +251,7 @@ export class Topics {
     const { openGroups, openBackup: open, heapBytes, maxReplicas } = this.#options
     const capacity = replicaCapacity(heapBytes, maxReplicas)
     const groups = await openGroups()
-    const onError = (what: string, error: unknown) => this.#warn(what, error)
+    const warnings = this.#warnings
     const broker = new LocalBroker({
       memberId: store.getRaftStatus().nodeId,
       store,
@@ -259,7 +262,7 @@ export class Topics {
       clock,
       logger,
       brokerTimeoutSeconds,
-      onError,
+      warnings,
     })
     this.#health = broker.health
     counts.isStorageFailing = false
@@ -273,17 +276,13 @@ export class Topics {
     }
     return {
       broker,
-      backup: open && startMetadataBackup({ store, clock, counts, onError, open }),
-      healer: startHealer({ store, clock, capacity, onError, brokers, metadata: broker.metadata }),
-      sweeper: startSweeper({ store, clock, onError, metadata }),
-      resizer: new Resizer({ store, clock, capacity, onError, brokers, metadata, health }),
+      backup: open && startMetadataBackup({ store, clock, counts, warnings, open }),
+      healer: startHealer({ store, clock, capacity, warnings, brokers, metadata: broker.metadata }),
+      sweeper: startSweeper({ store, clock, warnings, metadata }),
+      resizer: new Resizer({ store, clock, capacity, warnings, brokers, metadata, health }),
       readiness: new Readiness({ store, clock, capacity, broker, brokers }),
       changes: new TopicChanges({ store, clock, counts, capacity, broker, brokers, catalog }),
       partitions: new PartitionCalls({ broker, clock, refresh, memory: store.budget.responses }),
     }
-  }
-
-  #warn(what: string, error: unknown): void {
-    this.#warnings.warn('topic background task failed; retrying', { what, error })
   }
 }

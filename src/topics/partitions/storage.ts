@@ -1,9 +1,9 @@
 import { basename, dirname, join } from 'node:path'
-import type { BackgroundTask } from '../../base/background-task.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import type { SetAsideEvent } from '../../base/disk/set-aside.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import type { Job } from '../../base/jobs.js'
 import { Semaphore } from '../../base/semaphore.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import {
@@ -215,7 +215,7 @@ export class DiskStorage implements PartitionStorage {
   /** Bounds the open files when thousands of replicas start or are reset at once. */
   readonly #fileWork = new Semaphore(4)
   #listener: DamageListener | undefined
-  #scrub: BackgroundTask | undefined
+  #scrub: Job | undefined
   #extentTimer: Timer | undefined
   #completionTimer: Timer | undefined
   #closing: Promise<void> | undefined

@@ -224,7 +224,8 @@ test('the records of the oldest deletions are dropped at the limit', async () =>
     keys.push(deletionKey((await topic.delete()).topicId).toString())
   }
   const leader = topic.running.find(({ store }) => store.getRaftStatus().state === 'leader')
-  const context = { store: leader.store, clock, onError: vi.fn() }
+  const onError = vi.fn()
+  const context = { store: leader.store, clock, onError, warnings: { warn: onError } }
   startSweeper({ ...context, metadata: new Metadata(context), maxDeletions: 2 })
   await clock.advance(15_000)
   expect(new Set(Object.keys(await valuesUnder(topic, folders.deletions)))).toEqual(

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
-import type { Clock, Timer } from '../../../base/time/clock.js'
+import { Job } from '../../../base/jobs.js'
+import type { Clock } from '../../../base/time/clock.js'
 import type { ConnectionOffload } from '../../rpc/host.js'
-import { reloadIntervalMs } from '../../tls/index.js'
 import type { Protocols } from '../protocol.js'
 import { IoThread, type IoThreadOptions, type ThreadListener } from './io-thread.js'
 
@@ -19,7 +19,7 @@ export class IoThreads {
   readonly #threads = new Set<IoThread>()
   #lastListenerId = 0
   #isClosing = false
-  #reloadTimer: Timer | undefined
+  #reloads: Job | undefined
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -55,14 +55,18 @@ export class IoThreads {
   /** Terminates the threads, and so closes their connections. Idempotent. */
   async close(): Promise<void> {
     this.#isClosing = true
-    this.#reloadTimer?.cancel()
+    void this.#reloads?.close()
     for (const thread of this.#threads) thread.stop()
     await Promise.all([...this.#threads].map(({ exited }) => exited))
   }
 
   #keepReloading(): void {
-    for (const thread of this.#threads) thread.reloadCredentials()
-    this.#reloadTimer = this.#clock.schedule(reloadIntervalMs, () => this.#keepReloading())
+    this.#reloads = new Job('reloading the certificates of I/O threads', {
+      clock: this.#clock,
+      run: () => {
+        for (const thread of this.#threads) thread.reloadCredentials()
+      },
+    })
   }
 
   /** Picks the thread with the fewest connections. Returns false if none is running. */

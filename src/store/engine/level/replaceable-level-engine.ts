@@ -1,9 +1,10 @@
-import { BackgroundTask } from '../../../base/background-task.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
 import { hasCode, invariant, type MetastoreError } from '../../../base/errors/errors.js'
+import { never } from '../../../base/job-table.js'
+import { Job } from '../../../base/jobs.js'
 import { Mutex } from '../../../base/mutex.js'
-import { pause, systemClock } from '../../../base/time/clock.js'
+import { systemClock } from '../../../base/time/clock.js'
 import {
   closedError,
   type EngineReplacement,
@@ -22,9 +23,6 @@ import {
 import { defaultTuning, LevelEngine, type LevelEngineOptions } from './level-engine.js'
 import { LevelFolders } from './level-folders.js'
 
-/** How often an engine that ran out of space tries to resume. */
-const resumeIntervalMs = 500
-
 /**
  * A LevelDB engine whose database can be replaced. Each database has its own directory, and a small
  * file names the active one.
@@ -39,7 +37,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   #current: LevelEngine
   #folder: string
   readonly #replacing = new Mutex()
-  #resuming: BackgroundTask | undefined
+  #resuming: Job | undefined
   #closing: Promise<void> | undefined
   #durableListener: (position: number) => void = () => {}
   #failureListener: (error: MetastoreError) => void = () => {}
@@ -191,16 +189,20 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     await this.#switchTo(engine, replacement.folder, onReplaced)
   }
 
-  async #resumeWhenPossible(failed: LevelEngine, closing: CancelSignal): Promise<void> {
-    for (let attempt = 0; failed === this.#current; attempt++) {
-      await pause(this.#options.clock ?? systemClock, resumeIntervalMs, closing)
-      if (closing.aborted) return
-      const resuming = this.#replacing.run(() => this.#resume(failed, attempt % 4 === 3))
-      resuming.catch((error: unknown) => {
-        if (hasCode(error, 'disk-failed')) this.#failureListener(error)
-      })
-      await this.#replacing.idle
-    }
+  #resumeWhenPossible(failed: LevelEngine): Job {
+    let attempts = 0
+    return new Job('resuming the engine after a full disk', {
+      clock: this.#options.clock ?? systemClock,
+      pauseMs: () => (failed === this.#current ? undefined : never),
+      run: async () => {
+        const attempt = attempts++
+        const resuming = this.#replacing.run(() => this.#resume(failed, attempt % 4 === 3))
+        resuming.catch((error: unknown) => {
+          if (hasCode(error, 'disk-failed')) this.#failureListener(error)
+        })
+        await this.#replacing.idle
+      },
+    })
   }
 
   /** Continues in a clone, because LevelDB cannot be trusted with writes after a failed one. */
@@ -253,7 +255,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
       if (engine !== this.#current) return
       this.#failureListener(error)
       if (error.code !== 'no-space' || this.#closing !== undefined) return
-      this.#resuming = new BackgroundTask((closing) => this.#resumeWhenPossible(engine, closing))
+      this.#resuming = this.#resumeWhenPossible(engine)
     })
     if (engine.failure !== undefined) this.#failureListener(engine.failure)
   }

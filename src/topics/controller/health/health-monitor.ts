@@ -1,7 +1,6 @@
-import { BackgroundTask } from '../../../base/background-task.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { toHexId } from '../../../base/ids.js'
-import { pause } from '../../../base/time/clock.js'
+import { Job } from '../../../base/jobs.js'
 import {
   type BrokerRequest,
   type ImpairedReplica,
@@ -26,7 +25,6 @@ import {
   partitionStates,
 } from './partition-health.js'
 
-const intervalMs = 1_000
 const timeoutMs = 2_000
 const roundsPerScan = 10
 const maxExamples = 5
@@ -60,7 +58,9 @@ export class HealthMonitor {
   readonly #reports = new Map<bigint, Report>()
   readonly #polling = new Set<bigint>()
   readonly #stopLogging: () => void
-  readonly #task: BackgroundTask
+  readonly #job: Job
+  readonly #log: HealthLog
+  #rounds = 0
   #summary: { readonly inputs: string; readonly value: HealthSummary } | undefined
 
   /** Starts immediately. */
@@ -68,7 +68,11 @@ export class HealthMonitor {
     this.#options = options
     this.local = new Impairments(options.memberId, options.groups)
     this.#stopLogging = logConditions(options)
-    this.#task = new BackgroundTask((closing) => this.#run(closing))
+    this.#log = new HealthLog(options.logger)
+    this.#job = new Job('polling the health of brokers', {
+      clock: options.clock,
+      run: (closing) => this.#pollAll(closing),
+    })
   }
 
   /** Visits the partitions only if something has changed since the last call. */
@@ -164,24 +168,19 @@ export class HealthMonitor {
   async close(): Promise<void> {
     this.local.close()
     this.#stopLogging()
-    await this.#task.close()
+    await this.#job.close()
   }
 
-  async #run(closing: CancelSignal): Promise<void> {
-    const { clock, logger, metadata } = this.#options
-    const log = new HealthLog(logger)
-    for (let round = 1; ; round++) {
-      await pause(clock, intervalMs, closing)
-      if (closing.aborted) return
-      if (round % roundsPerScan === 0) this.local.scan()
-      log.sample(this.summary())
-      for (const id of this.#reports.keys()) if (!metadata.brokers.has(id)) this.#reports.delete(id)
-      if (metadata.topics.size === 0) continue
-      for (const id of metadata.brokers) {
-        if (this.#polling.has(id)) continue
-        this.#polling.add(id)
-        void this.#poll(id, closing).then(() => this.#polling.delete(id))
-      }
+  #pollAll(closing: CancelSignal): void {
+    const { metadata } = this.#options
+    if (++this.#rounds % roundsPerScan === 0) this.local.scan()
+    this.#log.sample(this.summary())
+    for (const id of this.#reports.keys()) if (!metadata.brokers.has(id)) this.#reports.delete(id)
+    if (metadata.topics.size === 0) return
+    for (const id of metadata.brokers) {
+      if (this.#polling.has(id)) continue
+      this.#polling.add(id)
+      void this.#poll(id, closing).then(() => this.#polling.delete(id))
     }
   }
 

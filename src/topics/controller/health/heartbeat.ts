@@ -1,7 +1,9 @@
 import { brokerLeaseHolder, essentialTopicController, program } from '../../../base/caller.js'
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { Job } from '../../../base/jobs.js'
 import { pause, withDeadline } from '../../../base/time/clock.js'
+import { logTopicError } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { brokerKey, encodeLimit, limitKey, onlineKey } from '../metadata/metadata-schema.js'
@@ -14,7 +16,7 @@ const revokeTimeoutMs = 500
 const beatsPerLease = 3
 
 export interface HeartbeatOptions
-  extends Pick<BrokerContext, 'memberId' | 'store' | 'capacity' | 'clock' | 'onError'> {
+  extends Pick<BrokerContext, 'memberId' | 'store' | 'capacity' | 'clock' | 'warnings'> {
   readonly metadata: Metadata
   readonly leaseSeconds: number
 }
@@ -23,38 +25,40 @@ export interface HeartbeatOptions
 export class Heartbeat {
   readonly #options: HeartbeatOptions
   readonly #closing = new CancelSource()
-  readonly #ended: Promise<void>
+  readonly #job: Job
   #lease = 0n
 
   /** Starts immediately. */
   constructor(options: HeartbeatOptions) {
     this.#options = options
-    this.#ended = this.#run()
+    this.#job = new Job('sending the broker heartbeat', {
+      clock: options.clock,
+      run: () => this.#beat(),
+    })
   }
 
   /** Revokes the lease, so the broker goes offline without waiting for expiry. Idempotent. */
   async close(): Promise<void> {
-    if (this.#closing.aborted) return this.#ended
+    if (this.#closing.aborted) return this.#job.close()
     this.#closing.abort(new MetastoreError('server-stopped'))
-    await this.#ended
+    await this.#job.close()
     await this.#revoke()
   }
 
-  async #run(): Promise<void> {
-    const { metadata, memberId, clock, onError } = this.#options
-    while (!this.#closing.aborted) {
-      try {
-        await metadata.until(() => metadata.brokers.has(memberId), this.#closing)
-        if (this.#lease === 0n || !metadata.online.has(memberId)) await this.#comeOnline()
-        else await this.#renew()
-        await this.#untilNext()
-      } catch (error) {
-        if (this.#closing.aborted) return
-        // The lease expired while this member was partitioned. The next iteration grants a new one.
-        if (hasCode(error, 'lease-not-found')) this.#lease = 0n
-        else onError('sending the broker heartbeat', error)
-        await pause(clock, retryDelayMs, this.#closing)
-      }
+  /** Resolves when the next heartbeat is due. Never rejects. */
+  async #beat(): Promise<void> {
+    const { metadata, memberId, clock, warnings } = this.#options
+    try {
+      await metadata.until(() => metadata.brokers.has(memberId), this.#closing)
+      if (this.#lease === 0n || !metadata.online.has(memberId)) await this.#comeOnline()
+      else await this.#renew()
+      await this.#untilNext()
+    } catch (error) {
+      if (this.#closing.aborted) return
+      // The lease expired while this member was partitioned. The next run grants a new one.
+      if (hasCode(error, 'lease-not-found')) this.#lease = 0n
+      else logTopicError(warnings, 'sending the broker heartbeat', error)
+      await pause(clock, retryDelayMs, this.#closing)
     }
   }
 

@@ -1,20 +1,21 @@
-import { BackgroundTask } from '../../../base/background-task.js'
 import { program, topicController } from '../../../base/caller.js'
 import {
   type CancelSignal,
   type CancelSource,
   withLinkedSource,
 } from '../../../base/cancel-signal.js'
+import { jobTable } from '../../../base/job-table.js'
+import type { Job } from '../../../base/jobs.js'
 import { reservedSpan } from '../../../base/reserved-keys.js'
-import { pause } from '../../../base/time/clock.js'
 import { callsAs, readPages, Watch } from '../../../client/concurrency/index.js'
 import type { ReplicatedStore } from '../../../store/index.js'
 import { EventType, type RangeRequest } from '../../../wire/index.js'
+import { startBrokerJob } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import { rangeMetadata } from './metadata-reads.js'
 
-/** How often a member checks whether it is the leader. */
-const checkMs = 5_000
+/** How often the copying member checks whether it is still the leader. */
+const checkMs = jobTable['backing up topic metadata'].everyMs
 const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
 
 export interface MetadataChange {
@@ -31,7 +32,7 @@ export interface BackupDatabase {
 }
 
 export interface MetadataBackupOptions
-  extends Pick<BrokerContext, 'store' | 'clock' | 'counts' | 'onError'> {
+  extends Pick<BrokerContext, 'store' | 'clock' | 'counts' | 'warnings'> {
   readonly open: () => Promise<BackupDatabase>
 }
 
@@ -39,25 +40,15 @@ export interface MetadataBackupOptions
  * Asynchronously copies broker and topic metadata to a write-only second database while this member
  * is the cluster leader. The copy restarts on each election and after each error.
  */
-export function startMetadataBackup(options: MetadataBackupOptions): BackgroundTask {
-  const { store, clock, counts, onError } = options
-  return new BackgroundTask(async (closing) => {
-    while (!closing.aborted) {
-      try {
-        if (leads(store))
-          await withLinkedSource(closing, (source) => copyWhileLeading(options, source))
-      } catch (error) {
-        if (closing.aborted) return
-        counts.backupFailures++
-        onError('backing up topic metadata', error)
-      }
-      await pause(clock, checkMs, closing)
+export function startMetadataBackup(options: MetadataBackupOptions): Job {
+  return startBrokerJob('backing up topic metadata', options, async (closing) => {
+    try {
+      await withLinkedSource(closing, (source) => copyWhileLeading(options, source))
+    } catch (error) {
+      if (!closing.aborted) options.counts.backupFailures++
+      throw error
     }
   })
-}
-
-function leads(store: ReplicatedStore): boolean {
-  return store.getRaftStatus().state === 'leader'
 }
 
 async function copyWhileLeading(
@@ -66,7 +57,7 @@ async function copyWhileLeading(
 ): Promise<void> {
   const database = await open()
   const look = (): void => {
-    if (leads(store)) timer = clock.schedule(checkMs, look)
+    if (store.getRaftStatus().state === 'leader') timer = clock.schedule(checkMs, look)
     else source.abort(undefined)
   }
   let timer = clock.schedule(checkMs, look)

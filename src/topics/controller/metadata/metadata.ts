@@ -7,6 +7,7 @@ import { pause } from '../../../base/time/clock.js'
 import { callsAs, Watch } from '../../../client/concurrency/index.js'
 import type { CallerOptions } from '../../../store/index.js'
 import { type Event, EventType, type KeyValue } from '../../../wire/index.js'
+import { logTopicError } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import { until } from '../until.js'
 import { rangeMetadata } from './metadata-reads.js'
@@ -24,7 +25,7 @@ import {
   type TopicMetadata,
 } from './metadata-schema.js'
 
-type MetadataOptions = Pick<BrokerContext, 'store' | 'clock' | 'onError'>
+type MetadataOptions = Pick<BrokerContext, 'store' | 'clock' | 'warnings'>
 
 const retryDelayMs = 100
 const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
@@ -158,14 +159,14 @@ export class Metadata {
 
   /** Reloads everything if the watch stops, for example after compaction. */
   async #follow(): Promise<void> {
-    const { clock, onError } = this.#options
+    const { clock, warnings } = this.#options
     while (!this.#closing.aborted) {
       try {
         await this.#read()
         await this.#watch()
       } catch (error) {
         if (this.#closing.aborted) return
-        onError('watching topic metadata', error)
+        logTopicError(warnings, 'watching topic metadata', error)
         await pause(clock, retryDelayMs, this.#closing)
       }
     }

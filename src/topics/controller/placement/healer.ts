@@ -1,9 +1,9 @@
-import { BackgroundTask } from '../../../base/background-task.js'
 import { topicController } from '../../../base/caller.js'
 import { invariant } from '../../../base/errors/errors.js'
-import { pause } from '../../../base/time/clock.js'
+import type { Job } from '../../../base/jobs.js'
 import type { CallerOptions, MemberInfo, ReplicatedStore } from '../../../store/index.js'
 import type { Broker } from '../../../wire/index.js'
+import { logTopicError, startBrokerJob } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import type { Brokers } from '../metadata/brokers.js'
 import type { Metadata } from '../metadata/metadata.js'
@@ -17,12 +17,11 @@ import {
 import { within } from '../within.js'
 import { ReplicaLimits } from './replica-limits.js'
 
-const intervalMs = 1_000
 /** How long new brokers may take to come online. */
 const onlineTimeoutMs = 1_000
 
 export interface HealerOptions
-  extends Pick<BrokerContext, 'store' | 'clock' | 'capacity' | 'onError'> {
+  extends Pick<BrokerContext, 'store' | 'clock' | 'capacity' | 'warnings'> {
   readonly metadata: Metadata
   readonly brokers: Brokers
 }
@@ -37,18 +36,11 @@ interface LostBroker {
 
 type LostBrokers = ReadonlyMap<bigint, LostBroker>
 
-/** Runs on the cluster leader and reassigns the partitions of lost brokers. */
-export function startHealer(options: HealerOptions): BackgroundTask {
-  const { store, clock, onError } = options
-  return new BackgroundTask(async (signal) => {
-    while (!signal.aborted) {
-      await pause(clock, intervalMs, signal)
-      if (signal.aborted || store.getRaftStatus().state !== 'leader') continue
-      await heal(options, { signal, caller: topicController }).catch((error: unknown) => {
-        if (!signal.aborted) onError('replacing a broker', error)
-      })
-    }
-  })
+/** Reassigns the partitions of lost brokers. */
+export function startHealer(options: HealerOptions): Job {
+  return startBrokerJob('replacing a broker', options, (signal) =>
+    heal(options, { signal, caller: topicController }),
+  )
 }
 
 interface Losses {
@@ -102,7 +94,7 @@ export async function addBrokers(
 }
 
 async function heal(healer: HealerOptions, options: CallerOptions): Promise<void> {
-  const { store, metadata, brokers, onError } = healer
+  const { store, metadata, brokers, warnings } = healer
   const known = [...metadata.brokers]
   const losses = await findLosses(healer, options)
   if (losses === undefined) return
@@ -117,7 +109,8 @@ async function heal(healer: HealerOptions, options: CallerOptions): Promise<void
       const revision = (await limits.write(healed, topic, options)) ?? 0
       await metadata.until(() => metadata.revision >= revision, options.signal)
     } else if (topic.moves.size === 0) {
-      onError(
+      logTopicError(
+        warnings,
         'replacing a broker',
         `cannot replace the lost replicas of topic ${topic.name}: too few replicas or brokers remain${[...room.values()].includes(0) ? ' below their replica limit' : ''}`,
       )

@@ -3,6 +3,7 @@ import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { pause } from '../../../base/time/clock.js'
 import type { BrokerRequest } from '../../../wire/index.js'
+import { logTopicError } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import {
@@ -19,7 +20,7 @@ const retryDelayMs = 200
 const startTimeoutMs = 5_000
 
 export interface MoverOptions
-  extends Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'onError'> {
+  extends Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'warnings'> {
   readonly metadata: Metadata
   readonly ask: (
     id: bigint,
@@ -139,6 +140,6 @@ export class Mover {
   }
 
   #failed({ signal }: Attempt, error: unknown): void {
-    if (!signal.aborted) this.#options.onError('moving a partition', error)
+    if (!signal.aborted) logTopicError(this.#options.warnings, 'moving a partition', error)
   }
 }

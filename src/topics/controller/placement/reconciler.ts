@@ -5,6 +5,7 @@ import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'
 import { isAtRevision, isCreatedAt } from '../../../wire/index.js'
 import type { RemovalReason } from '../../partitions/index.js'
+import { logTopicError } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import { GroupsByTopic } from '../metadata/groups-by-topic.js'
 import { wasTopicCreated } from '../metadata/metadata-reads.js'
@@ -384,8 +385,8 @@ export class Reconciler {
   /** Reports the error and schedules a retry. */
   #failed(id: bigint, what: string, error: unknown): void {
     if (this.#closing.aborted) return
-    const { clock, onError } = this.#options
-    onError(what, error)
+    const { clock, warnings } = this.#options
+    logTopicError(warnings, what, error)
     this.#retries.add(id)
     if (this.#isRetryDue) return
     this.#isRetryDue = true

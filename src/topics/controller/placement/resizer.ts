@@ -1,10 +1,11 @@
-import { BackgroundTask } from '../../../base/background-task.js'
 import { topicController } from '../../../base/caller.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
+import type { Job } from '../../../base/jobs.js'
 import { pause } from '../../../base/time/clock.js'
 import type { CallerOptions } from '../../../store/index.js'
+import { startBrokerJob } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import type { HealthMonitor } from '../health/health-monitor.js'
 import type { Brokers } from '../metadata/brokers.js'
@@ -18,12 +19,11 @@ import { planDrain, planGrowth, type Remaining } from './resize-plan.js'
 /** Short enough for the rejection to arrive within etcdctl's default timeout of 5 s. */
 const drainTimeoutMs = 3_000
 const drainPollMs = 100
-const growIntervalMs = 1_000
 /** How long a drained member is not given its replicas back, so that its removal can be retried. */
 const retryWindowMs = 120_000
 
 export interface ResizerOptions
-  extends Pick<BrokerContext, 'store' | 'clock' | 'capacity' | 'onError'> {
+  extends Pick<BrokerContext, 'store' | 'clock' | 'capacity' | 'warnings'> {
   readonly metadata: Metadata
   readonly health: HealthMonitor
   readonly brokers: Brokers
@@ -36,14 +36,16 @@ export interface ResizerOptions
 export class Resizer {
   readonly #options: ResizerOptions
   readonly #limits: ReplicaLimits
-  readonly #growing: BackgroundTask
+  readonly #growing: Job
   #lastDrain = { id: 0n, untilMs: 0 }
 
   /** Starts immediately. */
   constructor(options: ResizerOptions) {
     this.#options = options
     this.#limits = new ReplicaLimits(options)
-    this.#growing = new BackgroundTask((signal) => this.#growRepeatedly(signal))
+    this.#growing = startBrokerJob('adding missing replicas', options, (signal) =>
+      this.#grow({ signal, caller: topicController }),
+    )
   }
 
   /**
@@ -99,20 +101,6 @@ export class Resizer {
     if (moving === undefined) return undefined
     const count = plans.reduce((sum, { pending }) => sum + pending, 0)
     return `its partitions are still moving to other brokers (${count} left, see "metastore topic describe ${moving}"): keep it running and try again`
-  }
-
-  async #growRepeatedly(signal: CancelSignal): Promise<void> {
-    const { store, clock, onError } = this.#options
-    for (;;) {
-      await pause(clock, growIntervalMs, signal)
-      if (signal.aborted) return
-      try {
-        if (store.getRaftStatus().state === 'leader')
-          await this.#grow({ signal, caller: topicController })
-      } catch (error) {
-        if (!signal.aborted) onError('adding missing replicas', error)
-      }
-    }
   }
 
   async #grow(options: CallerOptions): Promise<void> {

@@ -1,10 +1,10 @@
-import { BackgroundTask } from '../../../base/background-task.js'
 import { essentialTopicController, program } from '../../../base/caller.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import type { Job } from '../../../base/jobs.js'
 import type { Logger } from '../../../base/logging/logger.js'
-import { pause } from '../../../base/time/clock.js'
 import { isInEveryQuorum, isStranded, type Seed } from '../../partitions/recovery/stranded.js'
+import { startBrokerJob } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import {
@@ -19,8 +19,6 @@ import {
 } from '../metadata/metadata-schema.js'
 import { ReplicaLimits } from './replica-limits.js'
 
-const intervalMs = 1_000
-
 interface StrandedPartitionsOptions extends Omit<BrokerContext, 'counts'> {
   readonly metadata: Metadata
 }
@@ -34,7 +32,7 @@ export class StrandedPartitions {
   readonly #options: StrandedPartitionsOptions
   readonly #logger: Logger
   readonly #limits: ReplicaLimits
-  readonly #task: BackgroundTask
+  readonly #job: Job
   #isForcing: boolean
 
   /** Starts immediately. */
@@ -45,7 +43,9 @@ export class StrandedPartitions {
     })
     this.#limits = new ReplicaLimits(options)
     this.#isForcing = options.store.isForcedStart
-    this.#task = new BackgroundTask((signal) => this.#run(signal))
+    this.#job = startBrokerJob('restarting a partition without a quorum', options, (signal) =>
+      this.#restartAll(signal),
+    )
   }
 
   /** Whether `--force-new-cluster` has yet to claim this member's partitions. */
@@ -119,21 +119,13 @@ export class StrandedPartitions {
 
   /** Idempotent. */
   close(): Promise<void> {
-    return this.#task.close()
+    return this.#job.close()
   }
 
-  async #run(signal: CancelSignal): Promise<void> {
-    const { metadata, clock, onError } = this.#options
-    while (!signal.aborted) {
-      try {
-        await metadata.until(() => true, signal)
-        if (await this.#claimAll(signal)) this.#isForcing = false
-        await this.#takeOverAll(signal)
-      } catch (error) {
-        if (!signal.aborted) onError('restarting a partition without a quorum', error)
-      }
-      await pause(clock, intervalMs, signal)
-    }
+  async #restartAll(signal: CancelSignal): Promise<void> {
+    await this.#options.metadata.until(() => true, signal)
+    if (await this.#claimAll(signal)) this.#isForcing = false
+    await this.#takeOverAll(signal)
   }
 
   /**

@@ -1,0 +1,72 @@
+// Every periodic job of a member. A job is started by its name here, so search for that to find it.
+//
+// Not listed are the timers of Raft (`Ticker`), of one connection, request or lease, and work that
+// follows an event, such as the sweep after a compaction or the archiving of new entries.
+
+export interface JobRow {
+  /**
+   * The pause between the end of one run and the start of the next. If it has no fixed length, this
+   * names what decides it, and the job passes `pauseMs`.
+   */
+  readonly everyMs: number | string
+  /** The pause before the first run, if it differs. With 0, that run starts synchronously. */
+  readonly firstMs?: number
+  /** Other members skip their runs. */
+  readonly onLeaderOnly?: true
+}
+
+/** A pause that ends the job. */
+export const never = Number.POSITIVE_INFINITY
+
+/** Some names appear in the log, as the `what` of a failure. */
+export const jobTable = {
+  // Disks and connections
+  'measuring free disk space': { everyMs: 1000, firstMs: 0 },
+  'resuming the engine after a full disk': { everyMs: 500 },
+  'reloading the certificates of I/O threads': { everyMs: 1000, firstMs: 0 },
+  'closing untrusted connections': { everyMs: 1000 },
+  'introducing this member to its peers': { everyMs: '--election-timeout' },
+
+  // The store
+  'checking memory': { everyMs: 1000 },
+  'saving the key index': { everyMs: 10_000 },
+  // Every member samples revisions, and only the leader compacts.
+  'auto-compaction': { everyMs: '--auto-compaction-retention', firstMs: 0 },
+  'early compaction': { everyMs: 1000, firstMs: 0 },
+  'promoting a learner': { everyMs: 500, onLeaderOnly: true },
+  // Gives a restarted member time to catch up and accept reconnecting clients.
+  'comparing hashes after a start': { everyMs: never, firstMs: 5000 },
+  'comparing the hashes of a compaction': {
+    everyMs: '--compact-hash-check-time',
+    onLeaderOnly: true,
+  },
+  'comparing the hashes of all data': { everyMs: '--corrupt-check-time', onLeaderOnly: true },
+
+  // Topics, once they are in use
+  // Each run ends by waiting for a third of the broker timeout, or for a change of metadata.
+  'sending the broker heartbeat': { everyMs: 0 },
+  'polling the health of brokers': { everyMs: 1000 },
+  'restarting a partition without a quorum': { everyMs: 1000, firstMs: 0 },
+  // Each member handles the partitions that it leads.
+  'removing old records': { everyMs: 10_000 },
+  'scrubbing partition files': { everyMs: 15_000 },
+  'replacing a broker': { everyMs: 1000, onLeaderOnly: true },
+  'adding missing replicas': { everyMs: 1000, onLeaderOnly: true },
+  // Deletions within one interval share a scan.
+  'clearing the offsets of a deleted topic': { everyMs: 5000, onLeaderOnly: true },
+  // One run lasts until an error, or until this member loses its leadership.
+  'backing up topic metadata': { everyMs: 5000, firstMs: 0, onLeaderOnly: true },
+
+  // Backups. One member writes them, which need not be the leader.
+  // Sooner if --backup-every is shorter.
+  'writing a backup if one is due': { everyMs: 60_000, firstMs: 0 },
+  'electing the writer of the archive': { everyMs: 1000, firstMs: 0 },
+  // Sooner while there is work left, and later after repeated failures.
+  'merging archive segments': { everyMs: 60_000 },
+  // Sooner while this member waits to become the writer.
+  'keeping the timeline current': { everyMs: 5000, firstMs: 0 },
+  // Rehearses a restore only after a change or a failure, and every 30 minutes.
+  'checking that the backup restores': { everyMs: 500, firstMs: 0 },
+} as const satisfies Record<string, JobRow>
+
+export type JobName = keyof typeof jobTable
