@@ -33,6 +33,12 @@ import { enableAuth, type ReplicatedStore } from '../store/index.js'
 import { type AuthOptions, authOptionsSchema, checkRoles } from './auth-options.js'
 import { checkedStore } from './checked-store.js'
 import type { EmbeddedStore } from './embedded-store.js'
+import {
+  type FlagOptions,
+  flagOptionSchemas,
+  flagOptionTexts,
+  type OptionText,
+} from './flag-options.js'
 import { type Seed, SeedData } from './seed.js'
 import { clockUserOf, TestClock } from './test-clock.js'
 
@@ -143,51 +149,57 @@ export interface MetastoreOptions {
   readonly onFatal?: (error: Error) => void
 }
 
-const schema = v.strictObject({
-  host: v.optional(v.string()),
-  port: v.optional(v.number()),
-  engine: v.optional(v.string()),
-  dataDirectory: v.optional(v.pipe(v.string(), v.nonEmpty())),
-  name: v.optional(v.string()),
-  initialCluster: v.optional(v.record(v.string(), v.string())),
-  initialClusterToken: v.optional(v.string()),
-  listenPeerUrls: v.optional(v.string()),
-  waitClusterReadyTimeoutMs: v.optional(v.number()),
-  heartbeatIntervalMs: v.optional(v.number()),
-  electionTimeoutMs: v.optional(v.number()),
-  watchProgressIntervalMs: v.optional(v.number()),
-  autoCompactionMode: v.optional(v.string()),
-  autoCompactionRetention: v.optional(v.string()),
-  maxTxnOps: v.optional(v.number()),
-  maxRequestBytes: v.optional(v.number()),
-  quotaBytes: v.optional(v.pipe(v.number(), v.minValue(0))),
-  quotaAlarmClears: v.optional(v.boolean()),
-  rowCacheBytes: v.optional(v.number()),
-  rangeCacheBytes: v.optional(v.number()),
-  rangeCacheFileBytes: v.optional(v.number()),
-  keyFactsBytes: v.optional(v.number()),
-  maxClientConnections: v.optional(v.number()),
-  maxPartitionReplicas: v.optional(v.number()),
-  tls: v.optional(
-    v.strictObject({
-      certFile: v.pipe(v.string(), v.nonEmpty()),
-      keyFile: v.pipe(v.string(), v.nonEmpty()),
-      trustedCaFile: v.optional(v.pipe(v.string(), v.nonEmpty())),
-    }),
-  ),
-  auth: v.optional(authOptionsSchema),
-  grpcServer: v.optional(v.string()),
-  seed: v.optional(v.record(v.string(), v.unknown())),
-  clock: v.optional(v.instance(TestClock, 'must be a TestClock')),
-  logger: v.optional(
-    v.custom<LoggerOption>(
-      isLoggerOption,
-      'must be console, a pino logger or an object with debug, info, warn and error methods',
+function optionsSchema() {
+  // Only the first invalid option is reported. These are taken out to keep that order stable.
+  const {
+    name,
+    initialClusterToken,
+    listenPeerUrls,
+    waitClusterReadyTimeoutMs,
+    maxClientConnections,
+    maxPartitionReplicas,
+    grpcServer,
+    ...otherFlagOptions
+  } = flagOptionSchemas
+
+  return v.strictObject({
+    host: v.optional(v.string()),
+    port: v.optional(v.number()),
+    engine: v.optional(v.string()),
+    dataDirectory: v.optional(v.pipe(v.string(), v.nonEmpty())),
+    name,
+    initialCluster: v.optional(v.record(v.string(), v.string())),
+    initialClusterToken,
+    listenPeerUrls,
+    waitClusterReadyTimeoutMs,
+    ...otherFlagOptions,
+    quotaBytes: v.optional(v.pipe(v.number(), v.minValue(0))),
+    rangeCacheBytes: v.optional(v.number()),
+    rangeCacheFileBytes: v.optional(v.number()),
+    keyFactsBytes: v.optional(v.number()),
+    maxClientConnections,
+    maxPartitionReplicas,
+    tls: v.optional(
+      v.strictObject({
+        certFile: v.pipe(v.string(), v.nonEmpty()),
+        keyFile: v.pipe(v.string(), v.nonEmpty()),
+        trustedCaFile: v.optional(v.pipe(v.string(), v.nonEmpty())),
+      }),
     ),
-  ),
-  auditLog: v.optional(v.pipe(v.string(), v.nonEmpty())),
-  onFatal: v.optional(v.function()),
-})
+    auth: v.optional(authOptionsSchema),
+    grpcServer,
+    seed: v.optional(v.record(v.string(), v.unknown())),
+    clock: v.optional(v.instance(TestClock, 'must be a TestClock')),
+    logger: v.optional(
+      v.custom<LoggerOption>(
+        isLoggerOption,
+        'must be console, a pino logger or an object with debug, info, warn and error methods',
+      ),
+    ),
+    auditLog: v.optional(v.pipe(v.string(), v.nonEmpty())),
+    onFatal: v.optional(v.function()),
+  } satisfies Record<keyof MetastoreOptions, v.GenericSchema>)
+}
 
 /**
  * Validates options with the same rules as the command line.
@@ -195,7 +207,7 @@ const schema = v.strictObject({
  * @throws MetastoreError `configuration-invalid`, naming the option
  */
 export function configurationFrom(options: MetastoreOptions): MemberConfiguration {
-  const parsed = v.safeParse(schema, options, { abortEarly: true })
+  const parsed = v.safeParse(optionsSchema(), options, { abortEarly: true })
   if (!parsed.success) {
     const [issue] = parsed.issues
     const problem = issue.expected === 'never' ? 'unknown option' : issue.message
@@ -211,26 +223,11 @@ export function configurationFrom(options: MetastoreOptions): MemberConfiguratio
   const url = `${tls === undefined ? 'http' : 'https'}://${endpointOf({ host, port })}`
   const texts: readonly OptionText[] = [
     ['engine', 'engine', engine],
-    ['name', 'name', options.name],
     ['listen-client-urls', 'host and port', url],
+    ['row-cache-bytes', 'rowCacheBytes', String(smallRowCacheBytes)],
     ...clusterTexts(options),
-    ['heartbeat-interval', 'heartbeatIntervalMs', options.heartbeatIntervalMs?.toString()],
-    ['election-timeout', 'electionTimeoutMs', options.electionTimeoutMs?.toString()],
-    [
-      'watch-progress-notify-interval',
-      'watchProgressIntervalMs',
-      milliseconds(options.watchProgressIntervalMs),
-    ],
-    ['auto-compaction-mode', 'autoCompactionMode', options.autoCompactionMode],
-    ['auto-compaction-retention', 'autoCompactionRetention', options.autoCompactionRetention],
-    ['max-txn-ops', 'maxTxnOps', options.maxTxnOps?.toString()],
-    ['max-request-bytes', 'maxRequestBytes', options.maxRequestBytes?.toString()],
-    ['quota-backend-bytes', 'quotaBytes', options.quotaBytes?.toString()],
-    ['quota-alarm-clears', 'quotaAlarmClears', options.quotaAlarmClears?.toString()],
-    ['row-cache-bytes', 'rowCacheBytes', String(options.rowCacheBytes ?? smallRowCacheBytes)],
-    ['max-client-connections', 'maxClientConnections', options.maxClientConnections?.toString()],
-    ['max-partition-replicas', 'maxPartitionReplicas', options.maxPartitionReplicas?.toString()],
-    ['grpc-server', 'grpcServer', options.grpcServer],
+    // These replace the defaults above. `Pick` fails to compile if a row's option is not public.
+    ...flagOptionTexts(options satisfies Pick<MetastoreOptions, keyof FlagOptions>),
     ['audit-log', 'auditLog', options.auditLog],
     ['bcrypt-cost', 'auth.bcryptCost', auth?.bcryptCost?.toString()],
     ['cert-file', 'tls.certFile', tls?.certFile],
@@ -245,9 +242,6 @@ export function configurationFrom(options: MetastoreOptions): MemberConfiguratio
   }
 }
 
-/** A setting, the option it comes from, and its text. */
-type OptionText = readonly [SettingName, string, string | undefined]
-
 function clusterTexts(options: MetastoreOptions): OptionText[] {
   const { initialCluster = {}, name = 'default' } = options
   const members = Object.entries(initialCluster)
@@ -258,13 +252,7 @@ function clusterTexts(options: MetastoreOptions): OptionText[] {
   return [
     ['initial-cluster', 'initialCluster', members.length === 0 ? undefined : pairs.join(',')],
     ['initial-advertise-peer-urls', 'initialCluster', own],
-    ['initial-cluster-token', 'initialClusterToken', options.initialClusterToken],
-    ['listen-peer-urls', 'listenPeerUrls', options.listenPeerUrls ?? own],
-    [
-      'wait-cluster-ready-timeout',
-      'waitClusterReadyTimeoutMs',
-      milliseconds(options.waitClusterReadyTimeoutMs),
-    ],
+    ['listen-peer-urls', 'listenPeerUrls', own],
   ]
 }
 
@@ -276,10 +264,6 @@ function warnOfDeprecatedOptions(options: MetastoreOptions): void {
     if (options.logger !== undefined) toLogger(options.logger).warn(warning)
     else process.emitWarning(`metastore: ${warning}`, 'DeprecationWarning')
   }
-}
-
-function milliseconds(value: number | undefined): string | undefined {
-  return value === undefined ? undefined : `${value}ms`
 }
 
 /**

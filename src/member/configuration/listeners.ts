@@ -8,10 +8,6 @@ export interface ListenerConfiguration {
   readonly keepaliveIntervalMs: number | undefined
   /** Time to wait for the reply to a ping. Undefined for the default. */
   readonly keepaliveTimeoutMs: number | undefined
-  /** Minimum interval between a client's pings, or 0 for none. */
-  readonly minPingIntervalMs: number
-  /** Whether other processes may listen on the same ports. */
-  readonly reusesPorts: boolean
 }
 
 export function listenerConfiguration(values: SettingValues): ListenerConfiguration {
@@ -23,8 +19,6 @@ export function listenerConfiguration(values: SettingValues): ListenerConfigurat
     // grpc-go raises shorter intervals to one second.
     keepaliveIntervalMs: isSet ? Math.max(intervalMs, 1000) : undefined,
     keepaliveTimeoutMs: isSet ? timeoutMs : undefined,
-    minPingIntervalMs: values['grpc-keepalive-min-time'],
-    reusesPorts: values['socket-reuse-port'],
   }
 }
 

@@ -9,6 +9,7 @@ import { readInitialCluster } from './initial-cluster.js'
 import { resolveLeadingZeros } from './leading-zeros.js'
 import { listenerConfiguration, sharedAddressProblem } from './listeners.js'
 import { type LogRotation, readLogRotation } from './log-rotation.js'
+import { plainFields } from './settings/plain-fields.js'
 import type { RawValues, SettingName, SettingValues } from './settings/settings.js'
 import { type TlsConfiguration, tlsConfiguration } from './tls-settings.js'
 
@@ -83,50 +84,25 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
   const walDirectory = values['wal-dir']
   const auditPath = values['audit-log']
   return {
-    name: values.name,
-    engine: values.engine,
+    ...plainFields(values),
     dataDirectory,
     walDirectory: walDirectory === undefined ? undefined : resolve(walDirectory),
-    listenClientUrls: values['listen-client-urls'],
     advertiseClientUrls: values['advertise-client-urls']?.map((url) => url.text),
     clientTls,
     peerTls,
     ...clusterSettings,
-    snapshotCatchUpEntries: values['snapshot-catchup-entries'],
     corruptionChecks: corruptionChecks(values),
-    heartbeatIntervalMs,
-    electionTimeoutMs,
-    watchProgressIntervalMs: values['watch-progress-notify-interval'],
     autoCompaction,
-    earlyCompaction: values['early-compaction'],
     initialRetentionMs: hasRetention ? 0 : values['initial-auto-compaction-retention'],
     backups: backupConfiguration(values),
     leaseCheckpoints: values['feature-gates'].has('LeaseCheckpoint'),
-    initialAuth: values['initial-auth'],
     jwt: values['auth-token'].jwt,
     authTokenTtlMs: values['auth-token-ttl'] * 1000,
-    bcryptCost: values['bcrypt-cost'],
-    maxTxnOps: values['max-txn-ops'],
-    maxRequestBytes: values['max-request-bytes'],
-    quotaBytes: values['quota-backend-bytes'],
-    quotaAlarmClears: values['quota-alarm-clears'],
-    memoryLimitBytes: values['memory-limit-bytes'],
-    rowCacheBytes: values['row-cache-bytes'],
-    maxConcurrentStreams: values['max-concurrent-streams'],
-    maxClientConnections: values['max-client-connections'],
-    maxPartitionReplicas: values['max-partition-replicas'],
     ...webSettings,
     ...listenerConfiguration(values),
-    slowCallMs: values['warning-unary-request-duration'],
-    slowApplyMs: values['warning-apply-duration'],
-    grpcServer: values['grpc-server'],
-    ioThreads: values['io-threads'],
-    logLevel: values['log-level'],
-    logOutputs: values['log-outputs'],
     logRotation,
     auditLog:
       auditPath === undefined ? undefined : { path: resolve(auditPath), rotation: logRotation },
-    logFormat: values['log-format'],
   }
 }
 
@@ -148,10 +124,7 @@ function corruptionChecks(values: SettingValues): CorruptionCheckConfiguration {
   }
 }
 
-type WebSettings = Pick<
-  Configuration,
-  'listenMetricsUrls' | 'timesCalls' | 'hasGateway' | 'hasWebUi' | 'corsOrigins' | 'allowedHosts'
->
+type WebSettings = Pick<Configuration, 'listenMetricsUrls' | 'timesCalls' | 'corsOrigins'>
 
 function webConfiguration(checks: Checks, clientTls: TlsConfiguration | undefined): WebSettings {
   const { values } = checks
@@ -168,34 +141,20 @@ function webConfiguration(checks: Checks, clientTls: TlsConfiguration | undefine
   return {
     listenMetricsUrls,
     timesCalls: values.metrics === 'extensive',
-    hasGateway: values['enable-grpc-gateway'],
-    hasWebUi: values.ui,
     corsOrigins: values.cors ?? [],
-    allowedHosts: values['host-whitelist'],
   }
 }
 
 type ClusterSettings = Pick<
   Configuration,
-  | 'listenPeerUrls'
   | 'initialAdvertisePeerUrls'
   | 'initialCluster'
   | 'discovery'
   | 'initialClusterProblem'
   | 'initialClusterState'
-  | 'replacedMember'
   | 'givenPeerUrls'
-  | 'autoReplace'
-  | 'autoReplaceAfterMs'
-  | 'forceNewCluster'
-  | 'confirmFirstStart'
-  | 'restoreIfEmpty'
-  | 'migrateFromEtcd'
-  | 'initialClusterToken'
   | 'identityGiven'
-  | 'initialElectionTickAdvance'
   | 'memberLimits'
-  | 'waitClusterReadyTimeoutMs'
 >
 
 const identitySettings: readonly SettingName[] = [
@@ -211,27 +170,16 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
   const discovery = discoveryConfiguration(raw, values)
   return {
     discovery,
-    listenPeerUrls: values['listen-peer-urls'],
     initialAdvertisePeerUrls: initial.ownUrls,
     givenPeerUrls: values['initial-advertise-peer-urls'].map(({ text }) => text),
     initialCluster: initial.members,
     initialClusterProblem: initial.problem,
     initialClusterState: values.replace === '' ? values['initial-cluster-state'] : 'existing',
-    replacedMember: values.replace,
-    autoReplace: values['auto-replace'],
-    autoReplaceAfterMs: values['auto-replace-after'],
-    forceNewCluster: values['force-new-cluster'],
-    confirmFirstStart: values['confirm-first-start'],
-    restoreIfEmpty: values['restore-if-empty'],
-    migrateFromEtcd: values['migrate-from-etcd'],
-    initialClusterToken: values['initial-cluster-token'],
     identityGiven: discovery === undefined && identitySettings.some((name) => raw.has(name)),
-    initialElectionTickAdvance: values['initial-election-tick-advance'],
     memberLimits: {
       maxLearners: values['max-learners'],
       strict: values['strict-reconfig-check'],
       autoPromote: values['auto-promote'],
     },
-    waitClusterReadyTimeoutMs: values['wait-cluster-ready-timeout'],
   }
 }

@@ -1,7 +1,22 @@
 import { anyText, booleanValue, duration, emptyOr, type ValueSchema } from '../syntax/values.js'
 
+/** An option of `Metastore.create` that sets one flag. */
+export interface EmbeddedOption {
+  /** Its key in `MetastoreOptions`, which documents it. */
+  readonly name: string
+  /** `milliseconds` is a number, for a flag that takes a duration. */
+  readonly type: 'string' | 'number' | 'boolean' | 'milliseconds'
+}
+
+/** What a setting is called in code. */
+interface Names<Field, Option> {
+  /** The field of `Configuration` that gets the value unchanged. Without it, `resolve.ts` reads the value. */
+  readonly field?: Field
+  readonly option?: Option
+}
+
 /** Defines a setting for flags, environment variables, the configuration file and the help. */
-export interface Setting<T> {
+export interface Setting<T, Field = string, Option = EmbeddedOption> extends Names<Field, Option> {
   /** The heading in the help. */
   readonly group: string
   /** The placeholder for the value in the help. */
@@ -26,26 +41,33 @@ export class SettingGroup {
     this.#group = heading
   }
 
-  setting<T>(definition: Omit<Setting<T>, 'group'>): Setting<T> {
+  setting<T, Field extends string = never, const Option extends EmbeddedOption = never>(
+    definition: Omit<Setting<T, Field, Option>, 'group'>,
+  ): Setting<T, Field, Option> {
     return { group: this.#group, ...definition }
   }
 
-  boolean(byDefault: boolean, description: string): Setting<boolean> {
+  boolean<Field extends string = never, const Option extends EmbeddedOption = never>(
+    byDefault: boolean,
+    description: string,
+    names?: Names<Field, Option>,
+  ): Setting<boolean, Field, Option> {
     const defaultText = String(byDefault)
     return this.setting({
       placeholder: '[boolean]',
       description,
       defaultText,
       schema: booleanValue(),
+      ...names,
     })
   }
 
-  duration(defaultText: string, description: string): Setting<number> {
+  duration(defaultText: string, description: string): Setting<number, never, never> {
     return this.setting({ placeholder: '<duration>', description, defaultText, schema: duration() })
   }
 
   /** An optional path. `defaultNote` describes what applies without it. */
-  path(description: string, defaultNote = 'none'): Setting<string | undefined> {
+  path(description: string, defaultNote = 'none'): Setting<string | undefined, never, never> {
     const schema = emptyOr(anyText())
     return this.setting({
       placeholder: '<path>',

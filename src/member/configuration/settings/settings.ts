@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { advertisedUrls, type ListenUrl, listenUrls } from '../syntax/urls.js'
+import { advertisedUrls, listenUrls } from '../syntax/urls.js'
 import {
   anyText,
   commaList,
@@ -11,27 +11,19 @@ import {
   quotaBytes,
   readWith,
 } from '../syntax/values.js'
-import { type FeatureGate, featureGates } from './feature-gates.js'
+import { clusterSettings } from './cluster-settings.js'
+import { featureGates } from './feature-gates.js'
 import { listenerSettings } from './listener-settings.js'
 import { securitySettings } from './security-settings.js'
 import { type Setting, SettingGroup } from './setting.js'
 
 const member = new SettingGroup('Member:')
-const cluster = new SettingGroup('Cluster:')
 const compaction = new SettingGroup('Compaction:')
 const backups = new SettingGroup('Backups:')
 const limits = new SettingGroup('Limits:')
 const serving = new SettingGroup('Serving:')
 const features = new SettingGroup('Features:')
 const logging = new SettingGroup('Logging:')
-
-const discoveryServiceNote =
-  "For etcd's discovery service, which is not supported; ignored if the member already has data"
-
-function discoverySetting(placeholder: string, description: string): Setting<string> {
-  const schema = anyText()
-  return cluster.setting({ placeholder, description, defaultText: '', defaultNote: 'none', schema })
-}
 
 const memberName = v.pipe(
   v.string(),
@@ -43,218 +35,112 @@ const memberName = v.pipe(
  * key `a-b`.
  */
 export const settings = {
-  name: member.setting<string>({
+  name: member.setting({
     placeholder: '<text>',
     description: 'Human-readable name of this member',
     defaultText: 'default',
     schema: memberName,
+    field: 'name',
+    option: { name: 'name', type: 'string' },
   }),
   'data-dir': member.path('Path to the data directory', '<name>.metastore'),
   'wal-dir': member.path(
     'Path to a dedicated directory for the write-ahead log',
     'the data directory',
   ),
-  engine: member.setting<'memory' | 'level'>({
+  engine: member.setting({
     placeholder: '<engine>',
     description:
       'Storage engine: "level" (LevelDB on disk) or "memory" (in memory, recovered from the write-ahead log)',
     defaultText: 'level',
     schema: oneOf(['memory', 'level']),
+    field: 'engine',
   }),
-  'listen-client-urls': member.setting<readonly ListenUrl[]>({
+  'listen-client-urls': member.setting({
     placeholder: '<urls>',
     description:
       'Comma-separated URLs to listen on for clients; port 0 picks a free port, and unix:///path listens on a Unix socket',
     defaultText: 'http://localhost:2379',
     schema: listenUrls(),
+    field: 'listenClientUrls',
   }),
-  'advertise-client-urls': member.setting<readonly ListenUrl[] | undefined>({
+  'advertise-client-urls': member.setting({
     placeholder: '<urls>',
     description: 'Comma-separated client URLs to advertise to the cluster and its clients',
     defaultText: '',
     defaultNote: "the listen URLs, with 0.0.0.0 replaced by this machine's address",
     schema: emptyOr(advertisedUrls()),
   }),
-  'heartbeat-interval': member.setting<number>({
+  'heartbeat-interval': member.setting({
     placeholder: '<milliseconds>',
     description: 'Interval between Raft heartbeats',
     defaultText: '100',
     schema: integer(1, 10_000),
+    field: 'heartbeatIntervalMs',
+    option: { name: 'heartbeatIntervalMs', type: 'number' },
   }),
-  'election-timeout': member.setting<number>({
+  'election-timeout': member.setting({
     placeholder: '<milliseconds>',
     description:
       'Time without a heartbeat before a follower starts an election; at least 5 heartbeat intervals',
     defaultText: '1000',
     schema: integer(1, 50_000),
+    field: 'electionTimeoutMs',
+    option: { name: 'electionTimeoutMs', type: 'number' },
   }),
-  'watch-progress-notify-interval': member.setting<number>({
+  'watch-progress-notify-interval': member.setting({
     placeholder: '<duration>',
     description: 'Interval between progress notifications for idle watches that request them',
     defaultText: '10m',
     schema: duration(),
     fileNumberUnit: 'ns',
+    field: 'watchProgressIntervalMs',
+    option: { name: 'watchProgressIntervalMs', type: 'milliseconds' },
   }),
-  'listen-peer-urls': cluster.setting<readonly ListenUrl[] | undefined>({
-    placeholder: '<urls>',
-    description: 'Comma-separated URLs to listen on for peers',
-    defaultText: '',
-    defaultNote:
-      'http://localhost:2380; a single-member cluster listens only once a member is added',
-    schema: emptyOr(listenUrls()),
-  }),
-  'initial-advertise-peer-urls': cluster.setting<readonly ListenUrl[]>({
-    placeholder: '<urls>',
-    description:
-      "Comma-separated peer URLs to advertise to the cluster; an initial member's ID is derived from them",
-    defaultText: 'http://localhost:2380',
-    schema: advertisedUrls(),
-  }),
-  'initial-cluster': cluster.setting<string>({
-    placeholder: '<name=url,...>',
-    description: 'Initial members and their peer URLs; ignored if the member already has data',
-    defaultText: '',
-    defaultNote: 'only this member',
-    schema: anyText(),
-  }),
-  'initial-cluster-state': cluster.setting<InitialClusterState>({
-    placeholder: '<state>',
-    description:
-      '"new" bootstraps a cluster; "existing" joins a cluster to which this member has been added',
-    defaultText: 'new',
-    schema: oneOf(['new', 'existing']),
-  }),
-  'initial-cluster-token': cluster.setting<string>({
-    placeholder: '<text>',
-    description: 'Token that gives clusters with the same peer URLs different IDs',
-    defaultText: 'etcd-cluster',
-    schema: anyText(),
-  }),
-  'discovery-srv': discoverySetting(
-    '<domain>',
-    'Domain whose SRV records list the initial members, instead of --initial-cluster',
-  ),
-  'discovery-srv-name': discoverySetting('<suffix>', 'Suffix of the SRV service name'),
-  discovery: discoverySetting('<url>', discoveryServiceNote),
-  'discovery-endpoints': { ...discoverySetting('<urls>', discoveryServiceNote), isList: true },
-  'discovery-token': discoverySetting('<text>', discoveryServiceNote),
-  'initial-election-tick-advance': cluster.boolean(
-    true,
-    'At startup, start an election after one heartbeat interval instead of a full election timeout; the first member of a new cluster starts one immediately',
-  ),
-  'max-learners': cluster.setting<number>({
-    placeholder: '<count>',
-    description: 'Maximum number of learners (non-voting members)',
-    defaultText: '1',
-    schema: integer(0, 100),
-  }),
-  'strict-reconfig-check': cluster.boolean(
-    true,
-    'Reject membership changes that could cause a loss of quorum',
-  ),
-  'auto-promote': cluster.boolean(false, 'Promote learners automatically once they have caught up'),
-  'auto-replace': cluster.boolean(
-    false,
-    'Rejoin as a new member, as with --replace, if local data is lost or corrupt',
-  ),
-  'auto-replace-after': cluster.setting<number>({
-    placeholder: '<duration>',
-    description:
-      'How long a member that lost its data must have been unreachable before --auto-replace replaces it',
-    defaultText: '30s',
-    schema: duration(),
-    fileNumberUnit: 'ns',
-  }),
-  replace: cluster.setting<string>({
-    placeholder: '<name>',
-    description:
-      'Join the cluster in place of the named member, whose data is lost; ignored if this member already has data',
-    defaultText: '',
-    defaultNote: 'none',
-    schema: anyText(),
-  }),
-  'force-new-cluster': cluster.boolean(
-    false,
-    'Remove all other members and keep the local data; use after a permanent loss of quorum. It applies once, until a start without it',
-  ),
-  'confirm-first-start': cluster.boolean(
-    false,
-    'Confirm that this member has never run, so that it can join while other members are down; use for a single start',
-  ),
-  'migrate-from-etcd': cluster.boolean(
-    false,
-    "Take over the data and membership of a stopped etcd cluster; set it on all members, with etcd's own flags",
-  ),
-  'corrupt-check-time': cluster.setting<number>({
-    placeholder: '<duration>',
-    description:
-      "Interval between the leader's full corruption checks; 0s disables them and the check after startup",
-    defaultText: '4h',
-    schema: durationOrZero('must be a duration such as 4h or 30m, or 0s to disable'),
-    fileNumberUnit: 'ns',
-  }),
-  'compact-hash-check-time': cluster.setting<number>({
-    placeholder: '<duration>',
-    description:
-      'Interval at which the leader compares the hashes of the latest compaction across members',
-    defaultText: '1m',
-    schema: duration(),
-    fileNumberUnit: 'ns',
-  }),
-  'wait-cluster-ready-timeout': cluster.setting<number>({
-    placeholder: '<duration>',
-    description: 'Maximum time to wait for a leader at startup before listening for clients',
-    defaultText: '5s',
-    schema: duration(),
-    fileNumberUnit: 'ns',
-  }),
-  'snapshot-catchup-entries': cluster.setting<number>({
-    placeholder: '<count>',
-    description:
-      'Number of log entries (up to 64 MiB) kept for slow followers. At 5000 or more, up to 256 MiB of WAL is also kept; a follower that is further behind receives a snapshot',
-    defaultText: '10000',
-    schema: integer(1, 10_000_000),
-  }),
-  'auto-compaction-mode': compaction.setting<'periodic' | 'revision'>({
+  ...clusterSettings,
+  'auto-compaction-mode': compaction.setting({
     placeholder: '<mode>',
     description:
       'Unit of --auto-compaction-retention: "periodic" for time, "revision" for revisions',
     defaultText: 'periodic',
     schema: oneOf(['periodic', 'revision']),
+    option: { name: 'autoCompactionMode', type: 'string' },
   }),
-  'auto-compaction-retention': compaction.setting<string>({
+  'auto-compaction-retention': compaction.setting({
     placeholder: '<amount>',
     description:
       'History to retain: a duration or number of hours (periodic), or a number of revisions; 0 disables auto-compaction',
     defaultText: '0',
     schema: anyText(),
+    option: { name: 'autoCompactionRetention', type: 'string' },
   }),
-  'initial-auto-compaction-retention': compaction.setting<number>({
+  'initial-auto-compaction-retention': compaction.setting({
     placeholder: '<duration>',
     description:
       'History to retain without --auto-compaction-retention, only if this member created a new single-member cluster with this flag',
     defaultText: '0s',
     schema: durationOrZero('must be a duration such as 168h, or 0s to disable'),
   }),
-  'early-compaction': compaction.setting<'off' | 'on' | 'new-cluster'>({
+  'early-compaction': compaction.setting({
     placeholder: '<mode>',
     description:
       'Compact the oldest history, down to five minutes, when memory, disk or quota runs short: "on", "off", or "new-cluster" for only a cluster that was created with this flag and has a retention',
     defaultText: 'off',
     schema: oneOf(['off', 'on', 'new-cluster']),
+    field: 'earlyCompaction',
   }),
   'backup-directory': backups.path(
     'Directory or s3://bucket/prefix for scheduled backups, which one member writes; set the same value on all members',
     'no backups',
   ),
-  'backup-every': backups.setting<number>({
+  'backup-every': backups.setting({
     placeholder: '<duration>',
     description: 'Interval between scheduled backups',
     defaultText: '24h',
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  'backup-keep': backups.setting<number>({
+  'backup-keep': backups.setting({
     placeholder: '<count>',
     description: 'Number of most recent backups to keep',
     defaultText: '7',
@@ -271,8 +157,9 @@ export const settings = {
   'restore-if-empty': backups.boolean(
     false,
     'If all members are empty, restore the latest state from the continuous backup before serving',
+    { field: 'restoreIfEmpty' },
   ),
-  'backup-segment-interval': backups.setting<number | undefined>({
+  'backup-segment-interval': backups.setting({
     placeholder: '<duration>',
     description: 'With --backup-continuous, the interval at which new changes are written',
     defaultText: '',
@@ -283,83 +170,102 @@ export const settings = {
     '168h',
     'With --backup-continuous, how far back any moment can be restored; older backups are deleted',
   ),
-  'max-txn-ops': limits.setting<number>({
+  'max-txn-ops': limits.setting({
     placeholder: '<count>',
     description:
       'Maximum number of operations in each list (compare, success, failure) of a transaction',
     defaultText: '128',
     schema: integer(1, 1_000_000),
+    field: 'maxTxnOps',
+    option: { name: 'maxTxnOps', type: 'number' },
   }),
-  'max-request-bytes': limits.setting<number>({
+  'max-request-bytes': limits.setting({
     placeholder: '<bytes>',
     description: 'Maximum size of a write request',
     defaultText: '1572864',
     schema: integer(1, 1_073_741_824),
+    field: 'maxRequestBytes',
+    option: { name: 'maxRequestBytes', type: 'number' },
   }),
-  'quota-backend-bytes': limits.setting<number>({
+  'quota-backend-bytes': limits.setting({
     placeholder: '<bytes>',
     description:
       'Storage quota; each key version counts as its key and value plus 256 bytes, and each lease as 64 bytes; 0 or less means no limit',
     defaultText: '0',
     schema: quotaBytes(),
+    field: 'quotaBytes',
+    option: { name: 'quotaBytes', type: 'number' },
   }),
   'quota-alarm-clears': limits.boolean(
     true,
     'Clear the NOSPACE alarm automatically once space is freed; if false, "etcdctl alarm disarm" is required, as in etcd',
+    { field: 'quotaAlarmClears', option: { name: 'quotaAlarmClears', type: 'boolean' } },
   ),
-  'memory-limit-bytes': limits.setting<number>({
+  'memory-limit-bytes': limits.setting({
     placeholder: '<bytes>',
     description:
       'Memory available to this member; 0 means the physical memory or the cgroup limit, whichever is lower',
     defaultText: '0',
     schema: integer(0, Number.MAX_SAFE_INTEGER),
+    field: 'memoryLimitBytes',
   }),
-  'row-cache-bytes': limits.setting<number | undefined>({
+  'row-cache-bytes': limits.setting({
     placeholder: '<bytes>',
     description: 'Size of the cache for recently read or written keys and values; 0 disables it',
     defaultText: '',
     defaultNote: 'an eighth of the available memory, at most 512 MiB',
     schema: emptyOr(integer(0, 17_179_869_184)),
+    field: 'rowCacheBytes',
+    option: { name: 'rowCacheBytes', type: 'number' },
   }),
-  'max-concurrent-streams': limits.setting<number>({
+  'max-concurrent-streams': limits.setting({
     placeholder: '<count>',
     description: 'Maximum number of concurrent streams per connection',
     defaultText: '4294967295',
     schema: integer(1, 4_294_967_295),
+    field: 'maxConcurrentStreams',
   }),
-  'max-client-connections': limits.setting<number>({
+  'max-client-connections': limits.setting({
     placeholder: '<count>',
     description:
       'Maximum number of client connections; 0 means as many as the file descriptor limit allows',
     defaultText: '0',
     schema: integer(0, 4_294_967_295),
+    field: 'maxClientConnections',
+    option: { name: 'maxClientConnections', type: 'number' },
   }),
-  'max-partition-replicas': limits.setting<number>({
+  'max-partition-replicas': limits.setting({
     placeholder: '<count>',
     description:
       'Maximum number of topic partition replicas on this member; 0 derives it from the heap size',
     defaultText: '0',
     schema: integer(0, 4_294_967_295),
+    field: 'maxPartitionReplicas',
+    option: { name: 'maxPartitionReplicas', type: 'number' },
   }),
   ...listenerSettings,
   ...securitySettings,
-  'listen-metrics-urls': serving.setting<readonly ListenUrl[] | undefined>({
+  'listen-metrics-urls': serving.setting({
     placeholder: '<urls>',
     description: 'Comma-separated additional URLs that serve only the metrics and health endpoints',
     defaultText: '',
     defaultNote: 'none',
     schema: emptyOr(listenUrls()),
   }),
-  metrics: serving.setting<'basic' | 'extensive'>({
+  metrics: serving.setting({
     placeholder: '<amount>',
     description:
       'Level of detail for metrics: "basic", or "extensive" to add gRPC latency histograms',
     defaultText: 'basic',
     schema: oneOf(['basic', 'extensive']),
   }),
-  'enable-grpc-gateway': serving.boolean(true, 'Serve the HTTP/JSON API on the client URLs'),
-  ui: serving.boolean(true, 'Serve the web UI on the client URLs; requires --enable-grpc-gateway'),
-  cors: serving.setting<readonly string[] | undefined>({
+  'enable-grpc-gateway': serving.boolean(true, 'Serve the HTTP/JSON API on the client URLs', {
+    field: 'hasGateway',
+  }),
+  ui: serving.boolean(true, 'Serve the web UI on the client URLs; requires --enable-grpc-gateway', {
+    field: 'hasWebUi',
+  }),
+  cors: serving.setting({
     placeholder: '<origins>',
     description:
       'Comma-separated origins allowed by CORS, such as https://example.org; "*" allows all',
@@ -368,33 +274,37 @@ export const settings = {
     isList: true,
     schema: emptyOr(commaList()),
   }),
-  'host-whitelist': serving.setting<readonly string[]>({
+  'host-whitelist': serving.setting({
     placeholder: '<hosts>',
     description:
       'Comma-separated host names accepted in HTTP requests without TLS; "*" accepts any, but the web UI needs a listed or advertised name. Health checks are exempt',
     defaultText: '*',
     isList: true,
     schema: commaList(),
+    field: 'allowedHosts',
   }),
-  'grpc-server': serving.setting<GrpcServerKind>({
+  'grpc-server': serving.setting({
     placeholder: '<kind>',
     description:
       'gRPC server implementation: "own" (built in, faster) or "grpc-js" (@grpc/grpc-js)',
     defaultText: 'own',
     schema: oneOf(['own', 'grpc-js']),
+    field: 'grpcServer',
+    option: { name: 'grpcServer', type: 'string' },
   }),
-  'io-threads': serving.setting<number | undefined>({
+  'io-threads': serving.setting({
     placeholder: '<count>',
     description:
       'Number of threads for the TLS, HTTP/2 and JSON of client connections (Linux only). They speed up JSON over TLS; 0 uses the main thread',
     defaultText: '0',
     schema: emptyOr(integer(0, 64)),
+    field: 'ioThreads',
   }),
   'io-threads-always-active': serving.boolean(
     false,
     'Deprecated and has no effect: --io-threads applies to every client connection',
   ),
-  'feature-gates': features.setting<ReadonlySet<FeatureGate>>({
+  'feature-gates': features.setting({
     placeholder: '<gate=bool,...>',
     description:
       'Comma-separated feature gates. LeaseCheckpoint preserves remaining lease TTLs across leader changes ' +
@@ -404,27 +314,30 @@ export const settings = {
     defaultNote: 'CompactHashCheck=true',
     schema: featureGates(),
   }),
-  'log-level': logging.setting<LogLevel>({
+  'log-level': logging.setting({
     placeholder: '<level>',
     description: 'Minimum log level: debug, info, warn, error, panic or fatal',
     defaultText: 'info',
     schema: oneOf(['debug', 'info', 'warn', 'error', 'panic', 'fatal']),
+    field: 'logLevel',
   }),
-  'warning-unary-request-duration': logging.setting<number>({
+  'warning-unary-request-duration': logging.setting({
     placeholder: '<duration>',
     description: 'Log unary requests that take longer than this',
     defaultText: '300ms',
     schema: duration(),
     fileNumberUnit: 'ns',
+    field: 'slowCallMs',
   }),
-  'warning-apply-duration': logging.setting<number>({
+  'warning-apply-duration': logging.setting({
     placeholder: '<duration>',
     description: 'Log requests that take longer than this to apply or to read their keys',
     defaultText: '100ms',
     schema: duration(),
     fileNumberUnit: 'ns',
+    field: 'slowApplyMs',
   }),
-  'log-outputs': logging.setting<readonly LogOutput[]>({
+  'log-outputs': logging.setting({
     placeholder: '<outputs>',
     description:
       'Comma-separated log outputs: stderr, stdout, or file paths such as /var/log/etcd.log; systemd/journal means stderr',
@@ -432,6 +345,7 @@ export const settings = {
     defaultNote: 'stderr',
     isList: true,
     schema: readWith(logOutputs),
+    field: 'logOutputs',
   }),
   'audit-log': logging.path(
     'Append a JSON line to this file for each change, denied request and failed login',
@@ -440,7 +354,7 @@ export const settings = {
     false,
     'Rotate the files in --log-outputs and --audit-log',
   ),
-  'log-rotation-config-json': logging.setting<string | undefined>({
+  'log-rotation-config-json': logging.setting({
     placeholder: '<json>',
     description:
       'Log rotation settings: maxsize (MiB), maxage (days), maxbackups, localtime and compress',
@@ -448,19 +362,15 @@ export const settings = {
     defaultNote: '100 MiB files, all kept',
     schema: emptyOr(anyText()),
   }),
-  'log-format': logging.setting<'json' | 'console' | undefined>({
+  'log-format': logging.setting({
     placeholder: '<format>',
     description: 'Log format: "json", or "console" for human-readable output',
     defaultText: '',
     defaultNote: 'console on a terminal, otherwise json',
     schema: emptyOr(oneOf(['json', 'console'])),
+    field: 'logFormat',
   }),
 } as const
-
-export type GrpcServerKind = 'own' | 'grpc-js'
-
-/** Whether a member bootstraps a new cluster or joins an existing one. */
-export type InitialClusterState = 'new' | 'existing'
 
 export type LogOutput = 'stderr' | 'stdout' | { readonly path: string }
 
