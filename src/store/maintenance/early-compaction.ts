@@ -1,6 +1,7 @@
 import { program } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { isUnavailable } from '../../base/errors/error-kinds.js'
+import { hasCode } from '../../base/errors/errors.js'
 import { Job } from '../../base/jobs.js'
 import { pause } from '../../base/time/clock.js'
 import { CompactionRequest } from '../../wire/index.js'
@@ -135,9 +136,8 @@ export class EarlyCompactor {
   }
 
   async #backOff(error: unknown, signal: CancelSignal): Promise<void> {
-    const isUnavailable = error instanceof MetastoreError && error.status === 'Unavailable'
     // Another member may have compacted first.
-    if (isUnavailable || signal.aborted || hasCode(error, 'compacted')) return
+    if (isUnavailable(error) || signal.aborted || hasCode(error, 'compacted')) return
     this.#parts.onBackgroundError('early compaction', error)
     await pause(this.#parts.clock, retryMs, signal)
   }

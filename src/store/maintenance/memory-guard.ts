@@ -1,5 +1,6 @@
 import { program } from '../../base/caller.js'
 import { CancelSource } from '../../base/cancel-signal.js'
+import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { startJob } from '../../base/jobs.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'
@@ -179,8 +180,7 @@ export class MemoryGuard {
       await this.#parts.nextTurn()
       await change()
     } catch (error) {
-      const isExpected = error instanceof MetastoreError && error.status === 'Unavailable'
-      if (isExpected || this.#closing.aborted) return
+      if (isUnavailable(error) || this.#closing.aborted) return
       this.#parts.onBackgroundError('changing the memory alarm', error)
     } finally {
       this.#isChanging = false

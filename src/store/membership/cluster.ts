@@ -1,6 +1,7 @@
 import { asProgram } from '../../base/caller.js'
 import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
+import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { Job } from '../../base/jobs.js'
@@ -241,8 +242,7 @@ export class ClusterService implements Cluster {
     const healing = this.#changes.run(() => this.#heal())
     healing.catch((error: unknown) => {
       // Retried later, by this leader or the next.
-      const isExpected = error instanceof MetastoreError && error.status === 'Unavailable'
-      if (!isExpected && !hasCode(error, 'not-leader'))
+      if (!isUnavailable(error) && !hasCode(error, 'not-leader'))
         onBackgroundError('promoting a learner', error)
     })
   }

@@ -1,5 +1,6 @@
 import { program } from '../../base/caller.js'
 import { CancelSource } from '../../base/cancel-signal.js'
+import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { PublishMember, type SetQuota } from '../../wire/index.js'
@@ -115,7 +116,6 @@ export class SelfPublisher {
   /** Failures are expected while there is no leader, and are not reported. */
   #report(error: unknown): void {
     if (this.#stop.aborted) return
-    const expected = error instanceof MetastoreError && error.status === 'Unavailable'
-    if (!expected) this.#parts.onBackgroundError('publishing member attributes', error)
+    if (!isUnavailable(error)) this.#parts.onBackgroundError('publishing member attributes', error)
   }
 }

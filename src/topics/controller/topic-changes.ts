@@ -352,7 +352,7 @@ export class TopicChanges {
     return new Promise((_resolve, reject) => {
       for (const broker of new Set(partitions.flat())) {
         this.#parts.broker.ask(broker, { started }, signal).catch((error: unknown) => {
-          if (signal.aborted || isUnavailable(error)) return
+          if (signal.aborted || isDeliveryFailure(error)) return
           const message = `topic ${excerpt(name)}: broker ${toHexId(broker)} cannot start its partitions: ${messageOf(error)}`
           reject(new MetastoreError('partition-failed', message, { cause: error }))
         })
@@ -500,6 +500,7 @@ function brokersOf({ topic }: FoundTopic): ReadonlyMap<bigint, string> {
   return new Map(replicas.map(({ brokerId, name }) => [brokerId, name]))
 }
 
-function isUnavailable(error: unknown): boolean {
+/** Whether the error says nothing about the broker's partitions, unlike `partition-failed`. */
+function isDeliveryFailure(error: unknown): boolean {
   return hasCode(error, 'no-leader', 'server-stopped', 'context-canceled', 'too-many-requests')
 }
