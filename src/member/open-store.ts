@@ -130,7 +130,7 @@ function memoryOptionsOf(options: MemberStoreOptions, rowCacheBytes: number): Me
 }
 
 function earlyCompactionOf(options: MemberStoreOptions): OpenStoreOptions['earlyCompaction'] {
-  const { configuration, environment, identity, space } = options
+  const { configuration, identity, space } = options
   const { earlyCompaction, autoCompaction } = configuration
   const isForNewCluster = earlyCompaction === 'new-cluster'
   // A deployment file's default must not override the choice to keep all history.
@@ -141,8 +141,6 @@ function earlyCompactionOf(options: MemberStoreOptions): OpenStoreOptions['early
   return {
     isForNewCluster,
     disk: disk && (() => disk.roomForKeys),
-    onCompacted: (shortage, revision) =>
-      environment.logger.info('compacted history early to make room', { shortage, revision }),
   }
 }
 

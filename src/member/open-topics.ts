@@ -53,18 +53,12 @@ async function openPartitions(data: OpenedData, isNew: boolean): Promise<Partiti
       directory: `${storage.directory}/partitions`,
       segmentBytes: storage.segmentBytes,
       isNew,
-      onSetAside: (event) =>
-        logger.warn('moved partition data aside; delete it once it is not needed', { ...event }),
+      logger,
     },
     space: data.space.log,
     hasSpaceAlarm: () =>
       data.store.storageStatus().alarms.some(({ alarm }) => alarm === AlarmType.NOSPACE),
-    onOutOfSpace: (error) =>
-      logger.error('disk full; partitions on this member reject records until there is space', {
-        error,
-      }),
-    onLogRewritten: ({ file, reason }) =>
-      logger.warn('rewrote the damaged partition log; no records were lost', { file, reason }),
+    logger,
     onFatal: (error) => fatalErrors.report(isError(error) ? error : new Error(messageOf(error))),
   })
   return tuning?.wrapPartitions?.(groups) ?? groups

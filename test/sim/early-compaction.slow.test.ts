@@ -120,10 +120,13 @@ test('on a disk, compacted space is reclaimed before more history goes', async (
   }
   const events = []
   const record = (what: string) => events.push(what)
-  const earlyCompaction = { isForNewCluster: false, disk, onCompacted: record }
+  const earlyCompaction = { isForNewCluster: false, disk }
+  const logger = backgroundErrorLogger(record, {
+    'compacted history early to make room': ({ shortage }) => record(shortage),
+  })
   const store = await openSimulatedMember(
     clock,
-    { engine, earlyCompaction, logger: backgroundErrorLogger(record) },
+    { engine, earlyCompaction, logger },
     { tickMs: minuteMs },
   )
   for (let minute = 0; minute < 34; minute++) {

@@ -3,6 +3,7 @@ import { abortable, CancelSource, writeCanceledError } from '../../base/cancel-s
 import type { SpaceGuard } from '../../base/disk/disk-guard.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { Job } from '../../base/jobs.js'
+import { type Logger, logBackgroundError } from '../../base/logging/logger.js'
 import { type MemberOffset, offsetWindowMs } from '../../base/member-offset.js'
 import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 import { CompactionRequest, type CompactionResponse } from '../../wire/index.js'
@@ -26,14 +27,7 @@ const minOffsetBytes = 1024 * 1024
 export interface CompactionParts
   extends Pick<
     StoreContext,
-    | 'engine'
-    | 'state'
-    | 'node'
-    | 'proposer'
-    | 'clock'
-    | 'backgroundTurn'
-    | 'onOwnWrite'
-    | 'onBackgroundError'
+    'engine' | 'state' | 'node' | 'proposer' | 'clock' | 'backgroundTurn' | 'onOwnWrite' | 'logger'
   > {
   /** Undefined if history is only compacted on request. */
   readonly autoCompaction: CompactionRetention | undefined
@@ -155,7 +149,7 @@ export class Compactions {
   }
 
   #startAutomatic(): () => void {
-    const { autoCompaction, clock, state, node, onBackgroundError } = this.#parts
+    const { autoCompaction, clock, state, node, logger } = this.#parts
     if (autoCompaction === undefined) return () => {}
     const compactor = new AutoCompactor({
       clock,
@@ -166,7 +160,7 @@ export class Compactions {
         const response = await this.compact({ revision }, asProgram)
         this.#parts.onOwnWrite?.('KV.AutoCompact', { revision }, response)
       },
-      onFailure: (error) => onBackgroundError('auto-compaction', error),
+      logger,
     })
     const release = followLeadership(node, clock, compactor)
     return () => {
@@ -198,7 +192,7 @@ export class Compactions {
     } catch (error) {
       if (hasCode(error, 'server-stopped')) return
       if (hasCode(error, 'no-space')) return this.#sweepBehindLater(() => true)
-      this.#parts.onBackgroundError('removing compacted revisions', error)
+      logBackgroundError(this.#parts.logger, 'removing compacted revisions', error)
     }
   }
 
@@ -218,13 +212,13 @@ export function storedTimesOf({
   state,
   proposer,
   wallMs,
-  onBackgroundError,
-}: Pick<CompactionParts, 'state' | 'proposer' | 'wallMs' | 'onBackgroundError'>): StoredTimes {
+  logger,
+}: Pick<CompactionParts, 'state' | 'proposer' | 'wallMs' | 'logger'>): StoredTimes {
   const read = (lookUp: () => number | undefined) => {
     try {
       return lookUp()
     } catch (error) {
-      onBackgroundError('auto-compaction', error)
+      logBackgroundError(logger, 'auto-compaction', error)
       return undefined
     }
   }
@@ -250,8 +244,7 @@ export interface AutoCompactorOptions {
   readonly revision: () => number
   readonly compactedRevision: () => number
   readonly compact: (revision: number) => Promise<unknown>
-  /** Called when a compaction fails. The next check retries it. */
-  readonly onFailure: (error: unknown) => void
+  readonly logger: Logger
 }
 
 /** Compacts on a schedule while this member is the leader. Followers keep sampling revisions. */
@@ -302,8 +295,9 @@ export class AutoCompactor implements LeaderDuties {
     else void this.#compact(target)
   }
 
+  /** The next check retries a compaction that fails. */
   async #compact(target: number): Promise<void> {
-    const { clock, schedule, compact, onFailure } = this.#options
+    const { clock, schedule, compact, logger } = this.#options
     this.#busy = true
     try {
       await compact(target)
@@ -311,7 +305,7 @@ export class AutoCompactor implements LeaderDuties {
     } catch (error) {
       if (hasCode(error, 'compacted')) {
         schedule.done(clock.nowMs())
-      } else if (!this.#closed) onFailure(error)
+      } else if (!this.#closed) logBackgroundError(logger, 'auto-compaction', error)
     } finally {
       this.#busy = false
     }

@@ -3,6 +3,7 @@ import type { CancelSignal } from '../../base/cancel-signal.js'
 import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { Job } from '../../base/jobs.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
 import { CompactionRequest } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
@@ -24,7 +25,6 @@ export interface EarlyCompactionOptions {
   /** Whether the bootstrap record has to allow it. */
   readonly isForNewCluster: boolean
   readonly disk?: (() => Room) | undefined
-  readonly onCompacted: (shortage: Shortage, revision: number) => void
 }
 
 interface EarlyCompactorParts extends StoreContext, EarlyCompactionOptions {
@@ -98,7 +98,7 @@ export class EarlyCompactor {
     const compaction = CompactionRequest.create({ revision })
     const response = await proposer.propose({ compaction }, { signal, caller: program })
     this.#parts.onOwnWrite?.('KV.AutoCompact', { revision }, response)
-    this.#parts.onCompacted(shortage, revision)
+    this.#parts.logger.info('compacted history early to make room', { shortage, revision })
   }
 
   #plan(latest: number): { shortage: Shortage; revision: number } | undefined {
@@ -138,7 +138,7 @@ export class EarlyCompactor {
   async #backOff(error: unknown, signal: CancelSignal): Promise<void> {
     // Another member may have compacted first.
     if (isUnavailable(error) || signal.aborted || hasCode(error, 'compacted')) return
-    this.#parts.onBackgroundError('early compaction', error)
+    logBackgroundError(this.#parts.logger, 'early compaction', error)
     await pause(this.#parts.clock, retryMs, signal)
   }
 }

@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { Job } from '../../base/jobs.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import type { StoreContext } from '../context.js'
 import type { IndexFolder, Pause } from '../mvcc/index.js'
 
@@ -15,7 +16,7 @@ export interface IndexSaving extends IndexFolder {
 }
 
 export interface IndexSaverParts
-  extends Pick<StoreContext, 'state' | 'clock' | 'backgroundTurn' | 'onBackgroundError'> {
+  extends Pick<StoreContext, 'state' | 'clock' | 'backgroundTurn' | 'logger'> {
   readonly saving: IndexSaving
 }
 
@@ -94,7 +95,7 @@ export class IndexSaver {
     try {
       await this.#parts.state.keyValues.saveIndex(betweenSteps, shouldContinue)
     } catch (error) {
-      this.#parts.onBackgroundError('saving the key index', error)
+      logBackgroundError(this.#parts.logger, 'saving the key index', error)
     }
   }
 }

@@ -3,6 +3,7 @@ import { CancelSource } from '../../base/cancel-signal.js'
 import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { startJob } from '../../base/jobs.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { MemoryStatus } from '../store.js'
@@ -33,7 +34,7 @@ export interface MemoryOptions {
 export interface MemoryGuardParts
   extends Pick<
     StoreContext,
-    'state' | 'node' | 'proposer' | 'members' | 'clock' | 'nextTurn' | 'onBackgroundError'
+    'state' | 'node' | 'proposer' | 'members' | 'clock' | 'nextTurn' | 'logger'
   > {
   readonly memberId: bigint
   readonly memory: MemoryOptions | undefined
@@ -181,7 +182,7 @@ export class MemoryGuard {
       await change()
     } catch (error) {
       if (isUnavailable(error) || this.#closing.aborted) return
-      this.#parts.onBackgroundError('changing the memory alarm', error)
+      logBackgroundError(this.#parts.logger, 'changing the memory alarm', error)
     } finally {
       this.#isChanging = false
     }

@@ -1,9 +1,10 @@
 import { CancelSource } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
 import type { StoreContext } from '../context.js'
 
-type SpaceReclaimsParts = Pick<StoreContext, 'engine' | 'clock' | 'onBackgroundError'>
+type SpaceReclaimsParts = Pick<StoreContext, 'engine' | 'clock' | 'logger'>
 
 /** Enough for ordinary reads. A download takes as long as its client likes. */
 const maxReadWaitMs = 1000
@@ -44,7 +45,7 @@ export class SpaceReclaims {
   }
 
   async #reclaimAfterReads(): Promise<void> {
-    const { engine, clock, onBackgroundError } = this.#parts
+    const { engine, clock, logger } = this.#parts
     while (this.#isDue && !this.#stop.aborted) {
       this.#isDue = false
       try {
@@ -55,7 +56,7 @@ export class SpaceReclaims {
         if (hasCode(error, 'no-space')) {
           this.#isDue = true
           await pause(clock, fullDiskRetryMs, this.#stop)
-        } else onBackgroundError('reclaiming disk space', error)
+        } else logBackgroundError(logger, 'reclaiming disk space', error)
       }
     }
     this.#background = undefined

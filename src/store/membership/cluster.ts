@@ -5,6 +5,7 @@ import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { Job } from '../../base/jobs.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import { Mutex } from '../../base/mutex.js'
 import { randomPositiveId } from '../../base/random.js'
 import { pause } from '../../base/time/clock.js'
@@ -57,7 +58,7 @@ const responsePollMs = 10
 export interface ClusterServiceParts
   extends Pick<
     StoreContext,
-    'node' | 'headers' | 'proposer' | 'members' | 'clock' | 'random' | 'onBackgroundError'
+    'node' | 'headers' | 'proposer' | 'members' | 'clock' | 'random' | 'logger'
   > {
   readonly electionTimeoutMs: number
   readonly limits: MemberLimits
@@ -235,7 +236,7 @@ export class ClusterService implements Cluster {
 
   /** Does not wait for other changes, during which it must still note who is active. */
   #checkFollowers(): void {
-    const { clock, onBackgroundError } = this.#parts
+    const { clock, logger } = this.#parts
     for (const { id, active } of this.#parts.node.followers) {
       if (active) this.#heardMs.set(id, clock.nowMs())
     }
@@ -243,7 +244,7 @@ export class ClusterService implements Cluster {
     healing.catch((error: unknown) => {
       // Retried later, by this leader or the next.
       if (!isUnavailable(error) && !hasCode(error, 'not-leader'))
-        onBackgroundError('promoting a learner', error)
+        logBackgroundError(logger, 'promoting a learner', error)
     })
   }
 

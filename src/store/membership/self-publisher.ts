@@ -2,6 +2,7 @@ import { program } from '../../base/caller.js'
 import { CancelSource } from '../../base/cancel-signal.js'
 import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { logBackgroundError } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
 import { PublishMember, type SetQuota } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
@@ -14,7 +15,7 @@ const retryDelayMs = 1000
 export interface SelfPublisherParts
   extends Pick<
     StoreContext,
-    'engine' | 'state' | 'node' | 'proposer' | 'versions' | 'clock' | 'onBackgroundError'
+    'engine' | 'state' | 'node' | 'proposer' | 'versions' | 'clock' | 'logger'
   > {
   readonly release: Release
   /** The storage quota that this member was started with. */
@@ -116,6 +117,7 @@ export class SelfPublisher {
   /** Failures are expected while there is no leader, and are not reported. */
   #report(error: unknown): void {
     if (this.#stop.aborted) return
-    if (!isUnavailable(error)) this.#parts.onBackgroundError('publishing member attributes', error)
+    if (!isUnavailable(error))
+      logBackgroundError(this.#parts.logger, 'publishing member attributes', error)
   }
 }

@@ -1,5 +1,6 @@
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import type { Logger } from '../../base/logging/logger.js'
 import type { Random } from '../../base/random.js'
 import { Semaphore } from '../../base/semaphore.js'
 import { setImmediate } from '../../base/time/timers.js'
@@ -56,10 +57,7 @@ export interface PartitionGroupsOptions extends PartitionSpaceOptions {
   readonly storage?: PartitionStorageOptions | undefined
   /** Called on a fatal error. */
   readonly onFatal: (error: unknown) => void
-  /** Called when the disk is full. Local replicas stay readable, and resume once there is space. */
-  readonly onOutOfSpace?: ((error: MetastoreError) => void) | undefined
-  /** Called when the scrub has found the shared log damaged, and has rewritten it without loss. */
-  readonly onLogRewritten?: ((damage: ReplicaDamage) => void) | undefined
+  readonly logger?: Logger | undefined
   /** Defers a callback until the event loop has handled pending I/O. Defaults to `setImmediate`. */
   readonly defer?: (callback: () => void) => void
 }
@@ -119,7 +117,11 @@ export class PartitionGroups {
     this.#storage = storage
     storage.attach((id) => this.#replicas.get(id)?.checkpointer, {
       damaged: (id, damage) => this.reportDamage(id, damage),
-      logRewritten: (damage) => options.onLogRewritten?.(damage),
+      logRewritten: ({ file, reason }) =>
+        options.logger?.warn('rewrote the damaged partition log; no records were lost', {
+          file,
+          reason,
+        }),
     })
     this.#scheduler = new ReadyScheduler(
       options.defer ?? ((callback) => void setImmediate(callback)),
@@ -398,10 +400,13 @@ export class PartitionGroups {
     return replica
   }
 
-  /** The log is shared, so a full disk affects every replica. */
+  /** The log is shared, so a full disk affects every replica. They stay readable, and resume later. */
   #retireAll(error: MetastoreError): void {
     for (const replica of this.#replicas.values()) replica.retire()
-    this.#options.onOutOfSpace?.(error)
+    this.#options.logger?.error(
+      'disk full; partitions on this member reject records until there is space',
+      { error },
+    )
   }
 
   #resumeAll(): void {

@@ -1,9 +1,9 @@
 import { basename, dirname, join } from 'node:path'
 import type { FileSystem } from '../../base/disk/file-system.js'
-import type { SetAsideEvent } from '../../base/disk/set-aside.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Job } from '../../base/jobs.js'
+import type { Logger } from '../../base/logging/logger.js'
 import { Semaphore } from '../../base/semaphore.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import {
@@ -70,8 +70,7 @@ export interface PartitionStorageOptions {
   readonly recordFileBytes?: number | undefined
   /** The member is known to have had no replicas, so a missing inventory is no sign of loss. */
   readonly isNew?: boolean | undefined
-  /** Called when files that may hold records have been moved to a copy in `set-aside`. */
-  readonly onSetAside?: ((event: SetAsideEvent) => void) | undefined
+  readonly logger?: Logger | undefined
 }
 
 /**
@@ -228,7 +227,7 @@ export class DiskStorage implements PartitionStorage {
     this.#log = opened.log
     this.#eraser = new LogEraser(opened.log, options.clock)
     this.#inventory = inventory
-    this.#copies = new KeptCopies(options.fileSystem, options.directory, options.onSetAside)
+    this.#copies = new KeptCopies(options.fileSystem, options.directory, options.logger)
     const logFolder = join(options.directory, 'log')
     this.#asideLogs = new AsideLogs(options.fileSystem, logFolder, inventory, this.#copies)
     for (const [id, group] of opened.groups) this.#groups.set(id, GroupLog.of(group))

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { AutoCompactor, scheduleOf } from '../../../src/store/maintenance/compaction.js'
 import { FakeClock } from '../../support/fake-clock.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 
 const checkMs = 300_000
 const unknownTimes = { wallMs: () => 0, timeOf: () => undefined, revisionAt: () => undefined }
@@ -16,7 +17,7 @@ function compactorThat(compact: (revision: number) => Promise<void>) {
     revision: () => at.revision,
     compactedRevision: () => at.compacted,
     compact,
-    onFailure: (error) => failures.push(error),
+    logger: backgroundErrorLogger((_what, error) => failures.push(error)),
   })
   return { clock, compactor, failures, at }
 }
@@ -45,7 +46,7 @@ test('a newly elected leader still retains a full period', async () => {
     revision: () => at.revision,
     compactedRevision: () => 0,
     compact: async (revision) => void asked.push(revision),
-    onFailure: () => {},
+    logger: backgroundErrorLogger(() => {}),
   })
   for (; at.revision <= 30; at.revision++) await clock.advance(100)
   compactor.promote()
@@ -122,7 +123,7 @@ describe('a retention of 24 hours, on a member that has just started', () => {
       compact: async (revision) => {
         at.compacted = revision
       },
-      onFailure: (error) => expect.unreachable(String(error)),
+      logger: backgroundErrorLogger((_what, error) => expect.unreachable(String(error))),
     })
     const write = () => {
       at.revision = times.push(Math.max(wallMs(), ...times)) - 1

@@ -5,6 +5,7 @@ import { SpaceReclaimer } from '../../../src/store/engine/level/space-reclaimer.
 import { SpaceReclaims } from '../../../src/store/maintenance/space-reclaims.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { TemporaryFolders } from '../../support/level-engine.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
 
 const folders = new TemporaryFolders()
 const rewrite = vi.fn<() => Promise<void>>()
@@ -19,7 +20,7 @@ beforeEach(async () => {
   vi.spyOn(SpaceReclaimer.prototype, 'reclaim').mockImplementation(rewrite)
   clock = new FakeClock()
   engine = await LevelEngine.open({ folder: await folders.make(), clock })
-  space = new SpaceReclaims({ engine, clock, onBackgroundError })
+  space = new SpaceReclaims({ engine, clock, logger: backgroundErrorLogger(onBackgroundError) })
 })
 
 afterEach(async () => {

@@ -4,10 +4,10 @@ import {
   completeCopy,
   incompleteCopyName,
   makeCopyFolder,
-  type SetAsideEvent,
   setAsideFolderName,
 } from '../../../base/disk/set-aside.js'
 import { toHexId } from '../../../base/ids.js'
+import type { Logger } from '../../../base/logging/logger.js'
 import type { GroupLog } from '../group-log.js'
 import {
   asideNumberOf,
@@ -25,12 +25,12 @@ import {
 export class KeptCopies {
   readonly #fileSystem: FileSystem
   readonly #root: string
-  readonly #onSetAside: ((event: SetAsideEvent) => void) | undefined
+  readonly #logger: Logger | undefined
 
-  constructor(fileSystem: FileSystem, root: string, onSetAside?: (event: SetAsideEvent) => void) {
+  constructor(fileSystem: FileSystem, root: string, logger?: Logger) {
     this.#fileSystem = fileSystem
     this.#root = root
-    this.#onSetAside = onSetAside
+    this.#logger = logger
   }
 
   /**
@@ -86,7 +86,7 @@ export class KeptCopies {
     await fileSystem.syncDirectory(copy)
     if (names.length > 0) await fileSystem.syncDirectory(from)
     const event = await completeCopy(fileSystem, copies)
-    this.#onSetAside?.(event)
+    this.#logger?.warn('moved partition data aside; delete it once it is not needed', { ...event })
   }
 
   #copiesOf(name: string): string {
