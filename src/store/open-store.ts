@@ -23,6 +23,7 @@ import { type EarlyCompactionOptions, EarlyCompactor } from './maintenance/early
 import { IndexSaver, type IndexSaving } from './maintenance/index-saver.js'
 import { reportedAlarms } from './maintenance/memory-alarms.js'
 import { MemoryGuard, type MemoryOptions } from './maintenance/memory-guard.js'
+import { SpaceReclaims } from './maintenance/space-reclaims.js'
 import { ClusterService, encodeRemoval } from './membership/cluster.js'
 import type { MemberLimits } from './membership/member-rules.js'
 import {
@@ -241,7 +242,8 @@ function connect(
     nextTurn,
     logger,
   })
-  const { memoryGuard, earlyCompactor } = openGuards(options, context)
+  const reclaims = new SpaceReclaims(context)
+  const { memoryGuard, earlyCompactor } = openGuards(options, context, reclaims)
   state.onEvents((batch) => {
     hub.publish(batch)
     memoryGuard.grown()
@@ -261,6 +263,7 @@ function connect(
   const leases = openLeases(options, context)
   const compactions = new Compactions({
     ...context,
+    reclaims,
     autoCompaction,
     wallMs: options.wallClocks.ownMs,
     space: options.space ?? unguarded,
@@ -300,6 +303,7 @@ function connect(
 function openGuards(
   options: OpenStoreOptions,
   context: StoreContext,
+  reclaims: SpaceReclaims,
 ): Pick<ReplicatedStoreParts, 'memoryGuard' | 'earlyCompactor'> {
   const memoryGuard: MemoryGuard = new MemoryGuard({
     ...context,
@@ -313,6 +317,7 @@ function openGuards(
     new EarlyCompactor({
       ...context,
       ...options.earlyCompaction,
+      reclaims,
       wallMs: options.wallClocks.ownMs,
       memoryBudgetBytes: () => memoryGuard.budgetBytes,
     })

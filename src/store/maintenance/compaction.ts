@@ -11,7 +11,7 @@ import type { StoreContext } from '../context.js'
 import { followLeadership, type LeaderDuties } from '../membership/leadership.js'
 import { Sweeper } from '../mvcc/index.js'
 import type { CallerOptions, CallOptions } from '../store.js'
-import { SpaceReclaims } from './space-reclaims.js'
+import type { SpaceReclaims } from './space-reclaims.js'
 import { StoredRetention, type StoredTimes } from './stored-retention.js'
 
 /** A sweep that finds the disk full is repeated at this interval, for a request a few times. */
@@ -33,6 +33,8 @@ export interface CompactionParts
   readonly autoCompaction: CompactionRetention | undefined
   readonly wallMs: () => number
   readonly space: SpaceGuard
+  /** Closed with the compactions. */
+  readonly reclaims: SpaceReclaims
   readonly memoryBudgetBytes: () => number
   readonly offset: MemberOffset | undefined
 }
@@ -54,7 +56,7 @@ export class Compactions {
 
   constructor(parts: CompactionParts) {
     this.#parts = parts
-    this.#space = new SpaceReclaims(parts)
+    this.#space = parts.reclaims
     this.#sweeper = new Sweeper(
       parts.engine,
       parts.state.keyValues,

@@ -11,6 +11,7 @@ import { recordedBootstrap } from '../membership/bootstrap-record.js'
 import type { Usage } from '../mvcc/index.js'
 import { type CompactionSchedule, scheduleOf, storedTimesOf } from './compaction.js'
 import { fittingRevision, type Room, roomBelow } from './history-allowance.js'
+import type { SpaceReclaims } from './space-reclaims.js'
 import type { StoredTimes } from './stored-retention.js'
 
 /** What Kubernetes keeps, so watchers and paginated reads are known to cope with it. */
@@ -28,6 +29,7 @@ export interface EarlyCompactionOptions {
 }
 
 interface EarlyCompactorParts extends StoreContext, EarlyCompactionOptions {
+  readonly reclaims: SpaceReclaims
   readonly wallMs: () => number
   readonly memoryBudgetBytes: () => number
 }
@@ -69,7 +71,7 @@ export class EarlyCompactor {
     return timeMs && Math.max(1, Math.floor((this.#times.wallMs() - timeMs) / 1000))
   }
 
-  /** Idempotent. */
+  /** Waits for a reclaim in progress, which closing the `SpaceReclaims` cancels. Idempotent. */
   async close(): Promise<void> {
     await this.#job.close()
     await this.#reclaiming
@@ -123,10 +125,10 @@ export class EarlyCompactor {
 
   /** History that is already compacted gives up its space before any more does. */
   async #reclaim(signal: CancelSignal): Promise<void> {
-    const { engine, state, clock } = this.#parts
+    const { reclaims, state, clock } = this.#parts
     const { compactedRevision } = state
     try {
-      await engine.reclaim(signal)
+      await reclaims.reclaimFully()
       await pause(clock, measureMs, signal)
       this.#reclaimedRevision = compactedRevision
     } catch (error) {

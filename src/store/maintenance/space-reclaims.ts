@@ -10,7 +10,7 @@ type SpaceReclaimsParts = Pick<StoreContext, 'engine' | 'clock' | 'logger'>
 const maxReadWaitMs = 1000
 const fullDiskRetryMs = 5000
 
-/** Reclaims the engine's unused disk space, without making callers wait for long reads. */
+/** Reclaims the engine's unused disk space, which long reads can pin. */
 export class SpaceReclaims {
   readonly #parts: SpaceReclaimsParts
   readonly #stop = new CancelSource()
@@ -38,6 +38,11 @@ export class SpaceReclaims {
     }
   }
 
+  /** Resolves only once the space is reclaimed, however long reads pin it. */
+  reclaimFully(): Promise<void> {
+    return this.#parts.engine.reclaim(this.#stop)
+  }
+
   /** Stops after the current step. Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort(undefined)
@@ -45,12 +50,12 @@ export class SpaceReclaims {
   }
 
   async #reclaimAfterReads(): Promise<void> {
-    const { engine, clock, logger } = this.#parts
+    const { clock, logger } = this.#parts
     while (this.#isDue && !this.#stop.aborted) {
       this.#isDue = false
       try {
         // No time limit: a retry would wait for newer reads, and never run if long reads overlap.
-        await engine.reclaim(this.#stop)
+        await this.reclaimFully()
       } catch (error) {
         if (this.#stop.aborted) break
         if (hasCode(error, 'no-space')) {
