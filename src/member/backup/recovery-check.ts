@@ -32,8 +32,11 @@ export class RecoveryCheck {
   readonly #target: Target
   readonly #backup: ContinuousBackup
   readonly #log: AppliedLog
-  /** Whether this process may begin a timeline, and has no verdict on it yet. */
-  #isUnproven: boolean
+  /**
+   * Whether nothing has checked yet that this cluster's backup can be restored. A new, restored or
+   * forced cluster may start a timeline, which is unchecked until the first rehearsal has a result.
+   */
+  #isUnchecked: boolean
   #archivedVoters: string
   #found: Problem[] = []
   /** The backup's state at the last rehearsal, and when that finished. */
@@ -52,7 +55,7 @@ export class RecoveryCheck {
     this.#backup = backup
     this.#log = log
     const firstRevision = Math.max(1, peers.directory.standing.restoredRevision)
-    this.#isUnproven = store.wasForced || store.recorded.revision <= firstRevision
+    this.#isUnchecked = store.wasForced || store.recorded.revision <= firstRevision
     this.#archivedVoters = describeVoters(log.membership.members)
   }
 
@@ -96,7 +99,7 @@ export class RecoveryCheck {
     // A single failure may be a lost request, or a race with the writer.
     if (this.#failures === 1) return
     this.#found = found
-    this.#isUnproven = false
+    this.#isUnchecked = false
   }
 
   get #hasMembership(): boolean {
@@ -106,7 +109,7 @@ export class RecoveryCheck {
   /** A member that has merely restarted does not know the archive's end either, which is no problem. */
   #lacking(): string | undefined {
     const awaitsBase = this.#backup.origin() && this.#backup.status().archivedIndex === 0
-    if (this.#isUnproven || awaitsBase) return 'a checked snapshot of this cluster'
+    if (this.#isUnchecked || awaitsBase) return 'a checked snapshot of this cluster'
     if (this.#hasMembership) return undefined
     const hasChanged = describeVoters(this.#log.membership.members) !== this.#archivedVoters
     return hasChanged ? 'the current members' : undefined

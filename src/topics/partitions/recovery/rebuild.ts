@@ -31,9 +31,9 @@ import {
   decodeReportRequest,
   encodeReport,
   type ReplicaReport,
+  type ReplicaReports,
   type ReportRequest,
   type Reports,
-  type Survey,
   survey,
 } from './replica-reports.js'
 import type { Remains } from './salvage.js'
@@ -104,14 +104,14 @@ export class Rebuild {
   #isMarked = false
   #remains: Remains = { term: 0, endOffset: 0, sizeBytes: 0 }
   /** When recovery last seemed possible. */
-  #hopefulMs: number
+  #lastProgressMs: number
 
   constructor(options: RebuildOptions) {
     this.#options = options
     this.#replicas = options.replicas
-    this.#meet([...options.replicas, ...(options.replica?.state.members ?? [])])
+    this.#addPeers([...options.replicas, ...(options.replica?.state.members ?? [])])
     const { memberId, replica, fileSystem, damage, clock } = options
-    this.#hopefulMs = clock.nowMs()
+    this.#lastProgressMs = clock.nowMs()
     if (this.#peers.size === 0) this.#condition = 'lost'
     else if (replica !== undefined && fileSystem !== undefined && isRecordFile(damage.file)) {
       this.#repair = new Repair({ memberId, replica, fileSystem, clock, signal: this.#closing })
@@ -177,7 +177,7 @@ export class Rebuild {
     const found = await this.#ask(this.#peers, { kind: 'damaged', term: 0 })
     if (this.#closing.aborted) throw this.#closing.reason
     if (this.#condition !== 'lost') return false
-    const isNeeded = !hasHope(found)
+    const isNeeded = !mayRecover(found)
     if (isNeeded) {
       const { seed, term } = planRestart(this.#withOwn(found.reports), this.#replicas)
       await onSeed?.({ id: seed, configurations: [configurationOf(this.#replicas)] })
@@ -186,7 +186,7 @@ export class Rebuild {
         throw new MetastoreError('partition-leaderless', seedIsSilent)
       }
     }
-    this.#hope()
+    this.#resetStallTimer()
     this.#wake()
     return isNeeded
   }
@@ -269,7 +269,7 @@ export class Rebuild {
       if (!isRebuilt) {
         await replica.stop()
         this.#options.onReplicaStopped()
-        this.#hopefulMs = this.#options.clock.nowMs()
+        this.#lastProgressMs = this.#options.clock.nowMs()
       }
     }
     return isRebuilt
@@ -283,7 +283,7 @@ export class Rebuild {
       if (this.#closing.aborted) return undefined
       if (this.#learn(reports)) continue
       if (this.#seedTerm !== undefined) return this.#salvage(this.#seedTerm, reports, transport)
-      if (hasHope(found)) this.#hope()
+      if (mayRecover(found)) this.#resetStallTimer()
       else if (this.#isLate || isBeyondRepair(this.#withOwn(reports), this.#replicas)) {
         this.#enter('lost')
       }
@@ -316,7 +316,7 @@ export class Rebuild {
     const remains = donorsFor(memberId, this.#withOwn(reports)).map((donor) => {
       return allBatchesOf(donor, { term: this.#remains.term, ofRemains: true }, options)
     })
-    this.#hope()
+    this.#resetStallTimer()
     const stored = await storage.salvage({ id, replicas }, { term, endOffset, batches, remains })
     return { stored: { ...stored, isNew: false } }
   }
@@ -360,7 +360,7 @@ export class Rebuild {
     transport.start({
       // The replica set may have changed since this replica last knew it.
       receive: ({ from }) => {
-        this.#meet([from])
+        this.#addPeers([from])
         if (this.#condition === 'lost') this.#wake()
       },
       connected: () => {},
@@ -371,7 +371,7 @@ export class Rebuild {
         if (wanted !== undefined) return emptyBuffer
         const request = decodeReportRequest(bytes)
         if (request === undefined) throw new MetastoreError('partition-not-found')
-        this.#meet([from])
+        this.#addPeers([from])
         if (request.kind === 'seed') {
           this.#seedTerm ??= request.term
           this.#wake()
@@ -389,11 +389,11 @@ export class Rebuild {
   }
 
   get #isLate(): boolean {
-    return this.#options.clock.nowMs() - this.#hopefulMs >= lostAfterMs
+    return this.#options.clock.nowMs() - this.#lastProgressMs >= lostAfterMs
   }
 
-  #hope(): void {
-    this.#hopefulMs = this.#options.clock.nowMs()
+  #resetStallTimer(): void {
+    this.#lastProgressMs = this.#options.clock.nowMs()
     this.#enter('rebuilding')
   }
 
@@ -401,7 +401,7 @@ export class Rebuild {
     return new Map(reports).set(this.#options.memberId, this.#report)
   }
 
-  async #ask(to: Iterable<MemberId>, request: ReportRequest): Promise<Survey> {
+  async #ask(to: Iterable<MemberId>, request: ReportRequest): Promise<ReplicaReports> {
     const transport = this.#transport
     if (transport === undefined) return { reports: new Map(), hasOldRelease: false }
     const { clock } = this.#options
@@ -412,11 +412,12 @@ export class Rebuild {
   #learn(reports: Reports): boolean {
     this.#replicas = votersIn(reports) ?? this.#replicas
     const before = this.#peers.size
-    for (const { configurations } of reports.values()) this.#meet(configurations.flatMap(membersOf))
+    for (const { configurations } of reports.values())
+      this.#addPeers(configurations.flatMap(membersOf))
     return this.#peers.size > before
   }
 
-  #meet(members: readonly MemberId[]): void {
+  #addPeers(members: readonly MemberId[]): void {
     const before = this.#peers.size
     for (const id of members) if (id !== this.#options.memberId) this.#peers.add(id)
     if (this.#peers.size > before) this.#options.onPeersChange()
@@ -441,7 +442,7 @@ export class Rebuild {
 }
 
 /** Whether the partition can recover, or may be able to, without accepting a loss. */
-function hasHope({ reports, hasOldRelease }: Survey): boolean {
+function mayRecover({ reports, hasOldRelease }: ReplicaReports): boolean {
   const isCopying = [...reports.values()].some(({ state }) => state === 'copying')
   return hasOldRelease || isCopying || findSources(reports) !== undefined
 }

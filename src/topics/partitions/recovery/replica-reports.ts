@@ -42,7 +42,7 @@ export interface ReplicaReport {
 
 export type Reports = ReadonlyMap<MemberId, ReplicaReport>
 
-export interface Survey {
+export interface ReplicaReports {
   readonly reports: Reports
   /** Whether a member runs a release that does not know these requests. */
   readonly hasOldRelease: boolean
@@ -60,7 +60,7 @@ export function survey(
   members: Iterable<MemberId>,
   request: ReportRequest,
   options: SurveyOptions,
-): Promise<Survey> {
+): Promise<ReplicaReports> {
   const writer = new ByteWriter()
   writer.uint8(kinds.indexOf(request.kind))
   writer.uint53(request.term)
