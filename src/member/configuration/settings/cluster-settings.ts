@@ -1,3 +1,5 @@
+import { nodeDefaults } from '../../../consensus/driver/defaults.js'
+import { storeDefaults } from '../../../store/defaults.js'
 import { advertisedUrls, listenUrls } from '../syntax/urls.js'
 import { anyText, duration, durationOrZero, emptyOr, integer, oneOf } from '../syntax/values.js'
 import { type Setting, SettingGroup } from './setting.js'
@@ -62,21 +64,24 @@ export const clusterSettings = {
   'discovery-endpoints': { ...discoverySetting('<urls>', discoveryServiceNote), isList: true },
   'discovery-token': discoverySetting('<text>', discoveryServiceNote),
   'initial-election-tick-advance': cluster.boolean(
-    true,
+    nodeDefaults.initialElectionTickAdvance,
     'At startup, start an election after one heartbeat interval instead of a full election timeout; the first member of a new cluster starts one immediately',
     { field: 'initialElectionTickAdvance' },
   ),
   'max-learners': cluster.setting({
     placeholder: '<count>',
     description: 'Maximum number of learners (non-voting members)',
-    defaultText: '1',
+    defaultText: String(storeDefaults.memberLimits.maxLearners),
     schema: integer(0, 100),
   }),
   'strict-reconfig-check': cluster.boolean(
-    true,
+    storeDefaults.memberLimits.strict,
     'Reject membership changes that could cause a loss of quorum',
   ),
-  'auto-promote': cluster.boolean(false, 'Promote learners automatically once they have caught up'),
+  'auto-promote': cluster.boolean(
+    storeDefaults.memberLimits.autoPromote,
+    'Promote learners automatically once they have caught up',
+  ),
   'auto-replace': cluster.boolean(
     false,
     'Rejoin as a new member, as with --replace, if local data is lost or corrupt',
@@ -144,7 +149,7 @@ export const clusterSettings = {
     placeholder: '<count>',
     description:
       'Number of log entries (up to 64 MiB) kept for slow followers. At 5000 or more, up to 256 MiB of WAL is also kept; a follower that is further behind receives a snapshot',
-    defaultText: '10000',
+    defaultText: String(nodeDefaults.catchUpEntries),
     schema: integer(1, 10_000_000),
     field: 'snapshotCatchUpEntries',
   }),

@@ -1,3 +1,4 @@
+import { storeDefaults } from '../../../store/defaults.js'
 import { authToken, cipherSuites, commaList, emptyOr, integer, oneOf } from '../syntax/values.js'
 import { SettingGroup } from './setting.js'
 
@@ -101,13 +102,13 @@ export const securitySettings = {
   'auth-token-ttl': security.setting({
     placeholder: '<seconds>',
     description: 'Idle time after which a simple token expires',
-    defaultText: '300',
+    defaultText: String(storeDefaults.tokenTtlMs / 1000),
     schema: integer(1, 1_000_000_000),
   }),
   'bcrypt-cost': security.setting({
     placeholder: '<cost>',
     description: 'bcrypt cost for hashing new passwords; each increment doubles the work',
-    defaultText: '10',
+    defaultText: String(storeDefaults.bcryptCost),
     schema: integer(4, 31),
     field: 'bcryptCost',
   }),

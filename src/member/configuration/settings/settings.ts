@@ -1,4 +1,6 @@
 import * as v from 'valibot'
+import { nodeDefaults } from '../../../consensus/driver/defaults.js'
+import { storeDefaults } from '../../../store/defaults.js'
 import { advertisedUrls, listenUrls } from '../syntax/urls.js'
 import {
   anyText,
@@ -74,7 +76,7 @@ export const settings = {
   'heartbeat-interval': member.setting({
     placeholder: '<milliseconds>',
     description: 'Interval between Raft heartbeats',
-    defaultText: '100',
+    defaultText: String(nodeDefaults.tickMs),
     schema: integer(1, 10_000),
     field: 'heartbeatIntervalMs',
     option: { name: 'heartbeatIntervalMs', type: 'number' },
@@ -83,7 +85,7 @@ export const settings = {
     placeholder: '<milliseconds>',
     description:
       'Time without a heartbeat before a follower starts an election; at least 5 heartbeat intervals',
-    defaultText: '1000',
+    defaultText: String(nodeDefaults.electionTicks * nodeDefaults.tickMs),
     schema: integer(1, 50_000),
     field: 'electionTimeoutMs',
     option: { name: 'electionTimeoutMs', type: 'number' },
@@ -191,13 +193,13 @@ export const settings = {
     placeholder: '<bytes>',
     description:
       'Storage quota; each key version counts as its key and value plus 256 bytes, and each lease as 64 bytes; 0 or less means no limit',
-    defaultText: '0',
+    defaultText: String(storeDefaults.quotaBytes),
     schema: quotaBytes(),
     field: 'quotaBytes',
     option: { name: 'quotaBytes', type: 'number' },
   }),
   'quota-alarm-clears': limits.boolean(
-    true,
+    storeDefaults.quotaAlarmClears,
     'Clear the NOSPACE alarm automatically once space is freed; if false, "etcdctl alarm disarm" is required, as in etcd',
     { field: 'quotaAlarmClears', option: { name: 'quotaAlarmClears', type: 'boolean' } },
   ),
