@@ -48,15 +48,15 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
   const log = new ClusterLog(logger)
   const rowCacheBytes =
     configuration.rowCacheBytes ?? automaticRowCacheBytes(availableMemory(options), identity.engine)
+  // An option or limit that is not set here gets the configuration field of the same name.
   return openStore({
+    ...configuration,
     engine,
     clusterId: identity.clusterId,
     limits: {
+      ...configuration,
       maxTxnOperations: configuration.maxTxnOps,
-      maxRequestBytes: configuration.maxRequestBytes,
       rowCacheBytes,
-      quotaBytes: configuration.quotaBytes,
-      quotaAlarmClears: configuration.quotaAlarmClears,
       keysPerTurn: tuning?.keysPerTurn,
     },
     memory: memoryOptionsOf(options, rowCacheBytes),
@@ -76,16 +76,12 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     random,
     logger,
     release: tuning?.release,
-    electionTimeoutMs: configuration.electionTimeoutMs,
     progressIntervalMs: configuration.watchProgressIntervalMs,
-    autoCompaction: configuration.autoCompaction,
     earlyCompaction: earlyCompactionOf(options),
-    leaseCheckpoints: configuration.leaseCheckpoints,
     passwords: new BcryptPasswords(configuration.bcryptCost),
     tokenTtlMs: configuration.authTokenTtlMs,
     jsonWebTokens,
     staticMembers: identity.initialMembers,
-    memberLimits: configuration.memberLimits,
     hasOpenPeerPort: hasOpenPeerPort(configuration),
     appliedLogBytes:
       configuration.backups?.continuous && (tuning?.archive?.appliedLogBytes ?? appliedLogBytes),
