@@ -29,5 +29,4 @@ export interface StoreContext {
   readonly onOwnWrite?:
     | ((action: 'Lease.Expire' | 'KV.AutoCompact', request: object, response: unknown) => void)
     | undefined
-  readonly onBackgroundError: (what: string, error: unknown) => void
 }

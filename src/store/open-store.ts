@@ -1,6 +1,6 @@
 import { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { type SpaceGuard, unguarded } from '../base/disk/disk-guard.js'
-import { type Logger, logBackgroundError, silentLogger } from '../base/logging/logger.js'
+import { type Logger, silentLogger } from '../base/logging/logger.js'
 import type { MemberOffset } from '../base/member-offset.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
@@ -362,7 +362,6 @@ function contextOf(
     nextTurn,
     backgroundTurn: backgroundTurnOf({ clock, nextTurn, hasWrites }),
     onOwnWrite: options.onOwnWrite,
-    onBackgroundError: (what, error) => logBackgroundError(logger, what, error),
   }
 }
 

@@ -107,7 +107,7 @@ export interface RecordedHistory {
 }
 
 export interface ReplicatedStoreParts
-  extends Omit<StoreContext, 'random' | 'onOwnWrite' | 'onBackgroundError'> {
+  extends Omit<StoreContext, 'random' | 'onOwnWrite' | 'logger'> {
   readonly gate: ServingGate
   readonly hub: WatchHub
   readonly leases: LeaseService
