@@ -94,7 +94,7 @@ class ApiPage {
     return parts.filter((part) => part !== '').join('\n\n')
   }
 
-  /** Inlines the members of bases that readers cannot import, including `Omit` of such a base. */
+  /** Inlines the members of bases that readers cannot import, including `Omit` or `Pick` of such a base. */
   #flatten(declaration: ts.ClassDeclaration | ts.InterfaceDeclaration): {
     bases: string[]
     members: Member[]
@@ -104,16 +104,17 @@ class ApiPage {
     const own = members.map(nameOf)
     const clause = declaration.heritageClauses?.find((each) => each.getText().startsWith('extends'))
     for (const type of clause?.types ?? []) {
-      const isOmit = type.expression.getText() === 'Omit'
-      const target = (isOmit ? type.typeArguments?.[0] : undefined) ?? type.expression
-      const keys = isOmit ? type.typeArguments?.[1] : undefined
+      const isPick = type.expression.getText() === 'Pick'
+      const isPart = isPick || type.expression.getText() === 'Omit'
+      const [target = type.expression, keys] = (isPart && type.typeArguments) || []
       const base = this.#source.find(type.getSourceFile(), target.getText())
       const listed = base && this.#listed.get(base)
       if (base && 'members' in base && !listed && !base.typeParameters) {
-        const hidden = [...own, ...(keys ? this.#literals(keys) : [])]
+        const named = keys ? this.#literals(keys) : []
+        const isShown = (name: string) => !own.includes(name) && named.includes(name) === isPick
         const inherited = this.#flatten(base)
         bases.push(...inherited.bases)
-        members.push(...inherited.members.filter((each) => !hidden.includes(nameOf(each))))
+        members.push(...inherited.members.filter((each) => isShown(nameOf(each))))
       } else {
         bases.push(
           listed && !keys ? link(listed.name, this.#text(type)) : `\`${this.#text(type)}\``,
@@ -128,6 +129,7 @@ class ApiPage {
     if (ts.isUnionTypeNode(type)) return type.types.flatMap((each) => this.#literals(each))
     const alias = this.#source.find(type.getSourceFile(), type.getText())
     if (alias && ts.isTypeAliasDeclaration(alias)) return this.#literals(alias.type)
+    if (!ts.isLiteralTypeNode(type)) throw new Error(`cannot list the keys ${type.getText()}`)
     return [type.getText().slice(1, -1)]
   }
 

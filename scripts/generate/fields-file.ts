@@ -9,8 +9,8 @@ import { generatedNotice, importLines } from './text.js'
 const watchCreateRequest = 'etcdserverpb.WatchCreateRequest'
 
 /**
- * Generates the module that describes the field types of the requests that programs pass to the
- * embedded store, bypassing wire decoding, and of their nested messages.
+ * Generates the module that lists the methods of the embedded store. It describes the field types of
+ * their requests, which bypass wire decoding, and of the nested messages.
  */
 export function fieldsFile(files: readonly ProtoFile[]): string {
   const types = files.flatMap((file) => file.types)
@@ -34,10 +34,12 @@ export function fieldsFile(files: readonly ProtoFile[]): string {
   const imports = [...importLines(['MessageFields'], '../message-fields.js', 'import type')]
   const tables = [...described].map((type) => tableLines(type).join('\n'))
   for (const owner of new Set(embedded.map(({ owner }) => owner))) {
-    const entries = embedded
-      .filter((method) => method.owner === owner)
-      .map(({ name, request }) => `  ${name}: ${tableName(request)},`)
-    tables.push([`export const ${owner}Requests = {`, ...entries, '}'].join('\n'))
+    const methods = embedded.filter((method) => method.owner === owner)
+    const entries = methods.map(({ entry }) => entry)
+    // Written out, because the API reference is generated without a type checker.
+    const names = methods.map(({ name }) => `'${name}'`).join(' | ')
+    tables.push(`export type ${owner.charAt(0).toUpperCase()}${owner.slice(1)}Method = ${names}`)
+    tables.push([`export const ${owner}Methods = {`, ...entries, '} as const'].join('\n'))
   }
   return `${generatedNotice}\n${[...imports, ...modules.flat()].join('\n')}\n\n${tables.join('\n\n')}\n`
 }
@@ -46,17 +48,29 @@ interface EmbeddedMethod {
   /** `store`, or the property of the store that has the method. */
   readonly owner: string
   readonly name: string
-  readonly request: protobuf.Type
+  /** Its line in the owner's table. */
+  readonly entry: string
+  /** Undefined if it takes something else. */
+  readonly request: protobuf.Type | undefined
 }
 
 function embeddedMethods(files: readonly ProtoFile[]): EmbeddedMethod[] {
   return files
     .flatMap(({ services }) => services)
     .flatMap((service) =>
-      service.methodsArray.flatMap(({ name: method, resolvedRequestType: request }) => {
-        const embedded = methodRows.get(`/${fullName(service)}/${method}`)?.embedded
+      service.methodsArray.flatMap((method) => {
+        const path = `/${fullName(service)}/${method.name}`
+        const { embedded, takes } = methodRows.get(path) ?? {}
         const [name, owner = 'store'] = embedded?.split('.').reverse() ?? []
-        return name === undefined || request === null ? [] : [{ owner, name, request }]
+        if (name === undefined || method.resolvedRequestType === null) return []
+        const request = takes === undefined ? method.resolvedRequestType : undefined
+        const parts = [
+          `name: '${embedded}'`,
+          `path: '${path}'`,
+          `takes: ${request === undefined ? `'${takes}'` : tableName(request)}`,
+          ...(method.responseStream && !method.requestStream ? ['isStream: true'] : []),
+        ]
+        return [{ owner, name, entry: `  ${name}: { ${parts.join(', ')} },`, request }]
       }),
     )
 }

@@ -76,7 +76,8 @@ export class SourceDeclarations {
     { name, propertyName = name }: ts.ImportOrExportSpecifier,
   ): Declaration | undefined {
     const specifier = (statement.moduleSpecifier as ts.StringLiteral | undefined)?.text ?? ''
-    if (!specifier.startsWith('.') || specifier.includes('/wire/')) return undefined
+    const isMessage = specifier.includes('/wire/') && !specifier.endsWith('/request-fields.js')
+    if (!specifier.startsWith('.') || isMessage) return undefined
     const path = join(dirname(statement.getSourceFile().fileName), specifier.replace(/js$/, 'ts'))
     return this.find(this.file(path), propertyName.text)
   }

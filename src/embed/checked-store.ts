@@ -1,13 +1,13 @@
 import { types } from 'node:util'
 import { asProgram, program } from '../base/caller.js'
 import type { MetastoreError } from '../base/errors/errors.js'
+import type { ProcessRef } from '../base/time/process-ref.js'
 import { queueMicrotask } from '../base/time/timers.js'
-import type { CallerOptions, Store } from '../store/index.js'
+import { type CallerOptions, type ProgramStore, type Step, wrapStore } from '../store/index.js'
 import type { MembersOptions } from '../store/store.js'
 import type { WatchSink, WatchStream } from '../store/watch/index.js'
-import * as fields from '../wire/generated/request-fields.js'
+import { watchCreateRequestFields } from '../wire/generated/request-fields.js'
 import type { WatchResponse } from '../wire/index.js'
-import type { MessageFields } from '../wire/message-fields.js'
 import { ArgumentReader, type CheckedOptions } from './argument-reader.js'
 import type { EmbeddedStore, EmbeddedWatchStream } from './embedded-store.js'
 
@@ -16,90 +16,55 @@ export interface CheckedStoreOptions {
   readonly maxRequestBytes: number
   /** Called when a sink throws, after its stream has been closed. */
   readonly onSinkFailure: (error: unknown) => void
-}
-
-/** The methods of `Service` that `Requests` describes, taking unchecked arguments. */
-type Checked<Service, Requests> = {
-  [Name in keyof Requests & keyof Service]: Service[Name] extends (...args: never) => infer Result
-    ? (request: unknown, options?: unknown) => Result
-    : never
+  /** Keeps the process alive while a request is pending. */
+  readonly processRef: ProcessRef
 }
 
 /**
- * Wraps the store for in-process callers, validating and copying their arguments. Network requests
- * skip this, because decoding already guarantees their types.
+ * Returns `server.store`, which validates and copies its arguments. Network requests skip this,
+ * because decoding already guarantees their types.
  */
-export function checkedStore(
-  store: Store,
-  { maxRequestBytes, onSinkFailure }: CheckedStoreOptions,
-): EmbeddedStore {
-  const readerFor = (method: string) => new ArgumentReader(method, maxRequestBytes)
-  return {
-    ...checkedMethods(store, fields.storeRequests, readerFor),
-    history: checkedMethods(store.history, fields.historyRequests, (name) =>
-      readerFor(`history.${name}`),
-    ),
-    rangeStream(request, options) {
-      const reader = readerFor('rangeStream')
-      const own = runNow(() => reader.message(request, fields.rangeRequestFields))
-      return stream(
-        () => reader.options(options),
-        (ownOptions) => store.rangeStream(own(), ownOptions),
-      )
-    },
-    snapshot: (options) =>
-      stream(
-        () => readerFor('snapshot').options(options),
-        (own) => store.snapshot(own),
-      ),
-    defragment: async (options) =>
-      withOptions(readerFor('defragment').options(options), (own) => store.defragment(own)),
-    leaseLeases: async (options) =>
-      withOptions(readerFor('leaseLeases').options(options), (own) => store.leaseLeases(own)),
-    hash: async (options) =>
-      withOptions(readerFor('hash').options(options), (own) => store.hash(own)),
-    async moveLeader(targetId, options) {
-      const reader = readerFor('moveLeader')
-      const id = reader.id('targetId', targetId)
-      return withOptions(reader.options(options), (own) => store.moveLeader(id, own))
-    },
-    async members(options) {
-      const checked = readerFor('members').options(options, ['linearizable'])
-      return withOptions(checked, (own) => store.members(own))
-    },
-    watch(sink) {
-      const checked = readerFor('watch').sink(sink)
-      const asyncSink = new AsyncSink(checked, (own) => store.watch(own, asProgram), onSinkFailure)
-      return checkedWatchStream(asyncSink, readerFor)
-    },
-    watchStatus: () => store.watchStatus(),
-    clusterVersion: () => store.clusterVersion(),
-    header: () => store.header(),
-    getRaftStatus: () => store.getRaftStatus(),
-    storageStatus: () => store.storageStatus(),
-    close: () => store.close(),
-  }
+export function checkedStore(store: ProgramStore, options: CheckedStoreOptions): EmbeddedStore {
+  const checked = wrapStore(store, [checkStep(options)]) as EmbeddedStore
+  return { ...checked, close: () => options.processRef.during(store.close()) }
 }
 
-/** Wraps the methods that the method table marks as `embedded`. One that `service` lacks does not compile. */
-function checkedMethods<Requests extends object, Service extends Record<keyof Requests, unknown>>(
-  service: Service,
-  requests: Requests,
-  readerFor: (method: string) => ArgumentReader,
-): Checked<Service, Requests> {
-  type Run = (request: unknown, options: CallerOptions) => Promise<unknown>
-  const checked =
-    (name: string, description: MessageFields<object>) =>
-    async (request: unknown, options?: unknown): Promise<unknown> => {
-      const reader = readerFor(name)
-      const own = reader.message(request, description)
-      const run = service[name as keyof Requests] as Run
-      return withOptions(reader.options(options), (ownOptions) =>
-        run.call(service, own, ownOptions),
-      )
+function checkStep({ maxRequestBytes, onSinkFailure, processRef }: CheckedStoreOptions): Step {
+  const readerFor = (name: string) => new ArgumentReader(name, maxRequestBytes)
+  return ({ name, takes, isStream }, next) => {
+    if (takes === 'sink') {
+      const open = (sink: WatchSink) => next(sink, asProgram) as WatchStream
+      return (sink) =>
+        checkedWatchStream(
+          new AsyncSink(readerFor(name).sink(sink), open, onSinkFailure),
+          readerFor,
+        )
     }
-  const entries = Object.entries(requests).map(([name, each]) => [name, checked(name, each)])
-  return Object.fromEntries(entries)
+    const optionsAt = takes === 'nothing' || takes === 'linearizable' ? 0 : 1
+    const flags = takes === 'linearizable' ? [takes] : []
+    /** Returns the arguments that come before the options. */
+    const readRequest = (reader: ArgumentReader, [request]: readonly unknown[]) => {
+      if (typeof takes === 'object') return [reader.message(request, takes)]
+      return takes === 'targetId' ? [reader.id(takes, request)] : []
+    }
+    if (isStream) {
+      return (...args) => {
+        const reader = readerFor(name)
+        const request = runNow(() => readRequest(reader, args))
+        return stream(
+          () => reader.options(args[optionsAt], flags),
+          (options) => next(...request(), options) as AsyncIterable<unknown>,
+        )
+      }
+    }
+    const call = async (args: readonly unknown[]) => {
+      const reader = readerFor(name)
+      const request = readRequest(reader, args)
+      const checked = reader.options(args[optionsAt], flags)
+      return withOptions(checked, (options) => next(...request, options))
+    }
+    return (...args) => processRef.during(call(args))
+  }
 }
 
 /** Calls `open` on the first iteration, and releases the caller's signal when iteration stops. */
@@ -128,10 +93,10 @@ function runNow<Result>(run: () => Result): () => Result {
 }
 
 /** Calls `run` as the embedding program, then releases the caller's signal. */
-async function withOptions<Response>(
+async function withOptions(
   { values, signal }: CheckedOptions,
-  run: (options: MembersOptions & CallerOptions) => Promise<Response>,
-): Promise<Response> {
+  run: (options: MembersOptions & CallerOptions) => unknown,
+): Promise<unknown> {
   if (signal === undefined) return run({ ...values, caller: program })
   try {
     return await run({ ...values, signal: signal.source, caller: program })
@@ -244,7 +209,7 @@ function checkedWatchStream(
   const { stream } = sink
   return {
     create: (request) =>
-      stream.create(readerFor('watch.create').message(request, fields.watchCreateRequestFields)),
+      stream.create(readerFor('watch.create').message(request, watchCreateRequestFields)),
     cancel: (watchId) => stream.cancel(readerFor('watch.cancel').id('watchId', watchId)),
     requestProgress: () => stream.requestProgress(),
     drained: () => sink.drained(),

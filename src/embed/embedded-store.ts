@@ -1,4 +1,5 @@
-import type { CallOptions, Store, StoreHistory } from '../store/store.js'
+import type { ProgramHistory, ProgramStore } from '../store/serving/wrap-store.js'
+import type { CallOptions } from '../store/store.js'
 import type { WatchSink, WatchStream } from '../store/watch/watch-stream.js'
 import type {
   AlarmRequest,
@@ -60,26 +61,14 @@ type FieldInit<Value> = Value extends Uint8Array
         : Value
 
 // The signatures are written out, because a mapped type cannot carry the TSDoc of each method, which
-// differs from the store's. Extending `Store` makes the compiler check each one against the original.
+// differs from the store's. Extending `ProgramStore` makes the compiler check each against the original.
 
 /**
  * The in-process API of the key-value store, with etcd's semantics. Methods copy their request, so
  * it can be modified afterwards. An invalid argument rejects with a TypeError and writes nothing.
  * All other errors are MetastoreErrors.
  */
-export interface EmbeddedStore
-  extends Omit<
-    Store,
-    | 'auth'
-    | 'cluster'
-    | 'gate'
-    | 'health'
-    | 'history'
-    | 'imports'
-    | 'leased'
-    | 'prefixSizes'
-    | 'revisionReader'
-  > {
+export interface EmbeddedStore extends ProgramStore {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
    * Streams a range in key order, in responses of about 1 MiB, all at the same revision. The last
@@ -164,7 +153,7 @@ export interface EmbeddedStore
 }
 
 /** Who changed what and when. */
-export interface EmbeddedHistory extends Omit<StoreHistory, 'revision'> {
+export interface EmbeddedHistory extends ProgramHistory {
   /**
    * Lists changes with their revision info, newest revision first. Each request does bounded work;
    * continue from `nextBefore` and `nextResumeAt`.

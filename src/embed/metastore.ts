@@ -29,7 +29,7 @@ import { Member } from '../member/member.js'
 import { smallRowCacheBytes } from '../member/row-cache-size.js'
 import { maxMessageBytes } from '../member/system/client-host.js'
 import { system } from '../member/system/index.js'
-import { enableAuth, type ReplicatedStore } from '../store/index.js'
+import { enableAuth, type ReplicatedStore, type SetupStore } from '../store/index.js'
 import { type AuthOptions, authOptionsSchema, checkRoles } from './auth-options.js'
 import { checkedStore } from './checked-store.js'
 import type { EmbeddedStore } from './embedded-store.js'
@@ -304,8 +304,7 @@ export class Metastore implements AsyncDisposable {
     this.#member = member
     this.#seedData = seedData
     this.#processRef = processRef
-    const history = withProcessRef(processRef, store.history)
-    this.store = withProcessRef(processRef, { ...store, history })
+    this.store = store
     this.endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
     const close = async (): Promise<void> => {}
     const calls = callsAs(program, member.programStore)
@@ -376,7 +375,7 @@ export class Metastore implements AsyncDisposable {
         )
     }
     const { auth } = options
-    const prepare = auth && ((store: ReplicatedStore) => enableAuth(store, auth))
+    const prepare = auth && ((store: SetupStore) => enableAuth(store, auth))
     const starting = Member.start(configuration, {
       ...system,
       ...environment,
@@ -388,6 +387,7 @@ export class Metastore implements AsyncDisposable {
     const store = checkedStore(member.programStore, {
       maxRequestBytes: maxMessageBytes(configuration),
       onSinkFailure: (error) => logger.error('watch sink failed; closing its stream', { error }),
+      processRef,
     })
     return new Metastore(configuration.name, member, store, seedData, processRef, options.clock)
   }

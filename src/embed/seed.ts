@@ -4,7 +4,7 @@ import { configurationError, hasCode, messageOf } from '../base/errors/errors.js
 import { Mutex } from '../base/mutex.js'
 import { isUint8Array } from '../base/realm.js'
 import { monotonicMs, sleep } from '../base/time/timers.js'
-import type { Store } from '../store/store.js'
+import type { ProgramStore } from '../store/index.js'
 import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
 
 /** Keys and values. Strings and bytes are stored as is, and anything else as JSON. */
@@ -68,7 +68,7 @@ export class SeedData {
     this.#transactions = seedTransactions(seed, limits)
   }
 
-  async write(store: Store): Promise<void> {
+  async write(store: ProgramStore): Promise<void> {
     for (const success of this.#transactions) await store.txn({ success: [...success] }, asProgram)
   }
 
@@ -76,7 +76,7 @@ export class SeedData {
    * Deletes everything and rewrites the seed. `members` are the stores of all members; see
    * {@link emptyStore}. Concurrent calls run sequentially.
    */
-  reset(store: Store, members: readonly Store[]): Promise<void> {
+  reset(store: ProgramStore, members: readonly ProgramStore[]): Promise<void> {
     return this.#resetting.run(async () => {
       await emptyStore(store, members)
       await this.write(store)
@@ -88,7 +88,7 @@ export class SeedData {
  * Deletes all keys, leases and alarms, then compacts the history once the watchers of all `members`
  * have received the deletions or a timeout expires.
  */
-async function emptyStore(store: Store, members: readonly Store[]): Promise<void> {
+async function emptyStore(store: ProgramStore, members: readonly ProgramStore[]): Promise<void> {
   await deactivateAlarms(store)
   await revokeLeases(store)
   const revision = await deleteKeys(store)
@@ -124,13 +124,13 @@ function seedValue(key: string, value: unknown): Buffer {
 }
 
 /** An active alarm would block the writes that follow. */
-async function deactivateAlarms(store: Store): Promise<void> {
+async function deactivateAlarms(store: ProgramStore): Promise<void> {
   const { alarms } = await store.alarm({}, asProgram)
   for (const alarm of alarms)
     await store.alarm({ action: AlarmAction.DEACTIVATE, ...alarm }, asProgram)
 }
 
-async function revokeLeases(store: Store): Promise<void> {
+async function revokeLeases(store: ProgramStore): Promise<void> {
   const { leases } = await store.leaseLeases(asProgram)
   for (let from = 0; from < leases.length; from += revokeBatchSize) {
     const batch = leases.slice(from, from + revokeBatchSize)
@@ -139,7 +139,7 @@ async function revokeLeases(store: Store): Promise<void> {
 }
 
 /** Ignores a lease that has already expired or been revoked. */
-async function revoke(store: Store, id: bigint): Promise<void> {
+async function revoke(store: ProgramStore, id: bigint): Promise<void> {
   try {
     await store.leaseRevoke({ id }, asProgram)
   } catch (error) {
@@ -148,7 +148,7 @@ async function revoke(store: Store, id: bigint): Promise<void> {
 }
 
 /** Deletes all existing keys. Returns the revision of the last deletion. */
-async function deleteKeys(store: Store): Promise<number> {
+async function deleteKeys(store: ProgramStore): Promise<number> {
   const all = { key: firstKey, rangeEnd: noEnd }
   const { count } = await store.range({ ...all, countOnly: true }, asProgram)
   let from: Buffer = firstKey
@@ -168,6 +168,6 @@ async function deleteKeys(store: Store): Promise<number> {
 }
 
 /** Whether all watchers of a member have received the events up to `revision`. */
-function hasNotified(store: Store, revision: number): boolean {
+function hasNotified(store: ProgramStore, revision: number): boolean {
   return store.header().revision >= revision && store.watchStatus().behind === 0
 }

@@ -16,7 +16,7 @@ import type { CallStarter } from '../net/rpc/host.js'
 import type { ListenerSource } from '../net/rpc/listeners.js'
 import type { TlsServerOptions } from '../net/tls/index.js'
 import type { ReplaceableEngine } from '../store/engine/index.js'
-import type { ReplicatedStore } from '../store/index.js'
+import type { ReplicatedStore, SetupStore } from '../store/index.js'
 import type { Release } from '../store/mvcc/index.js'
 import type { BackupDatabase, Topics } from '../topics/controller/index.js'
 import type { PartitionGroups } from '../topics/partitions/index.js'
@@ -51,7 +51,7 @@ export interface MemberEnvironment {
   /** Opens `--backup-directory`. Default: a directory on {@link disk}, or S3. */
   readonly openBackupTarget?: typeof openTarget | undefined
   /** Runs before clients are served. If it throws, startup fails. */
-  readonly prepare?: ((store: ReplicatedStore) => Promise<void>) | undefined
+  readonly prepare?: ((store: SetupStore) => Promise<void>) | undefined
   /** Aborts startup and closes everything opened so far. */
   readonly signal?: AbortSignal | undefined
   /** Called once if a running member hits a fatal error, such as a disk failure. */

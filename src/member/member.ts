@@ -2,7 +2,7 @@ import { openTarget, type Target, type TargetFiles } from '../archive/target/ind
 import { backupFiles } from '../archive/writer/index.js'
 import { hasCode } from '../base/errors/errors.js'
 import { ProblemSources } from '../base/problems/problem-sources.js'
-import type { ReplicatedStore } from '../store/index.js'
+import type { ProgramStore, ReplicatedStore } from '../store/index.js'
 import { Backups } from './backup/backups.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck } from './corruption-check.js'
@@ -21,7 +21,7 @@ import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
 export class Member {
   readonly store: ReplicatedStore
   /** The store for the embedding program, whose changes are audited. */
-  readonly programStore: ReplicatedStore
+  readonly programStore: ProgramStore
   /** Bound client URLs, in configuration order. */
   readonly clientUrls: readonly string[]
   readonly advertisedClientUrls: readonly string[]

@@ -1,6 +1,6 @@
-import { auditedStore } from '../api/grpc/index.js'
+import { auditedSetup, auditStep } from '../api/grpc/index.js'
 import { lazy } from '../base/lazy.js'
-import { gatedStore, type ReplicatedStore } from '../store/index.js'
+import { gateStep, type ProgramStore, type SetupStore, wrapStore } from '../store/index.js'
 import type { Topics } from '../topics/controller/index.js'
 import type { Backups } from './backup/backups.js'
 import { ClusterWait } from './bootstrap/cluster-wait.js'
@@ -61,7 +61,7 @@ export async function serveClients(
     (configuration.restoreIfEmpty || configuration.migrateFromEtcd) &&
       store.getRaftStatus().applied === 0 &&
       caughtUp,
-    initialAuth && enableInitialAuth(auditedStoreOf(data), waitFor(), logger),
+    initialAuth && enableInitialAuth(setupStoreOf(data), waitFor(), logger),
   ])
   if (!(await waitFor(waitClusterReadyTimeoutMs).untilDone(setup))) {
     gate.awaitSetup()
@@ -71,7 +71,7 @@ export async function serveClients(
   }
   const clusterWait = waitFor(waitClusterReadyTimeoutMs)
   const isReady = await clusterWait.untilDone(caughtUp)
-  await prepare?.(auditedStoreOf(data))
+  await prepare?.(setupStoreOf(data))
   gate.finishSetup()
   const { host, topics } = await listenOnce()
   store.resumeLeaseExpiry()
@@ -120,12 +120,13 @@ async function listen(data: OpenedData, backups: Backups | undefined): Promise<L
 }
 
 /** Call after {@link serveClients}. */
-export function programStoreOf(data: OpenedData): ReplicatedStore {
-  return gatedStore(auditedStoreOf(data))
+export function programStoreOf({ store, audit }: OpenedData): ProgramStore {
+  return wrapStore(store, [gateStep(store.gate), ...(audit ? [auditStep(audit)] : [])])
 }
 
-function auditedStoreOf({ store, audit }: OpenedData): ReplicatedStore {
-  return audit === undefined ? store : auditedStore(store, audit)
+/** Does not wait for the gate, which stays shut until the setup is done. */
+function setupStoreOf({ store, audit }: OpenedData): SetupStore {
+  return audit === undefined ? store : auditedSetup(store, audit)
 }
 
 /** Recorded peer URLs take precedence over the flags, which apply only at bootstrap. */

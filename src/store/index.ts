@@ -1,4 +1,4 @@
-export { enableAuth } from './auth/enable-auth.js'
+export { enableAuth, type SetupStore } from './auth/enable-auth.js'
 export { BcryptPasswords } from './auth/passwords.js'
 export { maxTxnElements } from './kv/request-checks.js'
 export { type AppliedEntries, AppliedLog } from './maintenance/applied-log.js'
@@ -11,7 +11,8 @@ export { type MemberInfo, wireMember } from './membership/members.js'
 export { type OpenStoreOptions, openStore, type StoreLimits } from './open-store.js'
 export { ReplicatedState } from './replicated-state.js'
 export type { ReplicatedStore } from './replicated-store.js'
-export { gatedStore } from './serving/gated-store.js'
+export { gateStep } from './serving/gated-store.js'
+export { type ProgramStore, type Step, wrapStore } from './serving/wrap-store.js'
 export type {
   CallerOptions,
   CallOptions,

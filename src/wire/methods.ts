@@ -1,6 +1,7 @@
 // The method table: one row for each client-facing RPC. Its keys come from the generated services,
 // so an RPC without a row, or a row without an RPC, does not compile.
 import type * as services from './generated/services.js'
+import type { MessageFields } from './message-fields.js'
 
 /**
  * Who may call a method when authentication is enabled. `by-keys` leaves the check to the store.
@@ -32,10 +33,26 @@ interface MethodOptions {
    */
   readonly movable?: true
   /**
-   * The method of the embedded store that takes this request, such as `put` or `history.list`. Its
-   * arguments are validated, and its changes are audited.
+   * The method of the embedded store that serves this request, such as `put` or `history.list`.
+   * Naming it makes it public: its arguments are validated, it waits until the member has its data,
+   * and its changes are audited.
    */
   readonly embedded?: string
+  /** What the embedded method takes in place of the RPC's request. */
+  readonly takes?: Takes
+}
+
+/** `linearizable` is given among the options. A `sink` receives the responses of a watch stream. */
+type Takes = 'nothing' | 'linearizable' | 'targetId' | 'sink'
+
+/** What `npm run generate` derives from a row with `embedded`. */
+export interface EmbeddedMethod {
+  readonly name: string
+  /** The RPC's gRPC path. */
+  readonly path: string
+  readonly takes: Takes | MessageFields<object>
+  /** Whether it returns an async iterable. */
+  readonly isStream?: true
 }
 
 export interface MethodRow extends MethodOptions {
@@ -73,7 +90,7 @@ const enqueue = rowWith('enqueue')
 const table: MethodTable = {
   'etcdserverpb.KV': {
     Range: read('by-keys', ['kv/range'], { embedded: 'range', movable: true }),
-    RangeStream: read('by-keys', []),
+    RangeStream: read('by-keys', [], { embedded: 'rangeStream' }),
     Put: write('by-keys', ['kv/put'], { embedded: 'put' }),
     DeleteRange: write('by-keys', ['kv/deleterange'], { embedded: 'deleteRange' }),
     Txn: write('by-keys', ['kv/txn'], { embedded: 'txn' }),
@@ -102,7 +119,11 @@ const table: MethodTable = {
     MemberAdd: write('root', ['cluster/member/add']),
     MemberRemove: write('root', ['cluster/member/remove']),
     MemberUpdate: write('root', ['cluster/member/update']),
-    MemberList: read('users', ['cluster/member/list'], { withoutData: true }),
+    MemberList: read('users', ['cluster/member/list'], {
+      embedded: 'members',
+      takes: 'linearizable',
+      withoutData: true,
+    }),
     MemberPromote: write('root', ['cluster/member/promote']),
   },
   'etcdserverpb.Lease': {
@@ -116,21 +137,46 @@ const table: MethodTable = {
     LeaseTimeToLive: read('by-keys', ['lease/timetolive', 'kv/lease/timetolive'], {
       embedded: 'leaseTimeToLive',
     }),
-    LeaseLeases: read('by-keys', ['lease/leases', 'kv/lease/leases']),
+    LeaseLeases: read('by-keys', ['lease/leases', 'kv/lease/leases'], {
+      embedded: 'leaseLeases',
+      takes: 'nothing',
+    }),
   },
   'etcdserverpb.Maintenance': {
     // The store requires the root role to activate or deactivate an alarm.
     Alarm: write('users', ['maintenance/alarm'], { embedded: 'alarm' }),
     Status: read('users', ['maintenance/status'], { onLearner: true, withoutData: true }),
-    Defragment: write('root', ['maintenance/defragment'], { withoutQuorum: true }),
-    Hash: read('root', ['maintenance/hash'], { withoutQuorum: true }),
+    Defragment: write('root', ['maintenance/defragment'], {
+      embedded: 'defragment',
+      takes: 'nothing',
+      withoutQuorum: true,
+    }),
+    Hash: read('root', ['maintenance/hash'], {
+      embedded: 'hash',
+      takes: 'nothing',
+      withoutQuorum: true,
+    }),
     HashKV: read('root', ['maintenance/hashkv'], { embedded: 'hashKv', withoutQuorum: true }),
-    Snapshot: read('root', ['maintenance/snapshot'], { onLearner: true, withoutQuorum: true }),
-    MoveLeader: write('root', ['maintenance/transfer-leadership'], { withoutQuorum: true }),
+    Snapshot: read('root', ['maintenance/snapshot'], {
+      embedded: 'snapshot',
+      takes: 'nothing',
+      onLearner: true,
+      withoutQuorum: true,
+    }),
+    MoveLeader: write('root', ['maintenance/transfer-leadership'], {
+      embedded: 'moveLeader',
+      takes: 'targetId',
+      withoutQuorum: true,
+    }),
     Downgrade: write('root', ['maintenance/downgrade'], { embedded: 'downgrade' }),
   },
   'etcdserverpb.Watch': {
-    Watch: read('by-keys', ['watch'], { movable: true, cost: 'waits' }),
+    Watch: read('by-keys', ['watch'], {
+      embedded: 'watch',
+      takes: 'sink',
+      movable: true,
+      cost: 'waits',
+    }),
   },
   'v3electionpb.Election': {
     Campaign: enqueue('by-keys', ['election/campaign'], { cost: 'waits' }),

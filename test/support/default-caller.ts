@@ -10,7 +10,7 @@ import { ReplicatedStore } from '../../src/store/replicated-store.js'
 const source = `${join(import.meta.dirname, '../../src').replaceAll(sep, '/')}/`
 
 /** These only pass on the options that a test gives them. */
-const forwarders = [`${source}client/`, `${source}store/serving/gated-store`]
+const forwarders = [`${source}client/`, `${source}store/serving/wrap-store`]
 
 function isCalledByServer(method): boolean {
   const { prepareStackTrace, stackTraceLimit } = Error

@@ -1,7 +1,7 @@
 import { asProgram, program } from '../../base/caller.js'
 import { abortable } from '../../base/cancel-signal.js'
 import type { Logger } from '../../base/logging/logger.js'
-import { enableAuth, type Store } from '../../store/index.js'
+import { enableAuth, type SetupStore } from '../../store/index.js'
 import type { ClusterWait } from './cluster-wait.js'
 
 /**
@@ -15,7 +15,7 @@ const lastSetupRevision = 3
  * cluster's users were set up without it. `wait` must have no timeout.
  */
 export async function enableInitialAuth(
-  store: Store,
+  store: SetupStore,
   wait: ClusterWait,
   logger: Logger,
 ): Promise<void> {

@@ -3,7 +3,12 @@ import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import type { ErrorCode } from '../../base/errors/error-catalogue.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { type ChangeAuth, PermissionType, UserAddOptions } from '../../wire/index.js'
-import type { Store } from '../store.js'
+import type { Auth, Store } from '../store.js'
+
+/** The part of the store with which a starting member sets up authentication. */
+export interface SetupStore extends Pick<Store, 'range'> {
+  readonly auth: Pick<Auth, 'status' | 'change'>
+}
 
 interface AuthSetup {
   readonly users: Readonly<Record<string, UserSetup>>
@@ -28,7 +33,7 @@ const root = 'root'
  * entries are kept, so this is safe to repeat after a crash or to run on several members
  * concurrently.
  */
-export async function enableAuth({ auth }: Store, options: AuthSetup): Promise<void> {
+export async function enableAuth({ auth }: SetupStore, options: AuthSetup): Promise<void> {
   if (auth.status(asProgram).enabled) return
   const change = async (request: Partial<ChangeAuth>, ...known: readonly ErrorCode[]) => {
     try {

@@ -255,26 +255,113 @@ export const requestOpFields: MessageFields<RequestOp> = {
   },
 }
 
-export const storeRequests = {
-  range: rangeRequestFields,
-  put: putRequestFields,
-  deleteRange: deleteRangeRequestFields,
-  txn: txnRequestFields,
-  compact: compactionRequestFields,
-  leaseGrant: leaseGrantRequestFields,
-  leaseRevoke: leaseRevokeRequestFields,
-  leaseKeepAlive: leaseKeepAliveRequestFields,
-  leaseTimeToLive: leaseTimeToLiveRequestFields,
-  alarm: alarmRequestFields,
-  hashKv: hashKVRequestFields,
-  downgrade: downgradeRequestFields,
-  changes: changesRequestFields,
-}
+export type StoreMethod =
+  | 'members'
+  | 'range'
+  | 'rangeStream'
+  | 'put'
+  | 'deleteRange'
+  | 'txn'
+  | 'compact'
+  | 'leaseGrant'
+  | 'leaseRevoke'
+  | 'leaseKeepAlive'
+  | 'leaseTimeToLive'
+  | 'leaseLeases'
+  | 'alarm'
+  | 'defragment'
+  | 'hash'
+  | 'hashKv'
+  | 'snapshot'
+  | 'moveLeader'
+  | 'downgrade'
+  | 'watch'
+  | 'changes'
 
-export const historyRequests = {
-  list: listHistoryRequestFields,
-  info: keyInfoRequestFields,
-  resolve: resolveTimeRequestFields,
-  diff: diffRequestFields,
-  rollback: rollbackRequestFields,
-}
+export const storeMethods = {
+  members: { name: 'members', path: '/etcdserverpb.Cluster/MemberList', takes: 'linearizable' },
+  range: { name: 'range', path: '/etcdserverpb.KV/Range', takes: rangeRequestFields },
+  rangeStream: {
+    name: 'rangeStream',
+    path: '/etcdserverpb.KV/RangeStream',
+    takes: rangeRequestFields,
+    isStream: true,
+  },
+  put: { name: 'put', path: '/etcdserverpb.KV/Put', takes: putRequestFields },
+  deleteRange: {
+    name: 'deleteRange',
+    path: '/etcdserverpb.KV/DeleteRange',
+    takes: deleteRangeRequestFields,
+  },
+  txn: { name: 'txn', path: '/etcdserverpb.KV/Txn', takes: txnRequestFields },
+  compact: { name: 'compact', path: '/etcdserverpb.KV/Compact', takes: compactionRequestFields },
+  leaseGrant: {
+    name: 'leaseGrant',
+    path: '/etcdserverpb.Lease/LeaseGrant',
+    takes: leaseGrantRequestFields,
+  },
+  leaseRevoke: {
+    name: 'leaseRevoke',
+    path: '/etcdserverpb.Lease/LeaseRevoke',
+    takes: leaseRevokeRequestFields,
+  },
+  leaseKeepAlive: {
+    name: 'leaseKeepAlive',
+    path: '/etcdserverpb.Lease/LeaseKeepAlive',
+    takes: leaseKeepAliveRequestFields,
+  },
+  leaseTimeToLive: {
+    name: 'leaseTimeToLive',
+    path: '/etcdserverpb.Lease/LeaseTimeToLive',
+    takes: leaseTimeToLiveRequestFields,
+  },
+  leaseLeases: { name: 'leaseLeases', path: '/etcdserverpb.Lease/LeaseLeases', takes: 'nothing' },
+  alarm: { name: 'alarm', path: '/etcdserverpb.Maintenance/Alarm', takes: alarmRequestFields },
+  defragment: {
+    name: 'defragment',
+    path: '/etcdserverpb.Maintenance/Defragment',
+    takes: 'nothing',
+  },
+  hash: { name: 'hash', path: '/etcdserverpb.Maintenance/Hash', takes: 'nothing' },
+  hashKv: { name: 'hashKv', path: '/etcdserverpb.Maintenance/HashKV', takes: hashKVRequestFields },
+  snapshot: {
+    name: 'snapshot',
+    path: '/etcdserverpb.Maintenance/Snapshot',
+    takes: 'nothing',
+    isStream: true,
+  },
+  moveLeader: {
+    name: 'moveLeader',
+    path: '/etcdserverpb.Maintenance/MoveLeader',
+    takes: 'targetId',
+  },
+  downgrade: {
+    name: 'downgrade',
+    path: '/etcdserverpb.Maintenance/Downgrade',
+    takes: downgradeRequestFields,
+  },
+  watch: { name: 'watch', path: '/etcdserverpb.Watch/Watch', takes: 'sink' },
+  changes: { name: 'changes', path: '/metastore.v1.Keys/Changes', takes: changesRequestFields },
+} as const
+
+export type HistoryMethod = 'list' | 'info' | 'resolve' | 'diff' | 'rollback'
+
+export const historyMethods = {
+  list: {
+    name: 'history.list',
+    path: '/metastore.v1.History/List',
+    takes: listHistoryRequestFields,
+  },
+  info: { name: 'history.info', path: '/metastore.v1.History/Info', takes: keyInfoRequestFields },
+  resolve: {
+    name: 'history.resolve',
+    path: '/metastore.v1.History/Resolve',
+    takes: resolveTimeRequestFields,
+  },
+  diff: { name: 'history.diff', path: '/metastore.v1.History/Diff', takes: diffRequestFields },
+  rollback: {
+    name: 'history.rollback',
+    path: '/metastore.v1.History/Rollback',
+    takes: rollbackRequestFields,
+  },
+} as const

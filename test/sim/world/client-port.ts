@@ -10,7 +10,7 @@ import { CallCounts } from '../../../src/net/rpc/call-counts.js'
 import type { CallTransport } from '../../../src/net/rpc/call-transport.js'
 import { RunningCalls } from '../../../src/net/rpc/host.js'
 import { type UnaryRoute, unary } from '../../../src/net/rpc/method.js'
-import { gatedStore } from '../../../src/store/index.js'
+import { gateStep, wrapStore } from '../../../src/store/index.js'
 import { KvService } from '../../../src/wire/generated/services.js'
 import { PutResponse } from '../../../src/wire/index.js'
 
@@ -107,4 +107,20 @@ function transportTo(sendStatus: (status: CallStatus) => void): CallTransport {
     sendStatus,
     reset: () => {},
   }
+}
+
+/** The whole store, whose public methods wait for its gate. */
+function gatedStore(store) {
+  if (store.gate.isOpen) return store
+  const gated = wrapStore(store, [gateStep(store.gate)])
+  return overlay(store, { ...gated, history: overlay(store.history, gated.history) })
+}
+
+function overlay(target, replacements) {
+  return new Proxy(target, {
+    get(_target, name) {
+      if (Object.hasOwn(replacements, name)) return replacements[name]
+      return typeof target[name] === 'function' ? target[name].bind(target) : target[name]
+    },
+  })
 }
