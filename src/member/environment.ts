@@ -3,9 +3,7 @@ import type { AuditLog, MemberActivities, MemberStatuses, WaitingState } from '.
 import type { MemberBackups, WorkCounts } from '../api/http/index.js'
 import type { Catalogue, Compress, MergeTuning } from '../archive/format/index.js'
 import type { openTarget, Target } from '../archive/target/index.js'
-import type { FileSystem } from '../base/disk/file-system.js'
 import type { Logger } from '../base/logging/logger.js'
-import type { MemberOffset } from '../base/member-offset.js'
 import type { ExpiringClients } from '../base/problems/client-certificates.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
@@ -15,10 +13,9 @@ import type { NameResolver } from '../net/dns/index.js'
 import type { CallStarter } from '../net/rpc/host.js'
 import type { ListenerSource } from '../net/rpc/listeners.js'
 import type { TlsServerOptions } from '../net/tls/index.js'
-import type { ReplaceableEngine } from '../store/engine/index.js'
 import type { ReplicatedStore, SetupStore } from '../store/index.js'
 import type { Release } from '../store/mvcc/index.js'
-import type { BackupDatabase, Topics } from '../topics/controller/index.js'
+import type { Topics } from '../topics/controller/index.js'
 import type { PartitionGroups } from '../topics/partitions/index.js'
 import type {
   AuditLogConfiguration,
@@ -26,6 +23,7 @@ import type {
   MemberConfiguration,
   SocketUrl,
 } from './configuration/index.js'
+import type { MemberDisk } from './data-directory/member-disk.js'
 import type { MemberIdentity } from './data-directory/member-identity.js'
 
 /** Everything outside a member that it uses. The simulator supplies its own. */
@@ -102,47 +100,6 @@ export interface MemberClock extends Clock {
   readonly defer: (callback: () => void) => void
   /** Resolves after pending I/O callbacks have run. */
   readonly nextTurn: () => Promise<void>
-}
-
-export interface MemberDisk {
-  readonly fileSystem: FileSystem
-  /** Holds the log and snapshots instead of the data directory. */
-  readonly logStorage?: NodeStorage | undefined
-  /** Rejects with a system error if files cannot be created in the directory. */
-  checkWritable(directory: string): Promise<void>
-  /** Reads a key file that the configuration names, which may be a pipe. */
-  readKeyFile(path: string): Promise<Buffer>
-  /** Returns undefined if the directory is already locked. */
-  lock(directory: string): Promise<DiskLock | undefined>
-  /** Locks an existing file, where the platform can. Returns undefined if it is already locked. */
-  lockFile(path: string): Promise<Pick<DiskLock, 'close'> | undefined>
-  /** A file's modification time, in whole milliseconds since the Unix epoch. */
-  modifiedMs(path: string): Promise<number>
-  setModifiedMs(path: string, dateMs: number): Promise<void>
-  /** Opens the persistent engine. The memory engine does not use the disk. */
-  openEngine(options: EngineOptions): Promise<ReplaceableEngine>
-  openTopicsBackup(folder: string): Promise<BackupDatabase>
-}
-
-/** An exclusive lock on a directory, which a crash releases. */
-export interface DiskLock {
-  /** Whether the lock is lost when the process closes any descriptor of the lock file. */
-  readonly isFragile: boolean
-  /** Also locks a file, if it exists. Returns false if it is already locked. */
-  extendTo(path: string): Promise<boolean>
-  /** Idempotent. */
-  close(): Promise<void>
-}
-
-export interface EngineOptions {
-  readonly folder: string
-  readonly writeBufferSizeBytes?: number
-  readonly offset?: MemberOffset
-  /** The size of unwritten rows at which the engine is congested. */
-  readonly maxOverlayBytes?: number
-  readonly onBatchWritten?: (durationMs: number) => void
-  /** How much data to verify before opening. The rest is verified in the background. */
-  readonly verifiedAtOpenBytes?: number
 }
 
 /** The network, above the level of sockets. */

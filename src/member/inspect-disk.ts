@@ -6,7 +6,7 @@ import { type DirectoryLocation, partsOf, unusable, withReason } from './data-di
 import type { MemberIdentity } from './data-directory/member-identity.js'
 import { survey } from './data-directory/survey.js'
 import { checkVersions } from './data-directory/version-check.js'
-import { loadEtcdReaders } from './etcd/load-readers.js'
+import { restoredIdentity } from './etcd/etcd-source.js'
 
 export type DiskState =
   /** Includes what an interrupted install without data leaves. */
@@ -50,21 +50,6 @@ export function inspectDisk(location: DirectoryLocation): Promise<DiskState> {
     if (unfinished === 'loading') return { kind: 'interrupted' }
     return { kind: (await has(importRecordName)) ? 'imported-data-lost' : 'empty' }
   })
-}
-
-/** Returns undefined unless etcd's files are a fresh snapshot restore. */
-export async function restoredIdentity(
-  location: DirectoryLocation,
-  { lastSegment, wal, walDirectory }: EtcdFiles,
-): Promise<MemberIdentity | undefined> {
-  if (lastSegment === undefined) {
-    throw unusable(
-      location,
-      `contains etcd data, but ${walDirectory} has no WAL; correct --wal-dir`,
-    )
-  }
-  const identity = wal && (await loadEtcdReaders()).readRestoredIdentity(wal)
-  return identity && { ...identity, engine: location.engine }
 }
 
 function conflict(location: DirectoryLocation, etcd: EtcdFiles): MetastoreError {

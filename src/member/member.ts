@@ -1,20 +1,20 @@
-import { openTarget, type Target, type TargetFiles } from '../archive/target/index.js'
+import type { TargetFiles } from '../archive/target/index.js'
 import { backupFiles } from '../archive/writer/index.js'
 import { hasCode } from '../base/errors/errors.js'
 import { ProblemSources } from '../base/problems/problem-sources.js'
 import type { ProgramStore, ReplicatedStore } from '../store/index.js'
-import { Backups } from './backup/backups.js'
 import type { MemberConfiguration } from './configuration/index.js'
-import { CorruptionCheck } from './corruption-check.js'
 import { Markers } from './data-directory/markers.js'
 import type { ClientListener, MemberEnvironment } from './environment.js'
+import { openBackupTarget } from './open/open-backup-target.js'
 import { withAuditLog } from './open-audit-log.js'
 import { type OpenedData, openData } from './open-data.js'
 import type { PeerHost } from './peer-host.js'
-import { programStoreOf, serveClients } from './serve-clients.js'
-import { begin } from './start/begin.js'
+import { startServing } from './serve/start-serving.js'
+import { programStoreOf } from './serve-clients.js'
+import { decideStart } from './start/begin.js'
 import { OutdatedStart } from './start/errors.js'
-import { hasOnlyCopy, startsEmpty } from './start/start-plan.js'
+import { installDirectory } from './start/prepare.js'
 import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
 
 /** A cluster member, including its listeners and storage. */
@@ -78,7 +78,7 @@ export class Member {
       // A rejection is final, and so is a second failure in a row.
       let mayRetry = false
       try {
-        const member = await Member.#open(context, targetFiles, failure, () => {
+        const member = await Member.#attempt(context, targetFiles, failure, () => {
           mayRetry = failure === undefined
         })
         mayRetry = true
@@ -93,13 +93,17 @@ export class Member {
     }
   }
 
-  static async #open(
+  /**
+   * One attempt: decide, install, open and serve. Each step registers what it has to report with
+   * `problems`, and what it has to close with `cleanup`.
+   */
+  static async #attempt(
     context: Pick<Startup, 'configuration' | 'environment' | 'markers'>,
     targetFiles: TargetFiles,
     failure: Error | undefined,
     onDecided: () => void,
   ): Promise<Member> {
-    const { configuration, environment } = context
+    const { environment } = context
     const cleanup = new CleanupStack()
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     try {
@@ -112,21 +116,11 @@ export class Member {
         problems: new ProblemSources(),
       }
       const data = await withAuditLog(startup, async (audited) => {
-        const identified = await begin(audited, failure)
+        const installed = await decideStart(audited, failure, installDirectory)
         onDecided()
-        return openData(identified)
+        return openData(installed)
       })
-      const check = startCorruptionCheck(data)
-      const { beforeServing } = configuration.corruptionChecks
-      if (beforeServing && !hasOnlyCopy(data.start)) await check.checkThisMember(environment.signal)
-      const backups =
-        configuration.backups &&
-        backupTarget &&
-        new Backups(data, configuration.backups, backupTarget)
-      const { host, topics } = await serveClients(data, backups)
-      // A member with the only copy hashed it when it opened, if it has peers, and they get theirs from it.
-      if (!startsEmpty(data.start.kind) && !hasOnlyCopy(data.start)) check.checkAfterStart()
-      backups?.start(topics)
+      const host = await startServing(data)
       fatalErrors.markStarted()
       return new Member(data, host)
     } catch (error) {
@@ -159,35 +153,4 @@ export class Member {
     await this.#host.destroy()
     await this.close()
   }
-}
-
-function startCorruptionCheck(data: OpenedData): CorruptionCheck {
-  const { configuration, cleanup, store, peers } = data
-  const { clock, logger } = data.environment
-  const { memberId } = data.identity
-  const check = new CorruptionCheck({
-    configuration: configuration.corruptionChecks,
-    store,
-    memberId,
-    clock,
-    logger,
-    peerIds: () => peers.members.map(({ id }) => id).filter((id) => id !== memberId),
-    hashOf: (...asked) => peers.requests.hashOf(...asked),
-  })
-  cleanup.defer(() => check.close())
-  return check
-}
-
-/** Sends no request, so an unreachable bucket does not prevent the start. */
-async function openBackupTarget(
-  startup: Pick<Startup, 'configuration' | 'environment' | 'cleanup'>,
-  files: TargetFiles,
-): Promise<Target | undefined> {
-  const { configuration, environment, cleanup } = startup
-  const { backups } = configuration
-  if (backups === undefined) return undefined
-  const open = environment.openBackupTarget ?? openTarget
-  const target = await open(backups.directory, { files, random: environment.random })
-  cleanup.defer(async () => target.close())
-  return target
 }

@@ -20,8 +20,8 @@ import { concludeForce } from './start/forced-start.js'
 import { listProblems } from './start/list-problems.js'
 import { directoryOf } from './start/read-disk.js'
 import { reviewWhileEmpty } from './start/review.js'
-import { startsEmpty } from './start/start-plan.js'
 import type { IdentifiedStartup, Startup } from './startup.js'
+import { startsEmpty } from './startup.js'
 import { tlsProblems } from './tls-status.js'
 
 export interface OpenedData extends MemberStoreOptions {

@@ -24,8 +24,8 @@ import { hasOpenPeerPort } from './peer-connections.js'
 import type { PeerHost } from './peer-host.js'
 import { automaticRowCacheBytes } from './row-cache-size.js'
 import { entriesLostError, removedError } from './start/errors.js'
-import { mayBeForced } from './start/start-plan.js'
 import type { IdentifiedStartup } from './startup.js'
+import { mayBeForced } from './startup.js'
 
 export interface MemberStoreOptions extends IdentifiedStartup {
   /** Location of the log and snapshots. Undefined if nothing is persisted. */

@@ -5,7 +5,7 @@ import type { PartitionGroups } from '../topics/partitions/index.js'
 import { AlarmType } from '../wire/index.js'
 import { partitionProblems } from './local-problems.js'
 import type { OpenedData } from './open-data.js'
-import { startsEmpty } from './start/start-plan.js'
+import { startsEmpty } from './startup.js'
 
 /** Election timeouts without a heartbeat before a broker is considered offline. */
 const brokerElectionTimeouts = 5

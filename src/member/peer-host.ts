@@ -24,8 +24,8 @@ import {
 } from './peer-connections.js'
 import type { PeerRejections } from './peer-rejections.js'
 import { PeerRequests } from './peer-requests.js'
-import { startsEmpty } from './start/start-plan.js'
 import type { IdentifiedStartup } from './startup.js'
+import { startsEmpty } from './startup.js'
 
 /** Group for process-level requests. The store's group uses the cluster ID. */
 export const processGroupId = 0n

@@ -5,9 +5,8 @@ import type { ProblemSources } from '../base/problems/problem-sources.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { DataDirectory } from './data-directory/data-directory.js'
 import type { Markers } from './data-directory/markers.js'
-import type { MemberIdentity } from './data-directory/member-identity.js'
+import type { ClusterMember, MemberIdentity } from './data-directory/member-identity.js'
 import type { MemberEnvironment, MemberTls, WaitingListener } from './environment.js'
-import type { Start } from './start/start-plan.js'
 
 /** What all steps of one attempt to start a member share. */
 export interface Startup {
@@ -37,6 +36,34 @@ export interface IdentifiedStartup extends ConnectedStartup {
   readonly work: WorkCounts
   /** Undefined unless the start took long. */
   readonly waitingListener?: WaitingListener | undefined
+}
+
+/** A decision that has established which member this is. */
+export interface Start {
+  readonly kind: 'restart' | 'force' | 'join' | 'replace' | 'restore' | 'migrate' | 'create'
+  readonly reason: string
+  readonly identity: MemberIdentity
+  /** The current members, if a peer has reported them. */
+  readonly members?: readonly ClusterMember[]
+  /** The Raft term from which a migration continues. */
+  readonly term?: number
+}
+
+export function startsEmpty(kind: Start['kind']): boolean {
+  return kind === 'create' || kind === 'join' || kind === 'replace'
+}
+
+/** Whether the member has just loaded the data that all others receive from it. */
+export function hasOnlyCopy({ kind, term }: Start): boolean {
+  return kind === 'restore' || term !== undefined
+}
+
+/**
+ * `--force-new-cluster` applies only to data that was already on the member's disk. A `restart` with
+ * the flag repeats it, which removes no member.
+ */
+export function mayBeForced(kind: Start['kind']): boolean {
+  return kind === 'force' || kind === 'migrate' || kind === 'restart'
 }
 
 type Cleanup = () => Promise<void> | void

@@ -8,7 +8,7 @@ import { startJob } from '../../base/jobs.js'
 import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
 import type { OpenedData } from '../open-data.js'
 import { identityFromFlags } from '../start/facts.js'
-import { startsEmpty } from '../start/start-plan.js'
+import { startsEmpty } from '../startup.js'
 
 const standbyPollMs = 500
 

@@ -8,7 +8,6 @@ import {
   setAsideFolderName,
   surplusCopies,
 } from '../../base/disk/set-aside.js'
-import type { MemberDisk } from '../environment.js'
 import { isEntry, recordFileName } from './entries.js'
 import {
   type DirectoryLocation,
@@ -19,6 +18,7 @@ import {
   unusable,
 } from './location.js'
 import { inUse } from './locked-directories.js'
+import type { MemberDisk } from './member-disk.js'
 
 export type NewCopy = {
   readonly paths: string[]

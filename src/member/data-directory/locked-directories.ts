@@ -1,10 +1,10 @@
 import { dirname, join } from 'node:path'
 import { type FileSystem, stageFile } from '../../base/disk/file-system.js'
 import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
-import type { DiskLock } from '../environment.js'
 import { loadingFolder, recordFileName, stagedRecordName } from './entries.js'
 import { confirmImport } from './import-record.js'
 import { type DirectoryLocation, type Part, partsOf, unusable, withReason } from './location.js'
+import type { DiskLock } from './member-disk.js'
 import type { MemberIdentity } from './member-identity.js'
 import { encodeRecord } from './member-record.js'
 

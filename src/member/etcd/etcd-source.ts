@@ -1,31 +1,26 @@
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { toHexId } from '../../base/ids.js'
 import type { SeedOffer } from '../../wire/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
-import { type EtcdFiles, etcdDatabasePath, readEtcdFiles } from '../data-directory/import-record.js'
-import { installData } from '../data-directory/install.js'
+import { type EtcdFiles, readEtcdFiles } from '../data-directory/import-record.js'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'
 import type { MemberEnvironment } from '../environment.js'
-import { restoredIdentity } from '../inspect-disk.js'
 import { etcdOffer } from './etcd-offers.js'
 import type { EtcdState } from './etcd-state.js'
 import { loadEtcdReaders } from './load-readers.js'
 
-type Environment = Pick<MemberEnvironment, 'clock' | 'disk' | 'random' | 'logger' | 'signal'>
+type Environment = Pick<MemberEnvironment, 'disk' | 'logger' | 'signal'>
 
 /** Members that are restored one by one from their own files would not have the same data. */
 export const migrationAdvice =
   "to migrate it, shut down etcd on all members, and start each with etcd's flags and --migrate-from-etcd"
 
-/** The files of a stopped etcd member. Both ways to install leave the directory closed. */
+/** The files of a stopped etcd member. */
 export interface EtcdSource {
   readonly identity: MemberIdentity
   readonly offer: SeedOffer
-  /** Installs etcd's data, to continue from `term`. */
-  load(term?: number): Promise<void>
-  /** Installs only the identity, for a member that receives the data through Raft. */
-  follow(): Promise<void>
+  /** Calls `work` with the files, or rejects if they have changed since the offer. */
+  ifUnchanged(work: (location: DirectoryLocation, etcd: EtcdFiles) => Promise<void>): Promise<void>
   /** Releases etcd's lock. Idempotent. */
   close(): Promise<void>
 }
@@ -49,56 +44,36 @@ export function openEtcdSource(
     const { engine, name } = configuration
     const identity = { engine, name, memberId, clusterId, initialMembers: members }
     logger.info('migrating from etcd', { members: members.map(({ name }) => name), ...position })
-    const ifUnchanged = (work: (etcd: EtcdFiles) => Promise<void>) =>
-      withEtcdFiles(configuration, environment, (_, etcd) => {
-        if (etcd.digest === offered.digest) return work(etcd)
-        throw unusable(location, 'changed during the migration; shut down etcd, and start again')
-      })
     return {
       identity,
       offer: etcdOffer(state),
-      load: (term) => ifUnchanged(() => importRestored(configuration, environment, identity, term)),
-      follow: () =>
-        ifUnchanged(async (imported) => {
-          await installData(location, (create) => create(identity), { imported })
-          logger.info(
-            "receiving etcd's data from another member; its files are no longer used or updated",
-          )
+      ifUnchanged: (work) =>
+        withEtcdFiles(configuration, environment, (_, etcd) => {
+          if (etcd.digest === offered.digest) return work(location, etcd)
+          throw unusable(location, 'changed during the migration; shut down etcd, and start again')
         }),
       close: () => lock.close(),
     }
   })
 }
 
-/**
- * Installs etcd's database, which must hold all of the cluster's data, beside etcd's files.
- * @throws MetastoreError `data-directory-unusable`, `data-corrupt`
- */
-export function importRestored(
-  configuration: MemberConfiguration,
-  environment: Environment,
-  identity: MemberIdentity,
-  term?: number,
-): Promise<void> {
-  const { logger, signal } = environment
-  return withEtcdFiles(configuration, environment, async ({ dataDirectory }, imported) => {
-    const path = etcdDatabasePath(dataDirectory)
-    logger.info("importing etcd's data", { path })
-    const { restoreDataDirectory } = await loadEtcdReaders()
-    const onRestored = () => signal?.throwIfAborted()
-    const options = { path, configuration, environment, identity, imported, term, onRestored }
-    const { revision, changes, leases, topics } = await restoreDataDirectory({
-      ...options,
-      raisedBy: 0,
-    })
-    const fields = { memberId: toHexId(identity.memberId), revision, changes, leases }
-    logger.info("imported etcd's data; its files are no longer used or updated", fields)
-    if (topics > 0)
-      logger.warn('topic records are not imported; partitions start empty', { topics })
-  })
+/** Returns undefined unless etcd's files are a fresh snapshot restore. */
+export async function restoredIdentity(
+  location: DirectoryLocation,
+  { lastSegment, wal, walDirectory }: EtcdFiles,
+): Promise<MemberIdentity | undefined> {
+  if (lastSegment === undefined) {
+    throw unusable(
+      location,
+      `contains etcd data, but ${walDirectory} has no WAL; correct --wal-dir`,
+    )
+  }
+  const identity = wal && (await loadEtcdReaders()).readRestoredIdentity(wal)
+  return identity && { ...identity, engine: location.engine }
 }
 
-async function withEtcdFiles<T>(
+/** @throws MetastoreError `data-directory-unusable` for any other error of `work` */
+export async function withEtcdFiles<T>(
   configuration: MemberConfiguration,
   { disk, signal }: Environment,
   work: (location: DirectoryLocation, etcd: EtcdFiles) => Promise<T>,

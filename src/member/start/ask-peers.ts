@@ -11,9 +11,9 @@ import { comparePeerUrls } from '../configuration/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import type { Describer, PeerConnections } from '../environment.js'
 import { listenForPeers, openPeers, peerConnectionOptions } from '../peer-connections.js'
-import type { ConnectedStartup } from '../startup.js'
+import type { ConnectedStartup, Start } from '../startup.js'
 import type { PeerFacts } from './facts.js'
-import { cannotJoin, type Replacement, type Start, type Wait } from './start-plan.js'
+import { cannotJoin, type Replacement, type Wait } from './start-plan.js'
 
 /** Never rejects. */
 export async function askPeer(

@@ -4,12 +4,15 @@ import { lazy } from '../../base/lazy.js'
 import { pause } from '../../base/time/clock.js'
 import { SeedOffer } from '../../wire/index.js'
 import { checkInitialCluster, type MemberConfiguration } from '../configuration/index.js'
+import type { DataDirectory } from '../data-directory/data-directory.js'
 import type { MemberTls } from '../environment.js'
+import type { EtcdSource } from '../etcd/etcd-source.js'
 import type { DiskState } from '../inspect-disk.js'
 import {
   CleanupStack,
   type ConnectedStartup,
   type IdentifiedStartup,
+  type Start,
   type Startup,
 } from '../startup.js'
 import { serveOffer } from './ask-peers.js'
@@ -20,28 +23,45 @@ import { peersToAsk } from './find-members.js'
 import { archiveIntervalMs, Inquiry } from './inquiry.js'
 import { logStart } from './log-start.js'
 import { mayRestore, ownOffer } from './plan-seeding.js'
-import { prepareDirectory } from './prepare.js'
+import type { FoundArchive } from './read-archive.js'
 import { type FoundDisk, readDisk, readDiskState } from './read-disk.js'
 import { Waiting } from './waiting.js'
 
 /** Keeps the others from loading too, if they see more of the archive meanwhile. */
 const loadingOffer = SeedOffer.create({ appliedIndex: Number.MAX_SAFE_INTEGER })
 
-interface Beginning extends Startup {
+/** How to start, and where the data is. The sources stay open until it is installed. */
+export interface Decision {
+  readonly start: Start
+  readonly etcd: EtcdSource | undefined
+  readonly archive: FoundArchive
+  /** Whether the directory holds data that a new install must move aside. */
+  readonly setsAside: boolean
+}
+
+type Install = (startup: Startup, decision: Decision) => Promise<DataDirectory | undefined>
+
+interface UndecidedStartup extends Startup {
+  readonly install: Install
   readonly openTls: () => Promise<MemberTls>
   readonly waiting: Waiting
 }
 
-/** Decides how the member starts, and prepares its data directory. */
-export async function begin(
+/**
+ * Decides how the member starts, and has `install` carry that out. Decides again if the backup
+ * becomes unreachable meanwhile.
+ * @param failure why the previous attempt in this process has stopped
+ */
+export async function decideStart(
   given: Startup,
   failure: Error | undefined,
+  install: Install,
 ): Promise<IdentifiedStartup> {
   await given.environment.network.checkAddresses(given.configuration)
   const tls = lazy(() => openTls(given))
   const waiting = new Waiting(given, tls)
   try {
-    const identified = await untilPrepared({ ...given, openTls: tls, waiting }, failure)
+    const identified = await untilInstalled({ ...given, install, openTls: tls, waiting }, failure)
     return { ...identified, waitingListener: await waiting.settle() }
   } finally {
     // Deferred after the directory, whose next owner must find the ports free.
@@ -49,8 +69,8 @@ export async function begin(
   }
 }
 
-async function untilPrepared(
-  given: Beginning,
+async function untilInstalled(
+  given: UndecidedStartup,
   failure: Error | undefined,
 ): Promise<IdentifiedStartup> {
   const { clock, logger, signal } = given.environment
@@ -58,7 +78,7 @@ async function untilPrepared(
     signal?.throwIfAborted()
     const attempt = new CleanupStack()
     try {
-      return await decideAndPrepare(given, failure, attempt)
+      return await decideAndInstall(given, failure, attempt)
     } catch (error) {
       signal?.throwIfAborted()
       if (!hasCode(error, 'backup-unreachable')) throw error
@@ -69,8 +89,8 @@ async function untilPrepared(
   }
 }
 
-async function decideAndPrepare(
-  { openTls, waiting, ...given }: Beginning,
+async function decideAndInstall(
+  { install, openTls, waiting, ...given }: UndecidedStartup,
   failure: Error | undefined,
   attempt: CleanupStack,
 ): Promise<IdentifiedStartup> {
@@ -97,13 +117,13 @@ async function decideAndPrepare(
     if ((etcd || mayRestore(facts)) && peersToAsk(facts).length > 0) await listen()
   })
   waiting.decided(start, inquiry.facts)
-  const sources = { etcd, archive: inquiry.archive, setsAside: state.kind === 'data' }
+  const decision = { start, etcd, archive: inquiry.archive, setsAside: state.kind === 'data' }
   const lastOffer = start.kind === 'restore' ? loadingOffer : offer()
   offer = () => lastOffer
   inquiry.close()
 
   logStart(startup, start)
-  const directory = await prepareDirectory(startup, start, sources)
+  const directory = await install(startup, decision)
   // Deferred first so that it runs last: the directory's next owner must find the ports free.
   cleanup.defer(() => directory?.close())
   await markers.clear('data-lost', 'outvoted')

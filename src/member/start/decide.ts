@@ -4,12 +4,12 @@ import { RateLimitedLogger } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
 import { peerTimeouts } from '../../consensus/peers/index.js'
 import { DataCopies } from '../data-directory/data-copies.js'
-import type { ConnectedStartup } from '../startup.js'
+import type { ConnectedStartup, Start } from '../startup.js'
 import { requestReplacement } from './ask-peers.js'
 import type { Inquiry } from './inquiry.js'
 import { findLostIds, planStart } from './plan-start.js'
 import { directoryOf } from './read-disk.js'
-import { awaitResponses, type Start, type StartPlan, type Wait } from './start-plan.js'
+import { awaitResponses, type StartPlan, type Wait } from './start-plan.js'
 
 export const pollIntervalMs = 100
 /** Members rarely start at the same instant. */

@@ -141,6 +141,12 @@ export function recordedMismatchError(flags: Flags, marker: string): MetastoreEr
   return startError(flags, 'bootstrap-mismatch', problem)
 }
 
+/** Completes an error that recommends the flag, for a member that would ignore it. */
+export function withSpentForce(cause: MetastoreError, marker: string): MetastoreError {
+  const message = `${cause.message}. --force-new-cluster has been used here, and applies again only after you delete ${marker}`
+  return new MetastoreError(cause.code, message)
+}
+
 function describeExtent({ revision = 0, lastWriteMs = 0 }: DataExtent): string {
   if (revision === 0) return 'runs a release that does not report its revision'
   // A peer's value may be outside the range of dates.

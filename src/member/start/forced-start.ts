@@ -1,7 +1,7 @@
 // `--force-new-cluster` applies once, and only to a member that has data.
 
 import { join } from 'node:path'
-import { MetastoreError } from '../../base/errors/errors.js'
+import type { MetastoreError } from '../../base/errors/errors.js'
 import { problem } from '../../base/problems/kinds.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { importRecordName } from '../data-directory/entries.js'
@@ -35,12 +35,6 @@ export async function concludeForce(
   })
   const ignored = `member ${configuration.name} ignores --force-new-cluster`
   problems.register(() => [problem('force-flag-ignored', ignored)])
-}
-
-/** Completes an error that recommends the flag, for a member that would ignore it. */
-export function withSpentForce(cause: MetastoreError, marker: string): MetastoreError {
-  const message = `${cause.message}. --force-new-cluster has been used here, and applies again only after you delete ${marker}`
-  return new MetastoreError(cause.code, message)
 }
 
 async function isFromEtcd({ configuration, environment }: IdentifiedStartup): Promise<boolean> {

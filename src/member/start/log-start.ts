@@ -1,7 +1,7 @@
 import { toHexId } from '../../base/ids.js'
 import type { Startup } from '../startup.js'
+import { mayBeForced, type Start } from '../startup.js'
 import { identityFromFlags } from './facts.js'
-import { mayBeForced, type Start } from './start-plan.js'
 
 /** Logs the decision, and warns of flags that do not do what the operator may expect. */
 export function logStart(startup: Startup, { kind, reason, identity, members }: Start): void {

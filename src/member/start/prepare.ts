@@ -3,26 +3,21 @@ import { DataDirectory } from '../data-directory/data-directory.js'
 import { type InstallOptions, install } from '../data-directory/install.js'
 import { unusable } from '../data-directory/location.js'
 import { isSameMember } from '../data-directory/member-identity.js'
-import { type EtcdSource, importRestored } from '../etcd/etcd-source.js'
+import { followEtcd, importRestored, loadEtcd } from '../install/import-etcd.js'
 import { openSpace } from '../open-space.js'
-import type { Startup } from '../startup.js'
+import type { Start, Startup } from '../startup.js'
+import type { Decision } from './begin.js'
 import { restoreError } from './errors.js'
 import type { FoundArchive } from './read-archive.js'
 import { directoryOf } from './read-disk.js'
-import type { Start } from './start-plan.js'
-
-export interface Sources extends Pick<InstallOptions, 'setsAside'> {
-  readonly etcd: EtcdSource | undefined
-  readonly archive: FoundArchive
-}
 
 /** Carries out a decision, and returns the locked data directory, if the member has one. */
-export async function prepareDirectory(
+export async function installDirectory(
   startup: Startup,
-  { kind, identity, term }: Start,
-  { etcd, archive, setsAside }: Sources,
+  { start, etcd, archive, setsAside }: Decision,
 ): Promise<DataDirectory | undefined> {
-  const { configuration, environment, markers } = startup
+  const { environment, markers } = startup
+  const { kind, identity, term } = start
   const location = directoryOf(startup)
   if (location === undefined) return undefined
   const options: InstallOptions = {
@@ -36,10 +31,10 @@ export async function prepareDirectory(
     case 'replace':
       await markers.write('joining', identity.memberId)
       if (etcd === undefined) return install(location, identity, options)
-      await etcd.follow()
+      await followEtcd(startup, etcd)
       break
     case 'migrate':
-      await (etcd?.load(term) ?? importRestored(configuration, environment, identity))
+      await (etcd ? loadEtcd(startup, etcd, term) : importRestored(startup, identity))
       break
     case 'restore':
       await restore(startup, { ...options, identity }, archive)

@@ -7,9 +7,14 @@ import { isAdmitted } from '../identity/identities.js'
 import { readIdentities } from '../identity/identities-file.js'
 import { type DiskState, inspectDisk } from '../inspect-disk.js'
 import type { Startup } from '../startup.js'
-import { OutdatedStart, recordedLossError, recordedMismatchError, startError } from './errors.js'
+import {
+  OutdatedStart,
+  recordedLossError,
+  recordedMismatchError,
+  startError,
+  withSpentForce,
+} from './errors.js'
 import { type DiskFacts, identityFromFlags } from './facts.js'
-import { withSpentForce } from './forced-start.js'
 
 export interface FoundDisk {
   readonly disk: DiskFacts

@@ -3,9 +3,10 @@ import { type Problem, problem } from '../../base/problems/kinds.js'
 import type { Timer } from '../../base/time/clock.js'
 import type { MemberTls, WaitingListener } from '../environment.js'
 import type { Startup } from '../startup.js'
+import { hasOnlyCopy, type Start } from '../startup.js'
 import type { StartFacts } from './facts.js'
 import { peersWithData } from './find-members.js'
-import { awaitResponses, hasOnlyCopy, type Start, type Wait } from './start-plan.js'
+import { awaitResponses, type Wait } from './start-plan.js'
 
 /** Most starts are decided sooner, and so open their ports only when they can serve. */
 const listenAfterMs = 5000

@@ -5,8 +5,7 @@ import type { Configuration } from '../configuration/index.js'
 import { importRecordName } from '../data-directory/entries.js'
 import { etcdDatabasePath, readEtcdFiles } from '../data-directory/import-record.js'
 import { directoryError } from '../data-directory/location.js'
-import { migrationAdvice } from '../etcd/etcd-source.js'
-import { restoredIdentity } from '../inspect-disk.js'
+import { migrationAdvice, restoredIdentity } from '../etcd/etcd-source.js'
 import { systemDisk } from './disk.js'
 
 /**

@@ -7,7 +7,7 @@ import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { isError } from '../../base/realm.js'
 import { lockFolderName } from '../data-directory/entries.js'
-import type { DiskLock } from '../environment.js'
+import type { DiskLock } from '../data-directory/member-disk.js'
 import { type FileLocker, type HeldLock, lockFile } from './file-lock.js'
 
 /** Earlier releases lock this file too, by opening the lock folder as a LevelDB database. */

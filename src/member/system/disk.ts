@@ -3,7 +3,7 @@ import { ClassicLevel } from 'classic-level'
 import { memberFileSystem, openInheritingOwner } from '../../base/disk/inherit-owner.js'
 import { ReplaceableLevelEngine, resetUnfinishedDatabase } from '../../store/engine/index.js'
 import type { BackupDatabase } from '../../topics/controller/index.js'
-import type { MemberDisk } from '../environment.js'
+import type { MemberDisk } from '../data-directory/member-disk.js'
 import { DirectoryLock } from './directory-lock.js'
 import { lockFile } from './file-lock.js'
 

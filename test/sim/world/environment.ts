@@ -2,13 +2,14 @@ import { isS3Url, openTarget } from '../../../src/archive/target/index.js'
 import type { Logger } from '../../../src/base/logging/logger.js'
 import type { Random } from '../../../src/base/random.js'
 import { restoreSeed } from '../../../src/member/backup/restore-seed.js'
+import type { MemberDisk } from '../../../src/member/data-directory/member-disk.js'
 import type {
   MemberClock,
-  MemberDisk,
   MemberEnvironment,
   MemberNetwork,
 } from '../../../src/member/environment.js'
 import { loadEtcdReaders } from '../../../src/member/etcd/load-readers.js'
+import { loadRestore } from '../../../src/member/install/import-etcd.js'
 import { PeerClusterRequest } from '../../../src/wire/index.js'
 import { supplyTopicsCaller } from '../../support/default-caller.js'
 import type { SimulatedClock } from '../simulated-clock.js'
@@ -22,6 +23,7 @@ import type { SimulatedProcess } from './process.js'
 
 // Loading them on first use would take real time.
 await loadEtcdReaders()
+await loadRestore()
 
 /** The wall time at which every simulation starts. */
 export const startDateMs = Date.UTC(2030, 0, 1)

@@ -1,0 +1,16 @@
+import { openTarget, type Target, type TargetFiles } from '../../archive/target/index.js'
+import type { Startup } from '../startup.js'
+
+/** Sends no request, so an unreachable bucket does not prevent the start. */
+export async function openBackupTarget(
+  startup: Pick<Startup, 'configuration' | 'environment' | 'cleanup'>,
+  files: TargetFiles,
+): Promise<Target | undefined> {
+  const { configuration, environment, cleanup } = startup
+  const { backups } = configuration
+  if (backups === undefined) return undefined
+  const open = environment.openBackupTarget ?? openTarget
+  const target = await open(backups.directory, { files, random: environment.random })
+  cleanup.defer(async () => target.close())
+  return target
+}

@@ -1,0 +1,38 @@
+import { Backups } from '../backup/backups.js'
+import { CorruptionCheck } from '../corruption-check.js'
+import type { ClientListener } from '../environment.js'
+import type { OpenedData } from '../open-data.js'
+import { serveClients } from '../serve-clients.js'
+import { hasOnlyCopy, startsEmpty } from '../startup.js'
+
+/** Serves clients, and starts the corruption checks and backups that run beside them. */
+export async function startServing(data: OpenedData): Promise<ClientListener> {
+  const { configuration, environment, backupTarget } = data
+  const check = startCorruptionCheck(data)
+  const { beforeServing } = configuration.corruptionChecks
+  if (beforeServing && !hasOnlyCopy(data.start)) await check.checkThisMember(environment.signal)
+  const backups =
+    configuration.backups && backupTarget && new Backups(data, configuration.backups, backupTarget)
+  const { host, topics } = await serveClients(data, backups)
+  // A member with the only copy hashed it when it opened, if it has peers, and they get theirs from it.
+  if (!startsEmpty(data.start.kind) && !hasOnlyCopy(data.start)) check.checkAfterStart()
+  backups?.start(topics)
+  return host
+}
+
+function startCorruptionCheck(data: OpenedData): CorruptionCheck {
+  const { configuration, cleanup, store, peers } = data
+  const { clock, logger } = data.environment
+  const { memberId } = data.identity
+  const check = new CorruptionCheck({
+    configuration: configuration.corruptionChecks,
+    store,
+    memberId,
+    clock,
+    logger,
+    peerIds: () => peers.members.map(({ id }) => id).filter((id) => id !== memberId),
+    hashOf: (...asked) => peers.requests.hashOf(...asked),
+  })
+  cleanup.defer(() => check.close())
+  return check
+}
