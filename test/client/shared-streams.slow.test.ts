@@ -8,6 +8,7 @@ import { connectStore } from '../../src/client/index.js'
 import { RemoteStore } from '../../src/client/transport/remote-store.js'
 import { ServerConnection } from '../../src/client/transport/server-connection.js'
 import { connect } from '../../src/index.js'
+import { boundStore } from '../support/bound-store.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { take } from './client-fixture.js'
@@ -88,8 +89,8 @@ test('a new watch replaces the stale token of the stream, and a forbidden one en
   const older = client.watch('app/')
   await client.put('app/1', 'one')
   // This invalidates all tokens.
-  await server.replicatedStore.auth.change({ disable: {} })
-  await server.replicatedStore.auth.change({ enable: {} })
+  await boundStore(server.replicatedStore).auth.change({ disable: {} })
+  await boundStore(server.replicatedStore).auth.change({ enable: {} })
   const newer = client.watch('app/')
   await expect(client.watch('secret').next()).rejects.toThrow('permission denied')
   await client.put('app/2', 'two')

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
 import { type AuthOptions, type Client, connect } from '../../src/index.js'
+import { boundStore } from '../support/bound-store.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
 import { rejection } from '../support/requests.js'
@@ -63,7 +64,7 @@ test('declared users and roles apply from the first start', async () => {
 test('the next start completes user setup that a crash interrupted', async () => {
   const dataDirectory = join(folder.path, 'crashed')
   await using before = await createMetastore({ dataDirectory })
-  const { auth: ofStore } = before.replicatedStore
+  const { auth: ofStore } = boundStore(before.replicatedStore)
   await ofStore.change({ roleAdd: { name: 'app' } })
   await ofStore.change({
     userAdd: { name: 'root', password: rootsPassword, hashedPassword: '', options: undefined },
@@ -86,7 +87,7 @@ test('a client logs in again when its token is invalidated, and resumes its watc
   await using server = await createMetastore({ auth })
   await using client = connect(server.endpoints, ann)
   await client.put('app/1', 'one')
-  const { auth: ofStore } = server.replicatedStore
+  const { auth: ofStore } = boundStore(server.replicatedStore)
   // This invalidates all tokens.
   await ofStore.change({ disable: {} })
   await ofStore.change({ enable: {} })
@@ -101,7 +102,7 @@ test('10,000 wrong passwords hold up neither writes nor other logins', async () 
   await using server = await createMetastore({ auth })
   await using client = connect(server.endpoints, ann)
   await client.put('app/1', 'before')
-  const { auth: ofStore } = server.replicatedStore
+  const { auth: ofStore } = boundStore(server.replicatedStore)
   const flooder = new CancelSource()
   const flood = { client: 'flooder', signal: flooder }
   const guesses = Array.from({ length: 10_000 }, (_, number) =>
@@ -127,7 +128,7 @@ test('never logs a password, token or hash', async () => {
       auth,
       logger: recordingLogger(lines),
     })
-    const { auth: ofStore } = server.replicatedStore
+    const { auth: ofStore } = boundStore(server.replicatedStore)
     const logIn = () => ofStore.authenticate({ name: 'ann', password: annsPassword })
     tokens.push((await logIn()).token)
     await using client = connect(server.endpoints, ann)

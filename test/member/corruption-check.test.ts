@@ -4,6 +4,7 @@ import { silentLogger } from '../../src/base/logging/logger.js'
 import { CorruptionCheck, judge } from '../../src/member/corruption-check.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { idOf, type Store, StoreCluster } from '../store/store-cluster.js'
+import { unbound } from '../support/bound-store.js'
 import { bytes, rejection } from '../support/requests.js'
 
 /** The verdict for members 1, 2, … with these hashes; `?` means no response. */
@@ -44,7 +45,7 @@ async function startChecked(everythingMs = 3_600_000) {
   await cluster.settled()
   const checkOf = (store: Store) =>
     new CorruptionCheck({
-      store,
+      store: unbound(store),
       memberId: idOf(store),
       clock: cluster.clock,
       logger: silentLogger,

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect } from 'vitest'
-import '../support/default-caller.js'
 import { seed } from '../support/seed.js'
 
 /** Vitest runs this file before each test file, but the setup is needed only once per process. */

@@ -1,6 +1,6 @@
-import '../support/default-caller.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { type OpenStoreOptions, openStore, type ReplicatedStore } from '../../src/store/index.js'
+import { boundStore } from '../support/bound-store.js'
 import { seededRandom } from '../support/seeded-random.js'
 import type { SimulatedClock } from './simulated-clock.js'
 
@@ -10,7 +10,7 @@ type Changes = Partial<Omit<OpenStoreOptions, 'node'>>
  * Opens a volatile single-member store (ID 7n) on simulated time. `changes` and the node options
  * override these defaults.
  */
-export function openSimulatedMember(
+export async function openSimulatedMember(
   clock: SimulatedClock,
   changes: Changes = {},
   node: Partial<OpenStoreOptions['node']> = {},
@@ -28,5 +28,5 @@ export function openSimulatedMember(
     ...changes,
     node: { memberId: 7n, initialVoters: [7n], defer: clock.defer, ...node },
   })
-  return clock.complete(opening)
+  return boundStore(await clock.complete(opening))
 }

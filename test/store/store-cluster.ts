@@ -2,6 +2,7 @@ import { expect } from 'vitest'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { type OpenStoreOptions, openStore } from '../../src/store/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
+import { boundStore } from '../support/bound-store.js'
 import { InMemoryNetwork } from '../support/in-memory-network.js'
 import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { seededRandom } from '../support/seeded-random.js'
@@ -77,7 +78,7 @@ export class StoreCluster implements AsyncDisposable {
         ...node,
       },
     })
-    this.stores.set(id, await this.clock.complete(opening))
+    this.stores.set(id, boundStore(await this.clock.complete(opening)))
   }
 
   store(id: bigint): Store {

@@ -8,6 +8,7 @@ import { freePort } from '../../src/embed/testing/free-ports.js'
 import { readConfigText } from '../../src/member/configuration/index.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
+import { withBoundStore } from './bound-store.js'
 import { type Line, recordingLogger } from './recording-logger.js'
 import { runLine } from './run-command.js'
 import { temporaryFolder } from './temporary-folder.js'
@@ -33,7 +34,8 @@ export async function createCluster(names: readonly string[], hasBackup = false)
       const words = ['--config-file', cluster.path(`${name}/metastore.yaml`), ...flags]
       const { configuration } = readInvocation({ words, environment: {}, readFile: readConfigText })
       const environment = { logger: recordingLogger(lines), signal: closing.signal, onFatal() {} }
-      running.set(name, Member.start(configuration, { ...system, ...environment }))
+      const starting = Member.start(configuration, { ...system, ...environment })
+      running.set(name, starting.then(withBoundStore))
       return running.get(name)
     },
     async stop(...stopped: string[]) {

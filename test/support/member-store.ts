@@ -6,6 +6,7 @@ import {
   openStore,
   type ReplicatedStore,
 } from '../../src/store/index.js'
+import { boundStore } from './bound-store.js'
 import { seededRandom } from './seeded-random.js'
 
 export const testLimits = { maxTxnOperations: 128, maxRequestBytes: 1.5 * 1024 * 1024 }
@@ -16,11 +17,11 @@ type Changes = Partial<Omit<OpenStoreOptions, 'node'>>
  * Opens a volatile single-member store (ID 7n) on real time, which becomes the leader within 100
  * ms. `changes` and the node options override these defaults.
  */
-export function openMemberStore(
+export async function openMemberStore(
   changes: Changes = {},
   node: Partial<OpenStoreOptions['node']> = {},
 ): Promise<ReplicatedStore> {
-  return openStore({
+  const store = await openStore({
     engine: new MemoryEngine(),
     clusterId: 5n,
     limits: testLimits,
@@ -35,4 +36,5 @@ export function openMemberStore(
     ...changes,
     node: { memberId: 7n, initialVoters: [7n], tickMs: 10, ...node },
   })
+  return boundStore(store)
 }

@@ -1,6 +1,7 @@
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
+import { withBoundStore } from './bound-store.js'
 import { hostFlags } from './hosts.js'
 import { type Line, recordingLogger } from './recording-logger.js'
 
@@ -30,5 +31,5 @@ export async function serveMember(...flags: readonly string[]): Promise<ServedMe
     },
   )
   const [url = ''] = member.clientUrls
-  return { member, url, lines, [Symbol.asyncDispose]: () => member.close() }
+  return { member: withBoundStore(member), url, lines, [Symbol.asyncDispose]: () => member.close() }
 }

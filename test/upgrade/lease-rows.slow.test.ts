@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { TestClock } from '../../src/index.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../src/wire/index.js'
+import { boundStore } from '../support/bound-store.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { engineNames } from '../support/member-process.js'
 import { bytes, rejection } from '../support/requests.js'
@@ -26,7 +27,7 @@ test.each(engineNames)(
       expect(await leased(server)).toEqual(['one', 'two'])
 
       const memberId = BigInt(contents.cluster.memberId)
-      await server.replicatedStore.alarm(
+      await boundStore(server.replicatedStore).alarm(
         AlarmRequest.create({ action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE }),
       )
 

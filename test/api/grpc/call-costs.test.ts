@@ -23,6 +23,7 @@ import {
   RangeRequest,
   TxnRequest,
 } from '../../../src/wire/index.js'
+import { unbound } from '../../support/bound-store.js'
 import { newHost, testHost } from '../../support/hosts.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { RawClient } from '../../support/raw-client.js'
@@ -44,7 +45,7 @@ async function serve(
   const clock = systemClock
   const versions = { api: '3.7.1', storage: '3.7.0' }
   const { routes, interceptors = [] } = memberServices({
-    store,
+    store: unbound(store),
     versions,
     clock,
     electionTimeoutMs: 100,

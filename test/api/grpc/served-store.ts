@@ -4,6 +4,7 @@ import { type Clock, systemClock } from '../../../src/base/time/clock.js'
 import type { Host } from '../../../src/net/rpc/host.js'
 import type { ReplaceableEngine } from '../../../src/store/engine/index.js'
 import type { OpenStoreOptions, ReplicatedStore, Store } from '../../../src/store/index.js'
+import { unbound } from '../../support/bound-store.js'
 import { type HostKind, newHost } from '../../support/hosts.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { RawClient } from '../../support/raw-client.js'
@@ -37,7 +38,7 @@ export async function serveStore(options: ServeStoreOptions): Promise<ServedStor
     },
     options.node,
   )
-  const host = makeHost(options.host, store)
+  const host = makeHost(options.host, unbound(store))
   const endpoint = `127.0.0.1:${await host.bind('127.0.0.1', 0)}`
   const client = new RawClient(endpoint)
   return {

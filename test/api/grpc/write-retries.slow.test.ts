@@ -18,6 +18,7 @@ import type { CallOptions } from '../../../src/store/index.js'
 import * as services from '../../../src/wire/generated/services.js'
 import { PutRequest } from '../../../src/wire/index.js'
 import { methodRows } from '../../../src/wire/methods.js'
+import { unbound } from '../../support/bound-store.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { type HostKind, hostKinds, newHost } from '../../support/hosts.js'
 import { openMemberStore } from '../../support/member-store.js'
@@ -129,7 +130,7 @@ async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
     return wait(options)
   }
   const versions = { api: '3.7.1', storage: '3.7.0' }
-  const shared = { store, versions, maxReceiveBytes: 1024 * 1024 }
+  const shared = { store: unbound(store), versions, maxReceiveBytes: 1024 * 1024 }
   const site = {
     maxReceiveBytes: shared.maxReceiveBytes,
     access: { origins: new Set(['*']), hosts: new Set(['*']), ownNames: new Set() },

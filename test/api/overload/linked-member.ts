@@ -7,6 +7,7 @@ import { silentLogger } from '../../../src/base/logging/logger.js'
 import { Http2Host } from '../../../src/net/rpc/http2-host.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../sim/simulated-member.js'
+import { unbound } from '../../support/bound-store.js'
 import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { testLimits } from '../../support/member-store.js'
 import { turnOnAuth } from '../../support/users.js'
@@ -44,7 +45,7 @@ export async function linkedMember(availableBytes: number, sharesUser = false) {
   })
   const versions = { api: '3.7.1', storage: '3.7.0' }
   const host = new LinkedHost({
-    ...memberServices({ store, versions, clock, budget, electionTimeoutMs: 1000 }),
+    ...memberServices({ store: unbound(store), versions, clock, budget, electionTimeoutMs: 1000 }),
     errorToStatus: errorMapping(silentLogger),
     responseMemory: budget.responses,
     maxReceiveBytes: 2 * mebibyte,

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { PeerService } from '../../../src/consensus/peers/generated/services.js'
 import { MetastoreCluster } from '../../../src/embed/testing/metastore-cluster.js'
 import { reloadIntervalMs } from '../../../src/net/tls/index.js'
+import { boundStore } from '../../support/bound-store.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { exhaustStreamIds, recordSessions } from '../../support/http2-sessions.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -144,11 +145,11 @@ test('a cluster whose links all run out of stream IDs keeps its leader and renew
     heartbeatIntervalMs: 100,
     electionTimeoutMs: 2000,
   })
-  const { id } = await (await cluster.leader()).replicatedStore.leaseGrant({ ttl: 60 })
+  const { id } = await boundStore((await cluster.leader()).replicatedStore).leaseGrant({ ttl: 60 })
   const renewEverywhere = () =>
     Promise.all(
       cluster.members.map(async ({ replicatedStore }) => {
-        const { ttl, header } = await replicatedStore.leaseKeepAlive({ id })
+        const { ttl, header } = await boundStore(replicatedStore).leaseKeepAlive({ id })
         return { ttl, term: header.raftTerm }
       }),
     )

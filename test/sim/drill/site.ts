@@ -5,6 +5,7 @@ import { CancelSource } from '../../../src/base/cancel-signal.js'
 import { hasCode, messageOf } from '../../../src/base/errors/errors.js'
 import type { MemberTuning } from '../../../src/member/environment.js'
 import { inProcessPeer } from '../../../src/net/rpc/in-process-peer.js'
+import { unbound } from '../../support/bound-store.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { Violation } from '../check/violation.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
@@ -135,7 +136,13 @@ export class Site {
   async call({ path, request }, fields: object) {
     const { store, topics, statuses } = this.servicesOf()
     const versions = { api: '3.7.1', storage: '3.7.0' }
-    const options = { store, topics, statuses, versions, clock: this.cluster.clock }
+    const options = {
+      store: unbound(store),
+      topics: unbound(topics),
+      statuses,
+      versions,
+      clock: this.cluster.clock,
+    }
     const { routes } = memberServices({ ...options, electionTimeoutMs: 1000 })
     const context = { caller: program, peer: inProcessPeer, signal: new CancelSource() }
     return routes.find(({ method }) => method.path === path).unary(request.create(fields), context)
@@ -152,7 +159,7 @@ export class Site {
     const respondText = (status: number, text: string) => {
       if (status !== 200) throw new Error(text)
     }
-    const health = new HealthEndpoints(store, work)
+    const health = new HealthEndpoints(unbound(store), work)
     await health.checks({ respondText }, 'readyz', undefined, new URLSearchParams())
     this.intact.add(name)
   }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { clusterStatus } from '../../../src/api/grpc/index.js'
+import { unbound } from '../../support/bound-store.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { leaderFirst } from './requests.js'
 
@@ -38,6 +39,8 @@ test('a follower writes the backups, another takes over when it is killed, and t
   await cluster.advance(1100)
   const { clock } = cluster
   const { store, statuses } = cluster.machine(leader).port?.services ?? expect.unreachable()
-  const { members } = await cluster.complete(clusterStatus({ store, statuses, clock }, {}))
+  const { members } = await cluster.complete(
+    clusterStatus({ store: unbound(store), statuses, clock }, {}),
+  )
   expect(members.filter(({ backups }) => backups && backups.ageSeconds >= 0)).toHaveLength(2)
 })

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { Exchange } from '../../../src/api/http/exchange.js'
 import { HealthEndpoints } from '../../../src/api/http/health.js'
 import { AppendRequest, CreateTopicRequest, ReadRequest } from '../../../src/wire/index.js'
+import { unbound } from '../../support/bound-store.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 
 const partitions = [0, 1, 2]
@@ -30,7 +31,7 @@ async function readyz(cluster: SimulatedCluster, name: string, query = ''): Prom
   const respondText = (_status: number, text: string) => {
     body = text.trim()
   }
-  const pages = new HealthEndpoints(services.store, services.work)
+  const pages = new HealthEndpoints(unbound(services.store), services.work)
   await cluster.complete(
     pages.checks({ respondText } as Exchange, 'readyz', undefined, new URLSearchParams(query)),
   )

@@ -13,6 +13,7 @@ import { type UnaryRoute, unary } from '../../../src/net/rpc/method.js'
 import { gateStep, wrapStore } from '../../../src/store/index.js'
 import { KvService } from '../../../src/wire/generated/services.js'
 import { PutResponse } from '../../../src/wire/index.js'
+import { boundStore, boundTopics, unbound } from '../../support/bound-store.js'
 
 /** A write's response, or the status seen by its client and the underlying error. */
 export type WriteResult<T> =
@@ -27,7 +28,7 @@ export class ClientPort implements ClientListener {
   readonly urls: readonly string[]
   readonly advertisedUrls: readonly string[]
   readonly metricsUrls = []
-  /** The services behind the port. Requests to the store wait for its gate. */
+  /** The services behind the port, bound to a caller. Requests to the store wait for its gate. */
   readonly services: ClientListenerOptions
   isOpen = true
   /** Shortens the grace period at shutdown, so that more requests outlast it. */
@@ -43,7 +44,8 @@ export class ClientPort implements ClientListener {
   ) {
     this.urls = [url]
     this.advertisedUrls = services.configuration.advertiseClientUrls ?? this.urls
-    this.services = { ...services, store: gatedStore(services.store) }
+    const store = boundStore(gatedStore(services.store))
+    this.services = { ...services, store, topics: boundTopics(services.topics) }
   }
 
   /** Runs `handler` as a write request. `deadline` aborts when the request's deadline passes. */
@@ -64,7 +66,7 @@ export class ClientPort implements ClientListener {
         }
       }) as UnaryRoute
       const transport = transportTo((status) => resolve({ status, error }))
-      const interceptors = [dataRequirement(this.services.store)(route.method) ?? {}]
+      const interceptors = [dataRequirement(unbound(this.services.store))(route.method) ?? {}]
       const call = this.calls.add({ ...route, interceptors, counts: this.counts }, transport)
       deadline.addEventListener('abort', () => call.onDeadline())
       call.onMessage(emptyBuffer)

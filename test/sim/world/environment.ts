@@ -11,7 +11,6 @@ import type {
 import { loadEtcdReaders } from '../../../src/member/etcd/load-readers.js'
 import { loadRestore } from '../../../src/member/install/import-etcd.js'
 import { PeerClusterRequest } from '../../../src/wire/index.js'
-import { supplyTopicsCaller } from '../../support/default-caller.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import type { SimulatedBucket } from './bucket.js'
 import { ClientPort } from './client-port.js'
@@ -132,7 +131,6 @@ function memberNetwork({ network }: World, options: EnvironmentOptions): MemberN
       close: () => {},
     }),
     listenForClients: async (services) => {
-      supplyTopicsCaller(services.topics)
       const port = new ClientPort(process, `http://${name}:2379`, services)
       options.onPort(port)
       return port

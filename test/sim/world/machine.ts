@@ -6,6 +6,7 @@ import type { MemberConfiguration } from '../../../src/member/configuration/inde
 import type { MemberTuning } from '../../../src/member/environment.js'
 import { Member } from '../../../src/member/member.js'
 import * as partitions from '../../../src/topics/partitions/index.js'
+import { withBoundStore } from '../../support/bound-store.js'
 import { checkEtcdCannotStart } from '../check/etcd-guard.js'
 import type { ClientPort } from './client-port.js'
 import { simulatedEnvironment, type World } from './environment.js'
@@ -198,7 +199,7 @@ export class SimulatedMachine {
     signal.addEventListener('abort', () => stopped.resolve(undefined))
     let failure: Error | undefined
     const serve = async (member: Member) => {
-      if (process.alive) this.member = member
+      if (process.alive) this.member = withBoundStore(member)
       failure = await stopped.promise
       if (failure === undefined) return member.close()
       this.#fail(process, failure)

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { identity } from '../../../src/api/grpc/permissions.js'
+import { unbound } from '../../support/bound-store.js'
 import { turnOnAuth } from '../../support/users.js'
 import { idOf, type Store, StoreCluster } from '../store-cluster.js'
 
@@ -8,7 +9,7 @@ import { idOf, type Store, StoreCluster } from '../store-cluster.js'
  */
 function request(store: Store, token: string) {
   const context = { metadata: () => token, peer: {}, caller: undefined }
-  return { context, waiting: identity(store)({}).onCall(context) }
+  return { context, waiting: identity(unbound(store))({}).onCall(context) }
 }
 
 async function logInWithoutFollower(cluster: StoreCluster, missesEnabling = false) {

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { anonymous, asProgram, program } from '../../../src/base/caller.js'
 import { callsAs } from '../../../src/client/concurrency/index.js'
 import { enableAuth, type ReplicatedStore } from '../../../src/store/index.js'
+import { unbound } from '../../support/bound-store.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { bytes } from '../../support/requests.js'
 
@@ -9,9 +10,9 @@ const key = bytes('secret')
 let store: ReplicatedStore
 
 beforeAll(async () => {
-  store = await openMemberStore()
+  store = unbound(await openMemberStore())
   await enableAuth(store, { users: {} })
-  await store.leaseGrant({ id: 1n, ttl: 600 })
+  await store.leaseGrant({ id: 1n, ttl: 600 }, asProgram)
 })
 afterAll(() => store.close())
 
@@ -25,7 +26,7 @@ test.each([
   ['leaseTimeToLive', { id: 1n }],
   ['leaseRevoke', { id: 1n }],
 ])('%s fails without a caller', async (name, request) => {
-  const call = async (options) => store[name].original.call(store, request, options)
+  const call = async (options) => store[name](request, options)
   const { revision } = store.header()
   for (const options of [undefined, {}]) await expect(call(options)).rejects.toThrow(TypeError)
   expect(store.header().revision).toBe(revision)

@@ -21,12 +21,13 @@ function mixedCheckout(released: string): string {
   copy(released, 'test', 'vitest.config.ts')
   copy(projectRoot, 'src', 'proto', 'scripts', 'docs', 'package.json', 'tsconfig.json')
   copy(released, ...(fixtureSources[commit] ?? []))
-  // Some tests prepare their state through the private store, without a caller.
-  copy(projectRoot, 'test/support/default-caller.ts')
-  appendFileSync(
-    join(folder, 'test/runner/process-setup.ts'),
-    "import '../support/default-caller.js'\n",
-  )
+  if (version === '0.6.0') {
+    copy(projectRoot, 'test/upgrade/previous-tests/omitted-callers.ts')
+    appendFileSync(
+      join(folder, 'test/runner/process-setup.ts'),
+      "import '../upgrade/previous-tests/omitted-callers.js'\n",
+    )
+  }
   // `dist` comes last, because `npm start` would replace a build that is older than its source.
   copy(projectRoot, 'dist')
   symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))

@@ -10,6 +10,7 @@ import type { Passwords } from '../../../../src/store/auth/passwords.js'
 import type { ReplicatedStore } from '../../../../src/store/index.js'
 import { SimulatedClock } from '../../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../../sim/simulated-member.js'
+import { unbound } from '../../../support/bound-store.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 import { newHost, runningCalls } from '../../../support/hosts.js'
 import { backgroundErrorLogger } from '../../../support/listening-logger.js'
@@ -107,7 +108,7 @@ export class FuzzedMember implements AsyncDisposable {
     }
     const versions = { api: '3.7.1', storage: '3.7.0' }
     const { routes, interceptors } = memberServices({
-      store,
+      store: unbound(store),
       versions,
       clock,
       electionTimeoutMs: 1000,
@@ -118,7 +119,7 @@ export class FuzzedMember implements AsyncDisposable {
       askActivity: () => Promise.reject(new Error('no peers')),
     }
     const options = {
-      routes: [...routes, activityRoute(store, clock, activities)],
+      routes: [...routes, activityRoute(unbound(store), clock, activities)],
       interceptors,
       errorToStatus: errorMapping(logger),
       maxReceiveBytes: 2 * 1024 * 1024,
