@@ -3,6 +3,7 @@ import { topicController } from '../../../src/base/caller.js'
 import { prefixRange } from '../../../src/base/encoding/bytes.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { toHexId } from '../../../src/base/ids.js'
+import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import { startSweeper } from '../../../src/topics/controller/deletions.js'
 import { Metadata } from '../../../src/topics/controller/metadata/metadata.js'
 import {
@@ -20,6 +21,7 @@ import {
   CreateTopicRequest,
   DeleteTopicRequest,
 } from '../../../src/wire/index.js'
+import { unbound } from '../../support/bound-store.js'
 import { bytes } from '../../support/requests.js'
 import { partitionsDirectory, SimulatedBrokers } from './simulated-brokers.js'
 import { SimulatedTopic } from './simulated-topic.js'
@@ -158,10 +160,9 @@ test('a deletion is recorded under the NOSPACE alarm', async () => {
 test('a topic is deleted even if there is no space for the record', async () => {
   const topic = await topicWithSecret()
   const { store } = topic.at(1n)
-  const write = store.txn.bind(store)
-  vi.spyOn(store, 'txn').mockImplementation(async (request, options) => {
+  vi.spyOn(store, 'txn').mockImplementation(async function (request, options) {
     if (request.success?.some(({ requestPut }) => requestPut)) throw new MetastoreError('no-space')
-    return write(request, options)
+    return ReplicatedStore.prototype.txn.call(this, request, options)
   })
   expect(await topic.delete()).toMatchObject({ raftGroupsStopped: 1 })
   expect(await valuesUnder(topic, folders.deletions)).toEqual({})
@@ -225,7 +226,7 @@ test('the records of the oldest deletions are dropped at the limit', async () =>
   }
   const leader = topic.running.find(({ store }) => store.getRaftStatus().state === 'leader')
   const onError = vi.fn()
-  const context = { store: leader.store, clock, onError, warnings: { warn: onError } }
+  const context = { store: unbound(leader.store), clock, onError, warnings: { warn: onError } }
   startSweeper({ ...context, metadata: new Metadata(context), maxDeletions: 2 })
   await clock.advance(15_000)
   expect(new Set(Object.keys(await valuesUnder(topic, folders.deletions)))).toEqual(

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { topicController } from '../../../src/base/caller.js'
 import type { MetastoreError } from '../../../src/base/errors/errors.js'
+import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import {
   brokerKey,
   encodeBroker,
@@ -133,11 +134,10 @@ test('a member with more replicas than its heap holds runs the oldest topics', a
 test('all leaders of a large topic are recorded, a limited number at a time', async () => {
   const cluster = await withLimits(600, 600, 600)
   const { store } = cluster.at(1n)
-  const send = store.txn.bind(store)
   let [inFlight, most] = [0, 0]
-  vi.spyOn(store, 'txn').mockImplementation((...request) => {
+  vi.spyOn(store, 'txn').mockImplementation(function (...request) {
     most = Math.max(most, ++inFlight)
-    return send(...request).finally(() => inFlight--)
+    return ReplicatedStore.prototype.txn.apply(this, request).finally(() => inFlight--)
   })
   expect((await cluster.create(1, 900)).warnings).toEqual([])
   expect(most).toBe(256)
