@@ -267,16 +267,15 @@ async function embeddedCluster() {
 test('no in-process request is served before the data arrives', async () => {
   const server = await (await embeddedCluster())('a')
   const { store } = server
-  const requests = [...methodRows.values()].flatMap(
-    ({ embedded }) => embedded?.split('.').reduce((part, name) => part[name], store)({}) ?? [],
-  )
-  const streams = [store.snapshot(), store.rangeStream({ key: 'a', serializable: true })]
+  const requests = [...methodRows.values()].flatMap(({ embedded, takes }) => {
+    if (embedded === undefined || takes === 'sink') return []
+    const method = embedded.split('.').reduce((part, name) => part[name], store)
+    const result = method(takes === 'targetId' ? 1n : {})
+    return result.next?.() ?? result
+  })
   const outcomes = Promise.allSettled([
     ...requests,
-    store.hash(),
-    store.members(),
-    store.leaseLeases(),
-    ...streams.map((each) => each.next()),
+    store.rangeStream({ key: 'a', serializable: true }).next(),
   ])
   await expect(store.hash({ signal: AbortSignal.abort() })).rejects.toMatchObject({
     code: 'context-canceled',
