@@ -13,7 +13,7 @@ const slowStallMs = 30_000
 const goneMs = 115_000
 
 /** Tells whether the client of a transfer is stalled. No other code defines that. */
-export class Progress {
+export class TransferProgress {
   readonly #clock: Pick<Clock, 'nowMs'>
   #progressMs: number
   #bytesSinceProgress = 0

@@ -3,7 +3,7 @@ import { invariant, MetastoreError } from '../errors/errors.js'
 import type { Clock, Timer } from '../time/clock.js'
 import { type Claimant, maxWaitingRequests } from './fair-budget.js'
 import { type ClientId, FairQueue, programClient, type Ticket } from './fair-queue.js'
-import type { Progress } from './progress.js'
+import type { TransferProgress } from './progress.js'
 
 const stallCheckMs = 250
 /** A client may be about to read its own streams, and harms nobody else meanwhile. */
@@ -14,7 +14,7 @@ export interface Backlog {
   readonly client: ClientId
   /** Includes buffers that it shares with other backlogs. */
   readonly unsentBytes: number
-  readonly progress: Progress
+  readonly progress: TransferProgress
   /** The most that a reset would return to the pool. */
   bytesIn(pool: ResponsePool): number
   /** Resets the call, and returns its bytes to the pool. */

@@ -1,5 +1,5 @@
 import type { ClientId } from './fair-queue.js'
-import { Progress } from './progress.js'
+import { TransferProgress } from './progress.js'
 import type { ResponseMemory } from './response-memory.js'
 import type { Backlog, ResponsePool } from './response-pool.js'
 
@@ -18,7 +18,7 @@ export interface UnsentOptions {
 /** The responses of one call that the socket has not taken yet. */
 export class UnsentResponses implements Backlog {
   readonly client: ClientId
-  readonly progress: Progress
+  readonly progress: TransferProgress
   readonly #memory: ResponseMemory
   readonly #options: UnsentOptions
   /** `end` is the value of `#sentBytes` at which the buffers are no longer needed. */
@@ -28,7 +28,7 @@ export class UnsentResponses implements Backlog {
 
   constructor(memory: ResponseMemory, options: UnsentOptions) {
     this.client = options.client
-    this.progress = new Progress(memory.clock)
+    this.progress = new TransferProgress(memory.clock)
     this.#memory = memory
     this.#options = options
   }

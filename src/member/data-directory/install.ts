@@ -8,7 +8,7 @@ import { type DirectoryLocation, entriesOf, partsOf, unusable, withReason } from
 import { LockedDirectories } from './locked-directories.js'
 import { Markers } from './markers.js'
 import type { MemberIdentity } from './member-identity.js'
-import { type Survey, survey } from './survey.js'
+import { type DirectoryContents, survey } from './survey.js'
 import { checkVersions } from './version-check.js'
 
 export interface InstallOptions {
@@ -55,7 +55,7 @@ export async function installData<T>(
 export async function checkInstall(
   location: DirectoryLocation,
   { setsAside, imported }: InstallOptions = {},
-): Promise<Survey> {
+): Promise<DirectoryContents> {
   await checkVersions(location)
   const found = await survey(location, imported !== undefined)
   if (found.identity === undefined || setsAside) return found

@@ -21,7 +21,7 @@ import { isSameMember, type MemberIdentity } from './member-identity.js'
 import { readRecord } from './member-record.js'
 
 /** What a member's directories contain. */
-export interface Survey {
+export interface DirectoryContents {
   /** Undefined if there is no data. */
   readonly identity?: MemberIdentity | undefined
   /** The step at which an install stopped, if that matters to the next one. */
@@ -38,7 +38,10 @@ export const unfinishedRestore =
  * @param isImport whether the directories are etcd's, whose deployment may keep anything in them
  * @throws MetastoreError `data-directory-unusable`, with a one-line message
  */
-export async function survey(location: DirectoryLocation, isImport = false): Promise<Survey> {
+export async function survey(
+  location: DirectoryLocation,
+  isImport = false,
+): Promise<DirectoryContents> {
   const files = location.disk.fileSystem
   const listed = new Map<Part, string[]>()
   for (const part of partsOf(location).reverse()) {
@@ -48,7 +51,7 @@ export async function survey(location: DirectoryLocation, isImport = false): Pro
   }
   const leftovers: string[] = []
   let identity: MemberIdentity | undefined
-  let unfinished: Survey['unfinished']
+  let unfinished: DirectoryContents['unfinished']
   let isUncommitted = false
   for (const [part, names] of listed) {
     await withReason(part, async () => {

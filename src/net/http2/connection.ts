@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { Progress } from '../../base/budgets/progress.js'
+import { TransferProgress } from '../../base/budgets/progress.js'
 import { FrameHandler } from './frame-handler.js'
 import { FrameDecoder, FrameParser } from './frame-parser.js'
 import { type FlushScheduler, FrameWriter, WriteBuffer } from './frame-writer.js'
@@ -63,7 +63,7 @@ export class Http2Connection {
   readonly #keepalive = new Keepalive()
   readonly #pingPolicy: PingPolicy
   /** Set while the server waits for the client. */
-  #progress: Progress | undefined
+  #progress: TransferProgress | undefined
   #checkedBytes = 0
   #goAwayReceived = false
   /** In `closing`, we have finished sending and are waiting for the client to close. */
@@ -139,7 +139,7 @@ export class Http2Connection {
     }
     const { unsentBytes, sentBytes } = this.#writeBuffer
     this.#progress?.advance(sentBytes - this.#checkedBytes)
-    this.#progress ??= new Progress(this.#options)
+    this.#progress ??= new TransferProgress(this.#options)
     this.#checkedBytes = sentBytes
     const hasOutput = this.#isBehind || unsentBytes > 0
     if (hasOutput ? this.#progress.isGone : this.#progress.isStalled) this.#socket.destroy()

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
-import { Progress, stallMs } from '../../base/budgets/progress.js'
+import { stallMs, TransferProgress } from '../../base/budgets/progress.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Timer } from '../../base/time/clock.js'
 import { etcdStorageVersion } from '../../base/version.js'
@@ -55,7 +55,7 @@ export class Snapshots {
     let closing: Promise<unknown> | undefined
     const close = () => (closing ??= source.return().finally(() => this.#open.release(1)))
     let stall: Timer | undefined
-    const progress = new Progress(this.#parts.clock)
+    const progress = new TransferProgress(this.#parts.clock)
     const watchReader = (): void => {
       stall = this.#parts.clock.schedule(stallMs, () => {
         // A failure to close is thrown when the reader returns.

@@ -1,5 +1,5 @@
 import type { ClientId } from '../../../base/budgets/fair-queue.js'
-import { Progress } from '../../../base/budgets/progress.js'
+import { TransferProgress } from '../../../base/budgets/progress.js'
 import { CancelSource } from '../../../base/cancel-signal.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { type CallStatus, type Peer, statusCodes } from '../call-context.js'
@@ -56,14 +56,14 @@ export class RequestBody implements BudgetedBody {
   #unreservedBytes = 0
   /** The buffered bytes at the last check. */
   #checkedBytes: number | undefined
-  readonly #progress: Progress
+  readonly #progress: TransferProgress
   #messageBytes = 0
   #startedMs = 0
 
   constructor(budget: BodyBudget, owner: BodyOwner) {
     this.#budget = budget
     this.#owner = owner
-    this.#progress = new Progress(budget.options.clock)
+    this.#progress = new TransferProgress(budget.options.clock)
     this.#connection = budget.join(this, owner.peer)
   }
 
