@@ -26,7 +26,7 @@ import {
 } from '../member/configuration/index.js'
 import type { MemberEnvironment } from '../member/environment.js'
 import { Member } from '../member/member.js'
-import { smallRowCacheBytes } from '../member/row-cache-size.js'
+import { smallRowCacheBytes } from '../member/open/row-cache-size.js'
 import { maxMessageBytes } from '../member/system/client-host.js'
 import { system } from '../member/system/index.js'
 import { enableAuth, type ReplicatedStore, type SetupStore } from '../store/index.js'

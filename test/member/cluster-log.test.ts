@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { toHexId } from '../../src/base/ids.js'
 import { freePort } from '../../src/embed/testing/free-ports.js'
-import { ClusterLog } from '../../src/member/cluster-log.js'
+import { ClusterLog } from '../../src/member/report/cluster-log.js'
 import { electionTimeoutMs, StoreCluster } from '../store/store-cluster.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
 import { serveMember } from '../support/served-member.js'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import { silentLogger } from '../../src/base/logging/logger.js'
-import { CorruptionCheck, judge } from '../../src/member/corruption-check.js'
+import { CorruptionCheck, judge } from '../../src/member/report/corruption-check.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { idOf, type Store, StoreCluster } from '../store/store-cluster.js'
 import { unbound } from '../support/bound-store.js'

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { program } from '../../src/base/caller.js'
 import { silentLogger } from '../../src/base/logging/logger.js'
-import { enableInitialAuth } from '../../src/member/bootstrap/initial-auth.js'
+import { enableInitialAuth } from '../../src/member/serve/initial-auth.js'
 import { StoreFixture } from '../support/store-fixture.js'
 
 const steps = [

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { automaticRowCacheBytes } from '../../src/member/row-cache-size.js'
+import { automaticRowCacheBytes } from '../../src/member/open/row-cache-size.js'
 
 const mib = 1024 * 1024
 

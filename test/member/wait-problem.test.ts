@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { restoreCommand } from '../../src/member/backup/restore-command.js'
 import { resolveConfiguration } from '../../src/member/configuration/index.js'
-import { waitProblem } from '../../src/member/start/waiting.js'
+import { restoreCommand } from '../../src/member/decide/restore-command.js'
+import { waitProblem } from '../../src/member/decide/waiting.js'
 
 const settings = {
   name: 'a',

@@ -185,7 +185,7 @@ describe('the source tree', () => {
       .filter(({ path }) => moduleOf(path) !== 'member/migrations')
       .flatMap(({ path, imports }) => imports.map(({ from = '' }) => [path, from]))
       .filter(([, from = '']) => moduleOf(from) === 'member/migrations')
-    expect(imports).toEqual([['src/member/open-data.ts', 'src/member/migrations/index.ts']])
+    expect(imports).toEqual([['src/member/open/open-data.ts', 'src/member/migrations/index.ts']])
   })
 
   test('there are no import cycles', () => {

@@ -9,8 +9,8 @@ import {
   newerSnapshotWarnings,
   type RestoredArchive,
   restoreFromArchive,
-} from '../../member/backup/restore-archive.js'
-import { planWithin } from '../../member/backup/restore-point.js'
+} from '../../member/install/restore/restore-archive.js'
+import { planWithin } from '../../member/install/restore/restore-point.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
 import { pointOf } from '../parsing/request-flags.js'
 import type { Subcommand } from '../parsing/subcommands.js'

@@ -1,5 +1,5 @@
-import type { Restored, RestoreOptions } from '../../member/backup/restore.js'
 import type { MemberConfiguration } from '../../member/configuration/index.js'
+import type { Restored, RestoreOptions } from '../../member/install/restore/restore.js'
 import { counted, printLine, printProblem } from '../output/printing.js'
 import type { ProgressLine } from '../output/progress-line.js'
 import type { CommandProcess } from '../serve/serve.js'

@@ -16,7 +16,7 @@ import {
 } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { withSnapshot } from '../../member/backup/restore.js'
+import { withSnapshot } from '../../member/install/restore/restore.js'
 import {
   isRecordsFile,
   recordsPathOf,

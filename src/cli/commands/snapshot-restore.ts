@@ -1,13 +1,13 @@
 import { isS3Url } from '../../archive/target/index.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
-import { checkedTarget, defaultRaise } from '../../member/backup/restore.js'
-import { restoreFromFile } from '../../member/backup/restore-file.js'
 import {
   checkInitialCluster,
   readConfigText,
   readConfiguration,
 } from '../../member/configuration/index.js'
+import { checkedTarget, defaultRaise } from '../../member/install/restore/restore.js'
+import { restoreFromFile } from '../../member/install/restore/restore-file.js'
 import { system } from '../../member/system/index.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
 import { type Preview, printPreview } from '../output/dry-run.js'

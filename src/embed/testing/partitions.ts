@@ -2,7 +2,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import type { PeerReceiver, Transport } from '../../consensus/driver/index.js'
 import type { MemberId } from '../../consensus/raft/index.js'
 import type { MemberNetwork } from '../../member/environment.js'
-import { processGroupId } from '../../member/peer-host.js'
+import { processGroupId } from '../../member/peers/peer-host.js'
 
 /** Tracks which members can reach each other. */
 export class Partitions {

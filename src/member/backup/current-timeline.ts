@@ -6,8 +6,8 @@ import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { startJob } from '../../base/jobs.js'
 import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
-import type { OpenedData } from '../open-data.js'
-import { identityFromFlags } from '../start/facts.js'
+import { identityFromFlags } from '../decide/facts.js'
+import type { OpenedData } from '../open/open-data.js'
 import { startsEmpty } from '../startup.js'
 
 const standbyPollMs = 500

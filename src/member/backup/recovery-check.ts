@@ -15,10 +15,10 @@ import { type Problem, problem } from '../../base/problems/kinds.js'
 import { backoffBoundMs } from '../../base/time/backoff.js'
 import type { AppliedLog } from '../../store/index.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
-import type { OpenedData } from '../open-data.js'
-import type { ArchiveFacts } from '../start/facts.js'
-import { votersOf } from '../start/find-members.js'
-import { readArchive } from '../start/read-archive.js'
+import type { ArchiveFacts } from '../decide/facts.js'
+import { votersOf } from '../decide/find-members.js'
+import { readArchive } from '../decide/read-archive.js'
+import type { OpenedData } from '../open/open-data.js'
 
 const intervalMs = 30 * 60_000
 const retries = { firstMs: 2000, maxMs: 5 * 60_000 }

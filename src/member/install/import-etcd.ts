@@ -9,7 +9,7 @@ import { type EtcdSource, withEtcdFiles } from '../etcd/etcd-source.js'
 import type { Startup } from '../startup.js'
 
 /** Few starts need this module. Only the first call takes real time, so a simulation makes it in advance. */
-export const loadRestore = lazy(() => import('../backup/restore.js'))
+export const loadRestore = lazy(() => import('./restore/restore.js'))
 
 /** Installs a stopped etcd member's data, to continue from `term`. */
 export function loadEtcd(startup: Startup, etcd: EtcdSource, term?: number): Promise<void> {

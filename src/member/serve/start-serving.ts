@@ -1,9 +1,9 @@
 import { Backups } from '../backup/backups.js'
-import { CorruptionCheck } from '../corruption-check.js'
 import type { ClientListener } from '../environment.js'
-import type { OpenedData } from '../open-data.js'
-import { serveClients } from '../serve-clients.js'
+import type { OpenedData } from '../open/open-data.js'
+import { CorruptionCheck } from '../report/corruption-check.js'
 import { hasOnlyCopy, startsEmpty } from '../startup.js'
+import { serveClients } from './serve-clients.js'
 
 /** Serves clients, and starts the corruption checks and backups that run beside them. */
 export async function startServing(data: OpenedData): Promise<ClientListener> {

@@ -24,7 +24,7 @@ import type { IoThreadOptions } from '../../net/threads/main/io-thread.js'
 import type { IoThreads } from '../../net/threads/main/io-threads.js'
 import type { ListenUrl, MemberConfiguration } from '../configuration/index.js'
 import type { ClientListener, ClientListenerOptions } from '../environment.js'
-import { versions } from '../process-statuses.js'
+import { versions } from '../report/process-statuses.js'
 import { bindClientUrls, reachableUrl } from './addresses.js'
 import { limitConnections } from './connection-limits.js'
 

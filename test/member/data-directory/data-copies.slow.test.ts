@@ -6,7 +6,7 @@ import { DataCopies, type NewCopy } from '../../../src/member/data-directory/dat
 import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
 import { install } from '../../../src/member/data-directory/install.js'
 import type { DirectoryLocation } from '../../../src/member/data-directory/location.js'
-import { inspectDisk } from '../../../src/member/inspect-disk.js'
+import { inspectDisk } from '../../../src/member/decide/inspect-disk.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'

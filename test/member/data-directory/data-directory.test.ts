@@ -5,7 +5,7 @@ import { metastoreVersion } from '../../../src/base/version.js'
 import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
 import { install } from '../../../src/member/data-directory/install.js'
 import type { MemberIdentity } from '../../../src/member/data-directory/member-identity.js'
-import { inspectDisk } from '../../../src/member/inspect-disk.js'
+import { inspectDisk } from '../../../src/member/decide/inspect-disk.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 

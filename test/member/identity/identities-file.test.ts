@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { systemFileSystem as fileSystem } from '../../../src/base/disk/file-system.js'
-import { readIdentities } from '../../../src/member/identity/identities-file.js'
+import { readIdentities } from '../../../src/member/admission/identities-file.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 
 /** As written by 0.4.0. */

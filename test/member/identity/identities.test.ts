@@ -7,7 +7,7 @@ import {
   relationTo,
   supports,
   upgradedBit,
-} from '../../../src/member/identity/identities.js'
+} from '../../../src/member/admission/identities.js'
 import { Introduction } from '../../../src/wire/index.js'
 
 const pairs = (directories: object) =>

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logging/logger.js'
-import { newIdentities } from '../../../src/member/identity/identities.js'
-import { IdentityGate } from '../../../src/member/identity/identity-gate.js'
+import { newIdentities } from '../../../src/member/admission/identities.js'
+import { IdentityGate } from '../../../src/member/admission/identity-gate.js'
 import { Introduction } from '../../../src/wire/index.js'
 import { FakeClock } from '../../support/fake-clock.js'
 

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { restoredPosition } from '../../../src/consensus/driver/index.js'
-import { newIdentities } from '../../../src/member/identity/identities.js'
-import { OwnDirectory } from '../../../src/member/identity/own-directory.js'
+import { newIdentities } from '../../../src/member/admission/identities.js'
+import { OwnDirectory } from '../../../src/member/admission/own-directory.js'
 
 test.each([
   { initialIds: [1n], hashes: 0, restoredHash: 0 },

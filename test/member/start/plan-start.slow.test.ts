@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { isAt } from '../../../src/archive/format/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { identityFromFlags } from '../../../src/member/start/facts.js'
+import { identityFromFlags } from '../../../src/member/decide/facts.js'
 import {
   findSelf,
   factsOf as peerFactsOf,
   peersToAsk,
   peersWithData,
   selfAt,
-} from '../../../src/member/start/find-members.js'
-import { listProblems } from '../../../src/member/start/list-problems.js'
-import { mayRestore, ownOffer } from '../../../src/member/start/plan-seeding.js'
-import { findLostIds, planStart } from '../../../src/member/start/plan-start.js'
+} from '../../../src/member/decide/find-members.js'
+import { listProblems } from '../../../src/member/decide/list-problems.js'
+import { mayRestore, ownOffer } from '../../../src/member/decide/plan-seeding.js'
+import { findLostIds, planStart } from '../../../src/member/decide/plan-start.js'
 import { SeedOffer } from '../../../src/wire/index.js'
 import { clusterFlags, configurationOf, peerUrlOf } from '../../sim/world/machine.js'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { restoreCommand } from '../../../src/member/backup/restore-command.js'
 import { readConfiguration } from '../../../src/member/configuration/index.js'
+import { restoreCommand } from '../../../src/member/decide/restore-command.js'
 
 const settings = {
   name: 'a',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import type { PeerFacts } from '../../../src/member/start/facts.js'
-import { planStart } from '../../../src/member/start/plan-start.js'
+import type { PeerFacts } from '../../../src/member/decide/facts.js'
+import { planStart } from '../../../src/member/decide/plan-start.js'
 import { clusterFlags, configurationOf, peerUrlOf } from '../../sim/world/machine.js'
 
 const backup = ['--backup-directory=/backup', '--backup-continuous', '--restore-if-empty']

@@ -1,4 +1,4 @@
-import { PeerRequests } from '../../../src/member/peer-requests.js'
+import { PeerRequests } from '../../../src/member/peers/peer-requests.js'
 import { InfoTable } from '../../../src/store/mvcc/revision-info/info-table.js'
 import { ProcessRequest, WallClockResponse } from '../../../src/wire/index.js'
 import { patch } from '../check/patch.js'

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { pause } from '../../../src/base/time/clock.js'
-import { CorruptionCheck } from '../../../src/member/corruption-check.js'
+import { CorruptionCheck } from '../../../src/member/report/corruption-check.js'
 import { bytes } from '../../support/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { toHexId } from '../../../src/base/ids.js'
-import { IdentityGate } from '../../../src/member/identity/identity-gate.js'
+import { IdentityGate } from '../../../src/member/admission/identity-gate.js'
 import { RaftChecker } from '../check/raft-checker.js'
 import { initialIdOf } from '../run/member.js'
 import { clusterToken } from '../run/scenario.js'

@@ -1,5 +1,5 @@
-import { IdentityGate } from '../../../src/member/identity/identity-gate.js'
-import { PeerRejections } from '../../../src/member/peer-rejections.js'
+import { IdentityGate } from '../../../src/member/admission/identity-gate.js'
+import { PeerRejections } from '../../../src/member/peers/peer-rejections.js'
 import { patch, patchAll } from '../check/patch.js'
 
 export interface VolumeBug {

@@ -1,7 +1,6 @@
 import { isS3Url, openTarget } from '../../../src/archive/target/index.js'
 import type { Logger } from '../../../src/base/logging/logger.js'
 import type { Random } from '../../../src/base/random.js'
-import { restoreSeed } from '../../../src/member/backup/restore-seed.js'
 import type { MemberDisk } from '../../../src/member/data-directory/member-disk.js'
 import type {
   MemberClock,
@@ -10,6 +9,7 @@ import type {
 } from '../../../src/member/environment.js'
 import { loadEtcdReaders } from '../../../src/member/etcd/load-readers.js'
 import { loadRestore } from '../../../src/member/install/import-etcd.js'
+import { restoreSeed } from '../../../src/member/install/restore/restore-seed.js'
 import { PeerClusterRequest } from '../../../src/wire/index.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import type { SimulatedBucket } from './bucket.js'

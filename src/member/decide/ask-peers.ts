@@ -1,0 +1,129 @@
+// The Describe requests of a member that has no identity yet, and its responses to those of others.
+
+import { WorkCounts } from '../../api/http/index.js'
+import { errorCatalogue } from '../../base/errors/error-catalogue.js'
+import { messageOf } from '../../base/errors/errors.js'
+import { clusterIdOf } from '../../base/ids.js'
+import { randomPositiveId } from '../../base/random.js'
+import { type DescribeLimits, incompatiblePeer } from '../../consensus/peers/index.js'
+import { PeerCluster, type PeerClusterMember, type SeedOffer } from '../../wire/index.js'
+import { comparePeerUrls } from '../configuration/index.js'
+import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
+import type { Describer, PeerConnections } from '../environment.js'
+import { listenForPeers, openPeers, peerConnectionOptions } from '../peers/peer-connections.js'
+import type { ConnectedStartup, Start } from '../startup.js'
+import type { PeerFacts } from './facts.js'
+import { cannotJoin, type Replacement, type Wait } from './start-plan.js'
+
+/** Never rejects. */
+export async function askPeer(
+  startup: ConnectedStartup,
+  url: string,
+  describer: Describer,
+  limits: DescribeLimits,
+): Promise<PeerFacts> {
+  try {
+    const cluster = await describer.describe({ wantsSeedOffer: true }, limits)
+    const { clusterId, seedOffer: offer, restoredRevision = 0, appliedIndex = 0 } = cluster
+    if (offer !== undefined || cluster.isEmpty) return { kind: 'empty', clusterId, offer }
+    return {
+      kind: 'data',
+      url,
+      clusterId,
+      initialMembers: cluster.founders.map(clusterMember),
+      members: cluster.members.map((each) => ({ ...clusterMember(each), hasRun: each.hasRun })),
+      aliasId: await findAlias(startup, cluster),
+      restoredRevision,
+      appliedIndex,
+    }
+  } catch (error) {
+    const problem = messageOf(error)
+    if (problem.endsWith(errorCatalogue['no-leader'].message)) {
+      return { kind: 'silent', problem: `${url}: is still starting, or cannot reach its backup` }
+    }
+    return { kind: problem.endsWith(incompatiblePeer) ? 'incompatible' : 'unreachable', problem }
+  }
+}
+
+export async function requestReplacement(
+  startup: ConnectedStartup,
+  { peers, replaces, peerUrls, silentMs, reason }: Replacement,
+  limitsFor: (url: string) => DescribeLimits,
+): Promise<Start | Wait> {
+  const { name, engine } = startup.configuration
+  const problems: string[] = []
+  for (const { url, members } of peers) {
+    // A request that fails here may still be executed later. Tying it to the current members
+    // keeps it from removing the one that a later request adds.
+    const membershipId = clusterIdOf(members.map(({ id }) => id))
+    const request = { name, peerUrls: [...peerUrls], replaces, silentMs, membershipId }
+    const describer = openDescriber(startup, url)
+    try {
+      const cluster = await describer.describe(request, limitsFor(url))
+      const { clusterId, joiningId: memberId } = cluster
+      if (memberId === 0n) continue
+      const initialMembers = cluster.founders.map(clusterMember)
+      const identity = { name, engine, clusterId, memberId, initialMembers }
+      return { kind: 'replace', reason, identity, members: cluster.members.map(clusterMember) }
+    } catch (error) {
+      problems.push(messageOf(error))
+    } finally {
+      describer.close()
+    }
+  }
+  // Only a leader says so, and forcing a new cluster beside it would split the cluster.
+  const hasQuorum = problems.some((problem) => problem.endsWith('be replaced'))
+  const hint = hasQuorum
+    ? 'the cluster has a quorum; stop the old member if it is running, and wait'
+    : 'start the members that are down. If most have lost their data, stop all members, ' +
+      'start the survivor with the highest revision once with --force-new-cluster, and add the others as new members; writes that it lacks are lost'
+  return cannotJoin(problems, hint)
+}
+
+/** Tells the other empty members what this one could load. The caller closes the listener. */
+export async function serveOffer(
+  startup: ConnectedStartup,
+  { memberId, clusterId }: MemberIdentity,
+  offer: () => SeedOffer | undefined,
+): Promise<PeerConnections> {
+  const directoryId = randomPositiveId(startup.environment.random)
+  const connections = openPeers(startup, new WorkCounts(), {
+    memberId,
+    clusterId,
+    peers: new Map(),
+    directoryId: () => directoryId,
+    async describeCluster({ wantsSeedOffer }) {
+      const seedOffer = wantsSeedOffer ? offer() : undefined
+      return seedOffer && PeerCluster.create({ clusterId, seedOffer })
+    },
+  })
+  try {
+    await listenForPeers(startup, connections)
+    return connections
+  } catch (error) {
+    await connections.close()
+    throw error
+  }
+}
+
+/** The caller closes it. */
+export function openDescriber(startup: ConnectedStartup, url: string): Describer {
+  return startup.environment.network.openDescriber(url, () => peerConnectionOptions(startup))
+}
+
+async function findAlias(
+  { configuration, environment: { network, signal } }: ConnectedStartup,
+  { members }: PeerCluster,
+): Promise<bigint | undefined> {
+  const lookUp = (host: string) => network.lookUp(host, signal)
+  for (const { memberId, name, peerUrls } of members) {
+    if (name !== '') continue
+    const result = await comparePeerUrls(configuration.initialAdvertisePeerUrls, peerUrls, lookUp)
+    if (result === 'same') return memberId
+  }
+  return undefined
+}
+
+function clusterMember({ memberId: id, name, peerUrls }: PeerClusterMember): ClusterMember {
+  return { id, name, peerUrls }
+}

@@ -1,0 +1,174 @@
+import { WorkCounts } from '../../api/http/index.js'
+import { hasCode, messageOf } from '../../base/errors/errors.js'
+import { lazy } from '../../base/lazy.js'
+import { pause } from '../../base/time/clock.js'
+import { SeedOffer } from '../../wire/index.js'
+import { checkInitialCluster, type MemberConfiguration } from '../configuration/index.js'
+import type { DataDirectory } from '../data-directory/data-directory.js'
+import type { MemberTls } from '../environment.js'
+import type { EtcdSource } from '../etcd/etcd-source.js'
+import {
+  CleanupStack,
+  type ConnectedStartup,
+  type IdentifiedStartup,
+  type Start,
+  type Startup,
+} from '../startup.js'
+import { serveOffer } from './ask-peers.js'
+import { decide, pollIntervalMs } from './decide.js'
+import { withDiscoveredMembers } from './discovery.js'
+import { identityFromFlags } from './facts.js'
+import { peersToAsk } from './find-members.js'
+import { archiveIntervalMs, Inquiry } from './inquiry.js'
+import type { DiskState } from './inspect-disk.js'
+import { logStart } from './log-start.js'
+import { mayRestore, ownOffer } from './plan-seeding.js'
+import type { FoundArchive } from './read-archive.js'
+import { type FoundDisk, readDisk, readDiskState } from './read-disk.js'
+import { Waiting } from './waiting.js'
+
+/** Keeps the others from loading too, if they see more of the archive meanwhile. */
+const loadingOffer = SeedOffer.create({ appliedIndex: Number.MAX_SAFE_INTEGER })
+
+/** How to start, and where the data is. The sources stay open until it is installed. */
+export interface Decision {
+  readonly start: Start
+  readonly etcd: EtcdSource | undefined
+  readonly archive: FoundArchive
+  /** Whether the directory holds data that a new install must move aside. */
+  readonly setsAside: boolean
+}
+
+type Install = (startup: Startup, decision: Decision) => Promise<DataDirectory | undefined>
+
+interface UndecidedStartup extends Startup {
+  readonly install: Install
+  readonly openTls: () => Promise<MemberTls>
+  readonly waiting: Waiting
+}
+
+/**
+ * Decides how the member starts, and has `install` carry that out. Decides again if the backup
+ * becomes unreachable meanwhile.
+ * @param failure why the previous attempt in this process has stopped
+ */
+export async function decideStart(
+  given: Startup,
+  failure: Error | undefined,
+  install: Install,
+): Promise<IdentifiedStartup> {
+  await given.environment.network.checkAddresses(given.configuration)
+  const tls = lazy(() => openTls(given))
+  const waiting = new Waiting(given, tls)
+  try {
+    const identified = await untilInstalled({ ...given, install, openTls: tls, waiting }, failure)
+    return { ...identified, waitingListener: await waiting.settle() }
+  } finally {
+    // Deferred after the directory, whose next owner must find the ports free.
+    given.cleanup.defer(async () => (await waiting.settle())?.destroy())
+  }
+}
+
+async function untilInstalled(
+  given: UndecidedStartup,
+  failure: Error | undefined,
+): Promise<IdentifiedStartup> {
+  const { clock, logger, signal } = given.environment
+  for (; ; await pause(clock, archiveIntervalMs, signal)) {
+    signal?.throwIfAborted()
+    const attempt = new CleanupStack()
+    try {
+      return await decideAndInstall(given, failure, attempt)
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (!hasCode(error, 'backup-unreachable')) throw error
+      logger.warn('cannot reach the backup to restore; retrying', { error })
+    } finally {
+      await attempt.close()
+    }
+  }
+}
+
+async function decideAndInstall(
+  { install, openTls, waiting, ...given }: UndecidedStartup,
+  failure: Error | undefined,
+  attempt: CleanupStack,
+): Promise<IdentifiedStartup> {
+  const { markers, cleanup, environment } = given
+  const state = await readDiskState(given)
+  const { configuration, disk, etcd } = await readDiskAndFlags(given, state, failure)
+  attempt.defer(() => etcd?.close())
+  const startup: ConnectedStartup = { ...given, configuration, tls: await openTls() }
+  const lostIds = await markers.list('data-lost')
+  const inquiry = new Inquiry(startup, disk, lostIds, pollIntervalMs)
+  attempt.defer(inquiry.close)
+  environment.signal?.addEventListener('abort', inquiry.close)
+  attempt.defer(() => environment.signal?.removeEventListener('abort', inquiry.close))
+
+  let offer = () => ownOffer(inquiry.facts)
+  const listen = lazy(async () => {
+    const identity = etcd?.identity ?? identityFromFlags(configuration)
+    const listener = await serveOffer(startup, identity, () => offer())
+    attempt.defer(() => listener.close())
+  })
+  const start = await decide(startup, inquiry, async (wait) => {
+    const { facts } = inquiry
+    waiting.report(wait, facts)
+    if ((etcd || mayRestore(facts)) && peersToAsk(facts).length > 0) await listen()
+  })
+  waiting.decided(start, inquiry.facts)
+  const decision = { start, etcd, archive: inquiry.archive, setsAside: state.kind === 'data' }
+  const lastOffer = start.kind === 'restore' ? loadingOffer : offer()
+  offer = () => lastOffer
+  inquiry.close()
+
+  logStart(startup, start)
+  const directory = await install(startup, decision)
+  // Deferred first so that it runs last: the directory's next owner must find the ports free.
+  cleanup.defer(() => directory?.close())
+  await markers.clear('data-lost', 'outvoted')
+  return { ...startup, start, identity: start.identity, directory, work: new WorkCounts() }
+}
+
+/** The initial members matter only to a member without usable data. */
+async function readDiskAndFlags(
+  given: Startup,
+  state: DiskState,
+  failure: Error | undefined,
+): Promise<FoundDisk & Pick<Startup, 'configuration'>> {
+  const found = await readDisk(given, state, failure)
+  if (!['empty', 'lost', 'damaged'].includes(found.disk.kind)) {
+    return { ...found, configuration: given.configuration }
+  }
+  const configuration = await withInitialMembers(given)
+  // Discovery can change the ID after which the markers are named.
+  return { ...(await readDisk({ ...given, configuration }, state, failure)), configuration }
+}
+
+/** A problem with the list is left to the planner, because a member that has moved can still rejoin. */
+async function withInitialMembers({
+  configuration,
+  environment,
+}: Startup): Promise<MemberConfiguration> {
+  const { clock, network, signal } = environment
+  const accepted = { ...configuration, initialClusterProblem: undefined }
+  if (configuration.discovery !== undefined) return withDiscoveredMembers(accepted, environment)
+  try {
+    await checkInitialCluster(configuration, { clock, lookUp: network.lookUp, signal })
+    return accepted
+  } catch (error) {
+    if (configuration.initialClusterProblem?.unlessSameAs === undefined) throw error
+    return {
+      ...configuration,
+      initialAdvertisePeerUrls: configuration.givenPeerUrls,
+      initialClusterProblem: { message: messageOf(error) },
+    }
+  }
+}
+
+async function openTls({ configuration, environment }: Startup): Promise<MemberTls> {
+  if (configuration.clientTls === undefined && configuration.peerTls === undefined) {
+    return { clients: undefined, peers: undefined }
+  }
+  return environment.network.openTls(configuration, environment.logger)
+}

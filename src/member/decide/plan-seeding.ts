@@ -1,0 +1,177 @@
+// Restores and migrations. One member loads the data and the others join it, so no two copies have to agree.
+
+import { isAt } from '../../archive/format/index.js'
+import { SeedOffer } from '../../wire/index.js'
+import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
+import { otherClusterError, restoreError, startError, withManualRestore } from '../errors.js'
+import { problemWithEtcdOffers } from '../etcd/etcd-offers.js'
+import { type DiskFacts, identityFromFlags, type StartFacts } from './facts.js'
+import {
+  type Addressed,
+  factsOf,
+  findSelf,
+  listedPeers,
+  peersToAsk,
+  quorumOf,
+  votersOf,
+} from './find-members.js'
+import { restoreCommand } from './restore-command.js'
+import { reject, type StartPlan, type Wait } from './start-plan.js'
+
+const newMemberGraceMs = 60_000
+
+/** Damaged data may still be newer than the archive. */
+export function mayRestore({ flags, disk, archive }: StartFacts): boolean {
+  const isEmpty = disk.kind === 'empty' || disk.kind === 'lost'
+  const applies = flags.dataDirectory !== undefined
+  return flags.restoreIfEmpty && applies && isEmpty && archive.kind !== 'none'
+}
+
+/** What this member could load. Undefined while it cannot tell. */
+export function ownOffer({ disk, archive }: StartFacts): SeedOffer | undefined {
+  if (disk.kind === 'etcd') return disk.offer
+  if (archive.kind === 'empty') return SeedOffer.create()
+  if (archive.kind === 'restorable') return SeedOffer.create({ appliedIndex: archive.revision })
+  return archive.kind === 'unusable' ? SeedOffer.create({ appliedIndex: 1 }) : undefined
+}
+
+/** The archive's latest voters come back under their own IDs, once all of them are known to be empty. */
+export function planRestore(facts: StartFacts): StartPlan {
+  const { flags, archive } = facts
+  if (archive.kind === 'unreachable') {
+    const reason = 'cannot reach the backup to restore; retrying'
+    const hint = 'check --backup-directory and its credentials'
+    return { kind: 'wait', reason, missing: [archive.error.message], hint }
+  }
+  const voters = votersOf(archive.members)
+  const members = membersToRestore(facts, voters)
+  const self = findSelf(flags, members)
+  const command = restoreCommand(flags, self && members)
+  if (archive.kind !== 'restorable' || self === undefined) {
+    const cause = 'error' in archive ? archive.error : otherClusterError(flags, voters)
+    const error = restoreError(withManualRestore(cause, command))
+    // A peer may return with its data, or see more of the archive and load it.
+    const seesNoMore = (offer: SeedOffer | undefined) =>
+      (offer?.appliedIndex ?? 0) <= (ownOffer(facts)?.appliedIndex ?? 0)
+    const missing = [...new Set(unlessOffering(facts, peersToAsk(facts), seesNoMore))]
+    return missing.length > 0
+      ? awaitAll('loading the backup', missing, error.message)
+      : reject(error)
+  }
+  const others = members.filter((each) => each !== self)
+  // Only etcd's files have a membership ID. They may be newer than the archive.
+  const missing = unlessOffering(facts, others, (offer) => !offer?.membershipId)
+  if (missing.length > 0) {
+    const hint = `${startThem}. If they are gone for good, stop the remaining members, run on each the command that it prints, and start them again. For this one, run: ${command}`
+    return awaitAll('loading the backup', missing, hint)
+  }
+  const identity = {
+    engine: flags.engine,
+    name: flags.name,
+    clusterId: archive.clusterId,
+    memberId: self.id,
+    initialMembers: members.map(({ id, name, peerUrls }) => ({ id, name, peerUrls })),
+  }
+  // The members' lists can differ, so only a voter loads.
+  const loaders = members.filter(({ id }) => voters.some((voter) => voter.id === id))
+  const wait = awaitLoader(facts, { ...identity, initialMembers: loaders }, 'the backup')
+  return wait ?? { kind: 'restore', reason: "all of the backup's voters are empty", identity }
+}
+
+/**
+ * A new list that includes every voter enlarges the cluster, or changes its scheme. Its other members
+ * may also have been removed since it was written, so they have only a limited time to appear,
+ * unless they could be a running quorum that the archive has missed.
+ */
+function membersToRestore(
+  facts: StartFacts,
+  voters: readonly ClusterMember[],
+): readonly ClusterMember[] {
+  const { flags, archive, waitedMs } = facts
+  const { clusterId, initialMembers } = identityFromFlags(flags)
+  if (archive.kind !== 'restorable' || archive.clusterId === clusterId) return voters
+  const listed = initialMembers.map((member) => ({
+    ...member,
+    id: voters.find((voter) => isAt(voter, member.peerUrls))?.id ?? member.id,
+  }))
+  const urls = listed.flatMap(({ peerUrls }) => peerUrls)
+  // --replace overrides the configured state.
+  const mayBeNew = flags.initialClusterState === 'new' || flags.replacedMember !== ''
+  const isComplete = mayBeNew && voters.every((each) => isAt(each, urls))
+  const areAllEmpty = unlessOffering(facts, listedPeers(flags), () => true).length === 0
+  const isAwaited = waitedMs < newMemberGraceMs || listed.length - voters.length >= quorumOf(listed)
+  return isComplete && (areAllEmpty || isAwaited) ? listed : voters
+}
+
+export function planMigration(
+  facts: StartFacts,
+  { identity, offer }: Extract<DiskFacts, { kind: 'etcd' }>,
+): StartPlan {
+  const { clusterId, memberId, initialMembers } = identity
+  for (const peer of facts.peers.values()) {
+    // A cluster that started from less, such as an empty one, lacks some of etcd's data.
+    if (peer.kind !== 'data' || peer.restoredRevision < offer.revision) continue
+    const reason = `${peer.url} has loaded etcd's data`
+    if (peer.clusterId === clusterId) return { kind: 'join', reason, identity }
+  }
+  const missing = unlessOffering(
+    facts,
+    initialMembers.filter(({ id }) => id !== memberId),
+    (theirs, theirId) => Boolean(theirs?.membershipId) && theirId === clusterId,
+  )
+  if (missing.length > 0) return awaitAll("loading etcd's data", missing)
+  const offers = offersOf(facts, identity)
+  const problem = problemWithEtcdOffers(offers, initialMembers)
+  if (problem !== undefined) {
+    return reject(startError(facts.flags, 'data-directory-unusable', `cannot migrate: ${problem}`))
+  }
+  const term = Math.max(1, ...[...offers.values()].map((each) => each.term))
+  const reason = "this member has the most advanced copy of etcd's data"
+  return awaitLoader(facts, identity, "etcd's data") ?? { kind: 'migrate', reason, identity, term }
+}
+
+const startThem = 'start them with the same flags; one of them may still have newer data'
+
+/** An unreachable member may hold the only copy, so this wait has no limit. */
+export function awaitAll(step: string, missing: readonly string[], hint = startThem): Wait {
+  return { kind: 'wait', reason: `waiting for all members before ${step}`, missing, hint }
+}
+
+/** Describes each of `members`, unless it is empty and its offer fits. */
+export function unlessOffering(
+  facts: StartFacts,
+  members: readonly Addressed[],
+  fits: (offer: SeedOffer | undefined, clusterId: bigint) => boolean,
+): string[] {
+  return members.flatMap((member) => {
+    const peer = factsOf(facts, member) ?? { kind: 'silent', problem: 'has not responded yet' }
+    if (peer.kind === 'empty' && fits(peer.offer, peer.clusterId)) return []
+    const other = 'starts from other data; check its --data-dir and --backup-directory'
+    return `${member.name}: ${'problem' in peer ? peer.problem : other}`
+  })
+}
+
+function offersOf(facts: StartFacts, identity: MemberIdentity): Map<bigint, SeedOffer> {
+  const offers = new Map<bigint, SeedOffer>()
+  for (const member of identity.initialMembers) {
+    const peer = factsOf(facts, member)
+    const theirs = peer?.kind === 'empty' ? peer.offer : undefined
+    const offer = member.id === identity.memberId ? ownOffer(facts) : theirs
+    if (offer !== undefined) offers.set(member.id, offer)
+  }
+  return offers
+}
+
+/** The most advanced offer is loaded, or among equals that of the lowest ID. Undefined if it is this member's. */
+function awaitLoader(
+  facts: StartFacts,
+  identity: MemberIdentity,
+  source: string,
+): Wait | undefined {
+  const [loaderId] = [...offersOf(facts, identity)]
+    .sort(([id, a], [otherId, b]) => b.appliedIndex - a.appliedIndex || Number(id - otherId))
+    .map(([id]) => id)
+  if (loaderId === identity.memberId) return undefined
+  const missing = identity.initialMembers.flatMap(({ id, name }) => (id === loaderId ? name : []))
+  return { kind: 'wait', reason: `another member is loading ${source}`, missing }
+}

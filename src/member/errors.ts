@@ -1,0 +1,155 @@
+// Why a member does not start, or stops, and what the operator can do.
+
+import { sep } from 'node:path'
+import { excerpt, shellWord } from '../base/encoding/quoting.js'
+import { type ErrorCode, errorCatalogue } from '../base/errors/error-catalogue.js'
+import { configurationError, MetastoreError } from '../base/errors/errors.js'
+import { toHexId } from '../base/ids.js'
+import type { DataExtent } from './admission/identity-gate.js'
+import type { MemberConfiguration } from './configuration/index.js'
+import type { ClusterMember, MemberIdentity } from './data-directory/member-identity.js'
+
+type Flags = Pick<
+  MemberConfiguration,
+  'name' | 'dataDirectory' | 'walDirectory' | 'initialAdvertisePeerUrls'
+>
+
+export function addCommand({ name, initialAdvertisePeerUrls: urls }: Flags): string {
+  return `metastore member add ${shellWord(name)} --peer-urls=${shellWord(urls.join())}`
+}
+
+/** A member does not start with only one of its two directories. */
+function startEmpty({ dataDirectory, walDirectory }: Flags): string {
+  if (dataDirectory === undefined) return 'start it'
+  const isInside =
+    walDirectory === undefined || (walDirectory + sep).startsWith(dataDirectory + sep)
+  const paths = isInside ? [dataDirectory] : [dataDirectory, walDirectory]
+  return `move ${paths.map(shellWord).join(' and ')} away, and start it`
+}
+
+export function startError(
+  flags: Pick<Flags, 'dataDirectory'>,
+  code: ErrorCode,
+  problem: string,
+): MetastoreError {
+  const place = flags.dataDirectory === undefined ? '' : `data directory ${flags.dataDirectory}: `
+  return new MetastoreError(code, `${place}${problem}`)
+}
+
+/** An empty member has found its cluster's data under another identity, and must start again. */
+export class OutdatedStart extends MetastoreError {
+  constructor(flags: Flags, place: string) {
+    const message = `this member is empty, and its cluster's data is in ${place}; ${startEmpty(flags)} with --replace ${shellWord(flags.name)}`
+    super('data-lost', message)
+  }
+}
+
+/** For an empty member that the peer knew with its data. */
+export function replacedError(flags: Flags, id: bigint, peerId?: bigint): MetastoreError {
+  const peer = peerId === undefined ? 'a peer' : `member ${toHexId(peerId)}`
+  const problem =
+    `member ${toHexId(id)} has already been bootstrapped, according to ${peer}; ` +
+    'restarting it without its data could lose committed writes; ' +
+    `start it with --replace ${shellWord(flags.name)} to rejoin as a new member`
+  return startError(flags, 'data-lost', problem)
+}
+
+export function recordedLossError(flags: Flags, id: bigint, marker: string): MetastoreError {
+  const problem =
+    `member ${toHexId(id)} has already been bootstrapped and has lost its data, as a peer reported earlier; ` +
+    `start it with --replace ${shellWord(flags.name)} to rejoin as a new member. If no member has its data, restore a backup on all of them; ` +
+    `to create a new, empty cluster instead, delete ${shellWord(marker)}`
+  return startError(flags, 'data-lost', problem)
+}
+
+export function unlistedError(flags: Flags, problem: string, hint: string): MetastoreError {
+  // Start scripts look for etcd's words in the log.
+  const removed = `${errorCatalogue['member-removed'].message}, or was never added`
+  return startError(flags, 'data-lost', `${removed}: ${problem}; ${hint}`)
+}
+
+/** Without data, a removal is reported as data loss. */
+export function removedError(
+  flags: Flags,
+  { memberId }: MemberIdentity,
+  code: 'member-removed' | 'data-lost' = 'member-removed',
+): MetastoreError {
+  const message = `${errorCatalogue['member-removed'].message}: member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin, run \`${addCommand(flags)}\`, ${startEmpty(flags)} with --initial-cluster-state=existing`
+  return new MetastoreError(code, message)
+}
+
+export function entriesLostError({ memberId, name }: MemberIdentity): MetastoreError {
+  const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; move its data directory and any --wal-dir away, and start it with --replace ${shellWord(name)}`
+  return new MetastoreError('data-lost', message)
+}
+
+export function noPeersError(): MetastoreError {
+  const message = 'cannot join a cluster: --initial-cluster lists no other member'
+  return new MetastoreError('data-directory-unusable', message)
+}
+
+export function noEtcdDataError(flags: Flags): MetastoreError {
+  const message =
+    `--migrate-from-etcd: data directory ${flags.dataDirectory} contains no etcd data; ` +
+    `correct --data-dir, use --replace ${shellWord(flags.name)} if this member has lost its data since the migration, or omit --migrate-from-etcd to create an empty cluster`
+  return new MetastoreError('data-lost', message)
+}
+
+export function otherClusterError(flags: Flags, voters: readonly ClusterMember[]): MetastoreError {
+  const members = voters.map((each) => excerpt(`${each.name}=${each.peerUrls[0] ?? ''}`))
+  return configurationError(
+    `the backup is of a cluster that may still be running, and this member is not among its voters (${members.join(', ')}); ` +
+      `give a new cluster its own --backup-directory, or run: ${addCommand(flags)}`,
+  )
+}
+
+export function restoreError(cause: MetastoreError): MetastoreError {
+  return new MetastoreError(cause.code, `--restore-if-empty: ${cause.message}`, { cause })
+}
+
+/** Adds the remedy for a backup that is not restored automatically. */
+export function withManualRestore(cause: MetastoreError, command: string): MetastoreError {
+  const message = `${cause.message}; to choose what to restore, stop every member, and run on each the command that it prints. For this one, run: ${command}`
+  return new MetastoreError(cause.code, message, { cause })
+}
+
+function chooseData(flags: Flags): string {
+  return (
+    "To keep this member's data and lose theirs, stop the others, move their data and WAL directories away, start this member once with --force-new-cluster, and add them as new members. " +
+    `To keep theirs and lose this member's, ${startEmpty(flags)} with --replace ${shellWord(flags.name)} and an --initial-cluster that lists them`
+  )
+}
+
+/** For a member whose data does not belong with that of the peers. */
+export function mismatchError(
+  flags: Flags,
+  own: DataExtent,
+  peers: ReadonlyMap<bigint, DataExtent>,
+): MetastoreError {
+  const theirs = [...peers].map(([id, peer]) => `member ${toHexId(id)} ${describeExtent(peer)}`)
+  const problem =
+    `its data and that of member ${[...peers.keys()].map(toHexId).join(' and ')} come from different bootstraps of the cluster: ` +
+    'some members started on empty directories or from different backups. No data was changed. ' +
+    `This member ${describeExtent(own)}; ${theirs.join('; ')}. ${chooseData(flags)}`
+  return startError(flags, 'bootstrap-mismatch', problem)
+}
+
+export function recordedMismatchError(flags: Flags, marker: string): MetastoreError {
+  const problem =
+    "its data and its peers' come from different bootstraps of the cluster, as an earlier start found. " +
+    `${chooseData(flags)}. If the others ran on the wrong volumes and have their own again, delete ${shellWord(marker)}`
+  return startError(flags, 'bootstrap-mismatch', problem)
+}
+
+/** Completes an error that recommends the flag, for a member that would ignore it. */
+export function withSpentForce(cause: MetastoreError, marker: string): MetastoreError {
+  const message = `${cause.message}. --force-new-cluster has been used here, and applies again only after you delete ${marker}`
+  return new MetastoreError(cause.code, message)
+}
+
+function describeExtent({ revision = 0, lastWriteMs = 0 }: DataExtent): string {
+  if (revision === 0) return 'runs a release that does not report its revision'
+  // A peer's value may be outside the range of dates.
+  const time = lastWriteMs > 0 ? new Date(lastWriteMs).toJSON() : null
+  return `is at revision ${revision} (last write: ${time ?? (revision === 1 ? 'none' : 'unknown')})`
+}

@@ -1,0 +1,117 @@
+import {
+  type Catalogue,
+  highestRevisionOf,
+  listRestores,
+  type RestoredStart,
+  raisedRevision,
+  readCatalogue,
+  snapshotDateMs,
+} from '../../../archive/format/index.js'
+import {
+  openObject,
+  openTarget,
+  splitLocation,
+  type Target,
+} from '../../../archive/target/index.js'
+import type { FileSystem } from '../../../base/disk/file-system.js'
+import { EtcdSnapshot } from '../../../store/backup/index.js'
+import {
+  defaultRaise,
+  type Restored,
+  type RestoreOptions,
+  restoreDataDirectory,
+} from './restore.js'
+import { recordParent } from './restore-parent.js'
+
+export interface RestoredFile extends Restored {
+  readonly warnings: readonly string[]
+}
+
+/** What the other backups in a snapshot's directory show of the time since. */
+interface Siblings {
+  readonly catalogue: Catalogue
+  readonly restores: readonly RestoredStart[]
+  /** The highest revision of any newer plain snapshot. */
+  readonly newerRevision: number
+}
+
+/** Of the newer plain snapshots, only the newest are opened. */
+const maxOpened = 100
+
+/**
+ * Like {@link restoreDataDirectory}, but avoids the revisions of earlier restores, as far as the backups
+ * beside the file show them.
+ */
+export async function restoreFromFile(
+  options: RestoreOptions & { readonly path: string },
+  files: Pick<FileSystem, 'open'>,
+): Promise<RestoredFile> {
+  const { path, raisedBy, configuration } = options
+  const { disk, random } = options.environment
+  const { folder, name } = splitLocation(path)
+  const target =
+    snapshotDateMs(name) === undefined
+      ? undefined
+      : await openTarget(folder, { files: disk.fileSystem, random })
+  try {
+    // The restore needs only the file itself.
+    const siblings = target && (await readSiblings(target, name).catch(() => undefined))
+    if (target === undefined || siblings === undefined) {
+      const restored = await restoreDataDirectory(options, files)
+      return { ...restored, warnings: raisedBy === defaultRaise ? [unknownWarning] : [] }
+    }
+    const { catalogue, restores } = siblings
+    // The members of a cluster must get the same revision, whatever each finds beside its file.
+    const isAlone = configuration.initialCluster.length < 2
+    const usedRevision = () => (isAlone ? usedRevisionOf(siblings, restores) : 0)
+    const restored = await restoreDataDirectory({ ...options, usedRevision }, files)
+    const parent = catalogue.timelines.find(({ periods }) =>
+      periods.some(({ bases }) => bases.some(({ snapshot }) => snapshot === name)),
+    )
+    const unrecorded = parent ? await recordParent({ target }, catalogue, parent, restored) : []
+    return {
+      ...restored,
+      warnings: [...reuseWarnings(siblings, restored, raisedBy), ...unrecorded],
+    }
+  } finally {
+    target?.close()
+  }
+}
+
+const unknownWarning = `if the cluster has already been restored since this snapshot was saved, its revisions are now reused and watchers miss events; in that case, move the restored data away, and restore every member with --bump-revision ${2 * defaultRaise}, and ${defaultRaise} more for each further restore`
+
+/** Returns undefined if the snapshot is the only backup in its directory, as a copy would be. */
+async function readSiblings(target: Target, own: string): Promise<Siblings | undefined> {
+  const catalogue = await readCatalogue(target)
+  const { timelines, snapshots } = catalogue
+  if (timelines.length === 0 && snapshots.length < 2) return undefined
+  let newerRevision = 0
+  for (const { name } of snapshots.filter(({ name }) => name > own).slice(-maxOpened)) {
+    // Damage to a newer snapshot is a usual reason to restore an older one.
+    const snapshot = await openObject(target, name, {})
+      .then((file) => EtcdSnapshot.open(file))
+      .catch(() => undefined)
+    if (snapshot === undefined) continue
+    newerRevision = Math.max(newerRevision, snapshot.revision, snapshot.compactedRevision)
+  }
+  return { catalogue, restores: await listRestores(target), newerRevision }
+}
+
+function usedRevisionOf(siblings: Siblings, restores: readonly RestoredStart[]): number {
+  return Math.max(siblings.newerRevision, highestRevisionOf(siblings.catalogue.timelines, restores))
+}
+
+function reuseWarnings(siblings: Siblings, restored: Restored, raisedBy: number): string[] {
+  const { clusterId, revision, addedRevisions } = restored
+  // The members that were restored first have recorded this same restore.
+  const others = siblings.restores.filter(
+    (each) => each.clusterId !== clusterId || each.revision !== revision,
+  )
+  const used = usedRevisionOf(siblings, others)
+  if (raisedBy === 0 || used < revision) return []
+  const saved = revision - addedRevisions
+  const needed = raisedRevision(saved, defaultRaise, used) - saved
+  return [
+    `the backups beside this snapshot already reach revision ${used}; unless they are of the cluster that this member joins, revisions are reused and watchers miss events: move the restored data away, and restore every member with --bump-revision ${needed}`,
+  ]
+}

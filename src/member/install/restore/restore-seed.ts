@@ -1,0 +1,48 @@
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { restoreCommand } from '../../decide/restore-command.js'
+import type { ArchiveSeed, ArchiveSeedOptions } from '../../environment.js'
+import { withManualRestore } from '../../errors.js'
+import { defaultRaise } from './restore.js'
+import {
+  damagedBaseWarnings,
+  newerSnapshotWarnings,
+  restoreFromArchive,
+} from './restore-archive.js'
+
+const progressIntervalMs = 5000
+
+/** Restores an archive's latest state on the one member that seeds a cluster. */
+export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveSeed> {
+  const { clock, logger } = options.environment
+  let loggedMs = Number.NEGATIVE_INFINITY
+  const restored = await restoreFromArchive({
+    ...options,
+    isSeed: true,
+    raisedBy: defaultRaise,
+    point: { kind: 'latest' },
+    relativeText: undefined,
+    onProgress(step, done, total) {
+      if (clock.nowMs() - loggedMs < progressIntervalMs) return
+      loggedMs = clock.nowMs()
+      logger.info('restore in progress', { step, percent: Math.floor((100 * done) / total) })
+    },
+  }).catch((error: unknown) => {
+    if (!(error instanceof MetastoreError) || error.code === 'backup-unreachable') throw error
+    const command = restoreCommand(options.configuration, options.identity?.initialMembers)
+    throw withManualRestore(error, command)
+  })
+  const { replayed, topics, records, recordsMs } = restored
+  const { timeline, revision, timeMs } = replayed
+  const warnings = [
+    ...damagedBaseWarnings(restored),
+    ...newerSnapshotWarnings(restored, options.target),
+    ...restored.warnings,
+  ]
+  if (topics > 0 && records === undefined) {
+    warnings.push('the backup has no topic records, so partitions start empty')
+  }
+  const [restoredTime, recordsTime] = [timeMs, recordsMs].map((ms) =>
+    ms ? new Date(ms).toISOString() : undefined,
+  )
+  return { timeline, restoredRevision: revision, restoredTime, recordsTime, warnings }
+}

@@ -1,0 +1,61 @@
+// `--force-new-cluster` applies once, and only to a member that has data.
+
+import { join } from 'node:path'
+import type { MetastoreError } from '../../base/errors/errors.js'
+import { problem } from '../../base/problems/kinds.js'
+import type { ReplicatedStore } from '../../store/index.js'
+import { importRecordName } from '../data-directory/entries.js'
+import { startError } from '../errors.js'
+import type { IdentifiedStartup } from '../startup.js'
+
+/**
+ * Records whether this start has the flag. Call once the log is rewritten, so that an interrupted
+ * start can be repeated, and before a member can be added.
+ * @param isEmpty whether the directory has never been admitted to a cluster
+ * @throws MetastoreError `data-directory-unusable` if there is no data to continue with
+ */
+export async function concludeForce(
+  startup: IdentifiedStartup,
+  store: Pick<ReplicatedStore, 'forceOutcome' | 'wasRemoved'>,
+  isEmpty: boolean,
+): Promise<void> {
+  const { configuration, environment, markers, problems, start, identity } = startup
+  const { memberId, initialMembers } = identity
+  const lacksData = isEmpty
+    ? start.kind === 'force' && initialMembers.some(({ id }) => id !== memberId)
+    : store.forceOutcome === 'no-data' && !store.wasRemoved(memberId)
+  if (lacksData) throw noDataError(startup, await isFromEtcd(startup))
+  if (start.kind !== 'restart') await markers.clear('overruled')
+  if (!configuration.forceNewCluster) return markers.clear('forced')
+  // Even if it had no effect: a member that has just joined must not force at its next start.
+  await markers.write('forced', memberId)
+  if (start.kind !== 'restart' || store.forceOutcome !== 'kept') return
+  environment.logger.warn('ignoring --force-new-cluster, which the previous start had too', {
+    hint: `remove the flag; to force a new cluster again, start once without the flag or delete ${markers.pathOf('forced', memberId)}, and then start with --force-new-cluster`,
+  })
+  const ignored = `member ${configuration.name} ignores --force-new-cluster`
+  problems.register(() => [problem('force-flag-ignored', ignored)])
+}
+
+async function isFromEtcd({ configuration, environment }: IdentifiedStartup): Promise<boolean> {
+  const { dataDirectory } = configuration
+  const files = environment.disk.fileSystem
+  return dataDirectory !== undefined && files.exists(join(dataDirectory, importRecordName))
+}
+
+function noDataError({ configuration }: IdentifiedStartup, isFromEtcd: boolean): MetastoreError {
+  const isArchived = configuration.backups?.continuous !== undefined
+  const text =
+    "--force-new-cluster: this member has never received the cluster's data; start it without the flag, and start a member that has the data. " +
+    `If none is left, stop all members, ${reloadAdvice(isFromEtcd, isArchived)}`
+  // A code for lost data would make --auto-replace try to rejoin.
+  return startError(configuration, 'data-directory-unusable', text)
+}
+
+function reloadAdvice(isFromEtcd: boolean, isArchived: boolean): string {
+  if (isFromEtcd)
+    return "delete everything but etcd's files from their data directories, including proxy, and start etcd, which still has the data. Remove any lost member there, and migrate again"
+  return isArchived
+    ? 'move their data directories away, and start them with --restore-if-empty'
+    : 'move their data directories away, and restore a backup on each with metastore snapshot restore'
+}

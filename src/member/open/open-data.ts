@@ -1,0 +1,126 @@
+import { ActivityLog } from '../../api/grpc/index.js'
+import type { Problem } from '../../base/problems/kinds.js'
+import type { ProblemSource } from '../../base/problems/problem-sources.js'
+import type { ReplicatedStore } from '../../store/index.js'
+import { readIdentities } from '../admission/identities-file.js'
+import { DataCopies } from '../data-directory/data-copies.js'
+import type { DataDirectory } from '../data-directory/data-directory.js'
+import { etcdGuardProblem } from '../data-directory/etcd-guard.js'
+import { listProblems } from '../decide/list-problems.js'
+import { directoryOf } from '../decide/read-disk.js'
+import { reviewWhileEmpty } from '../decide/review.js'
+import { removedError } from '../errors.js'
+import { openSpace } from '../install/open-space.js'
+import { migrateData } from '../migrations/index.js'
+import { LostWrites } from '../peers/lost-writes.js'
+import { PeerHost } from '../peers/peer-host.js'
+import { PeerRejections } from '../peers/peer-rejections.js'
+import { storeProblems } from '../report/local-problems.js'
+import { ProcessStatuses } from '../report/process-statuses.js'
+import { tlsProblems } from '../report/tls-status.js'
+import type { IdentifiedStartup, Startup } from '../startup.js'
+import { startsEmpty } from '../startup.js'
+import { concludeForce } from './forced-start.js'
+import { withInitialRetention } from './initial-retention.js'
+import { type MemberStoreOptions, openMemberStore } from './open-store.js'
+
+export interface OpenedData extends MemberStoreOptions {
+  readonly store: ReplicatedStore
+  readonly statuses: ProcessStatuses
+}
+
+/** Opens the member's peer connections and store. */
+export async function openData(startup: IdentifiedStartup): Promise<OpenedData> {
+  const { configuration, environment, cleanup, start, identity, directory, problems } = startup
+  const { clock, disk, tuning } = environment
+  if (directory !== undefined && !startsEmpty(start.kind)) await migrate(startup, directory)
+  await warnOfDirectory(startup)
+  const place = directoryOf(startup)
+  const unguarded = place && (await etcdGuardProblem(place, configuration.name))
+  if (unguarded) problems.register(() => [unguarded])
+  const location = disk.logStorage ?? directory?.storage
+  const identities = location && (await readIdentities(location))
+  const rejections = new PeerRejections(startup)
+  const peers = await PeerHost.open({ ...startup, identities, rejections })
+  cleanup.defer(() => peers.close())
+  problems.register(() => peers.problems)
+  problems.register(() => tlsProblems(startup, peers.members))
+  const lostWrites = await LostWrites.open(startup, peers)
+  problems.register(() => lostWrites.problems)
+  const space = await openSpace(startup)
+  const { log, snapshotThresholdBytes } = space
+  const storage = location && {
+    snapshotThresholdBytes,
+    ...location,
+    space: log,
+    ...tuning?.storage,
+  }
+  const storeOptions = { ...startup, storage, space, peers, lostWrites }
+  const isNewCluster = start.kind === 'create' && identity.initialMembers.length === 1
+  const store = await openMemberStore({
+    ...storeOptions,
+    configuration: await withInitialRetention(startup, isNewCluster),
+  })
+  cleanup.defer(() => store.close())
+  problems.register(() => storeProblems(configuration, store))
+  problems.register(listProblemSource(startup, peers, store))
+  store.pauseLeaseExpiry()
+  await concludeForce(startup, store, peers.directory.isEmpty)
+  const hasPeers = () => peers.members.some(({ id }) => id !== identity.memberId)
+  rejections.storeOpened(hasPeers, store.isForcedStart)
+  space.start(() => store.storedBytes)
+  cleanup.defer(() => space.close())
+  await directory?.minVersion.settled()
+  const activity = new ActivityLog(clock)
+  cleanup.defer(async () => activity.close())
+  const statuses = new ProcessStatuses({ ...storeOptions, store, activity })
+  await peers.serveFrom(store, statuses, location)
+  if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
+  reviewWhileEmpty(startup, peers)
+  return { ...storeOptions, store, statuses }
+}
+
+/** Plans again only when the members have changed, because that is costly. */
+function listProblemSource(
+  { configuration, identity }: IdentifiedStartup,
+  peers: PeerHost,
+  store: ReplicatedStore,
+): ProblemSource {
+  let planned: { readonly members: object; readonly found: Problem[] } | undefined
+  return () => {
+    if (!store.gate.isOpen) return []
+    const members = peers.recordedMembers
+    if (planned?.members !== members) {
+      planned = { members, found: listProblems(configuration, members, identity.clusterId) }
+    }
+    return planned.found
+  }
+}
+
+async function warnOfDirectory(startup: IdentifiedStartup): Promise<void> {
+  const { logger } = startup.environment
+  if (startup.directory?.hasFragileLock) {
+    logger.warn(
+      'the data directory is protected only by a POSIX record lock; do not copy or reopen it from this process',
+    )
+  }
+  const location = directoryOf(startup)
+  // An unreadable copy must not keep the member from starting.
+  const paths = location ? await new DataCopies(location).paths().catch(() => []) : []
+  if (paths.length === 0) return
+  logger.warn('earlier data of this member is set aside; delete it once it is not needed', {
+    paths,
+  })
+}
+
+async function migrate({ environment }: Startup, directory: DataDirectory): Promise<void> {
+  const { disk, logger, signal } = environment
+  if (disk.logStorage !== undefined) return
+  await migrateData({
+    storage: directory.storage,
+    levelFolder: directory.identity.engine === 'level' ? directory.levelFolder : undefined,
+    openEngine: (options) => disk.openEngine(options),
+    logger,
+    signal,
+  })
+}

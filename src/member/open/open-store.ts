@@ -1,0 +1,247 @@
+import { appliedLogBytes } from '../../archive/writer/index.js'
+import { MemoryBudget } from '../../base/budgets/memory-budget.js'
+import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import { RateLimitedLogger } from '../../base/logging/logger.js'
+import { type MemberOffset, offsetAmong } from '../../base/member-offset.js'
+import { entriesLost, type NodeStorage, requestTimeoutFor } from '../../consensus/driver/index.js'
+import type { JsonWebTokens } from '../../store/auth/json-web-tokens.js'
+import { MemoryEngine, type ReplaceableEngine } from '../../store/engine/index.js'
+import {
+  BcryptPasswords,
+  type MemoryOptions,
+  type OpenStoreOptions,
+  openStore,
+  type ReplicatedStore,
+} from '../../store/index.js'
+import { entriesLostError, removedError } from '../errors.js'
+import type { MemberSpace } from '../install/open-space.js'
+import type { LostWrites } from '../peers/lost-writes.js'
+import { hasOpenPeerPort } from '../peers/peer-connections.js'
+import type { PeerHost } from '../peers/peer-host.js'
+import { ClusterLog } from '../report/cluster-log.js'
+import { corruptError } from '../report/corruption-check.js'
+import { logMemoryWarning } from '../report/memory-warnings.js'
+import type { IdentifiedStartup } from '../startup.js'
+import { mayBeForced } from '../startup.js'
+import { availableMemory } from './available-memory.js'
+import { automaticRowCacheBytes } from './row-cache-size.js'
+
+export interface MemberStoreOptions extends IdentifiedStartup {
+  /** Location of the log and snapshots. Undefined if nothing is persisted. */
+  readonly storage: NodeStorage | undefined
+  readonly space: MemberSpace
+  readonly peers: PeerHost
+  readonly lostWrites: LostWrites
+}
+
+/** Opens the engine, the log and the store. Closing the store closes all three. */
+export async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedStore> {
+  const { configuration, identity, directory, peers, fatalErrors, space, audit } = options
+  const { clock, leaseClock, random, logger, tuning } = options.environment
+  const indexFolder = identity.engine === 'level' ? directory?.indexFolder : undefined
+  const jsonWebTokens = await openJsonWebTokens(options)
+  let currentOffset = 0
+  const offset = () => currentOffset
+  const engine = await openEngine(options, offset)
+  const warnings = new RateLimitedLogger(logger, clock)
+  const log = new ClusterLog(logger)
+  const rowCacheBytes =
+    configuration.rowCacheBytes ?? automaticRowCacheBytes(availableMemory(options), identity.engine)
+  // An option or limit that is not set here gets the configuration field of the same name.
+  return openStore({
+    ...configuration,
+    engine,
+    clusterId: identity.clusterId,
+    limits: {
+      ...configuration,
+      maxTxnOperations: configuration.maxTxnOps,
+      rowCacheBytes,
+      keysPerTurn: tuning?.keysPerTurn,
+    },
+    memory: memoryOptionsOf(options, rowCacheBytes),
+    budget: new MemoryBudget(clock, availableMemory(options), (client, reason) =>
+      warnings.warn('reset a stream with unread responses', {
+        client: client.replace('\n', ', '),
+        reason,
+      }),
+    ),
+    admitsGrowth: (bytes) =>
+      space.log.admit('keys', bytes) &&
+      (space.data === space.log || space.data.admit('keys', bytes)),
+    space: space.data,
+    clock,
+    leaseClock,
+    wallClocks: wallClocksOf(options),
+    random,
+    logger,
+    release: tuning?.release,
+    progressIntervalMs: configuration.watchProgressIntervalMs,
+    earlyCompaction: earlyCompactionOf(options),
+    passwords: new BcryptPasswords(configuration.bcryptCost),
+    tokenTtlMs: configuration.authTokenTtlMs,
+    jsonWebTokens,
+    staticMembers: identity.initialMembers,
+    hasOpenPeerPort: hasOpenPeerPort(configuration),
+    appliedLogBytes:
+      configuration.backups?.continuous && (tuning?.archive?.appliedLogBytes ?? appliedLogBytes),
+    forceNewCluster:
+      configuration.forceNewCluster && mayBeForced(options.start.kind) && !peers.directory.isEmpty,
+    keepsOtherMembers: options.start.kind === 'restart',
+    offset,
+    node: nodeOptions(options),
+    nextTurn: clock.nextTurn,
+    onCorrupt: () => fatalErrors.report(corruptError(identity.memberId)),
+    indexSaving: indexFolder && { ...indexFolder, ...tuning?.indexSaving },
+    onRequiredVersion: (version) =>
+      directory?.minVersion.raise(version).catch((error: unknown) => {
+        logger.warn('failed to write the min-version file', { error })
+      }),
+    onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
+    onHealed: (learner, replaced) => {
+      log.healed(learner, replaced)
+      if (!replaced?.isLearner) {
+        audit?.record({ action: 'Cluster.AutoPromote', request: { id: learner.id } })
+      }
+      if (replaced) audit?.record({ action: 'Cluster.AutoRemove', request: { id: replaced.id } })
+    },
+    onOwnWrite:
+      audit && ((action, request, response) => audit.record({ action, request, response })),
+    openToPeers: () => peers.listen().catch(rejectAddition),
+    onMembers: (members) => {
+      currentOffset = offsetAmong(members, identity.memberId)
+      log.members(members)
+      peers.follow(members)
+      if (members.length > 1) peers.listen().catch(fatalErrors.report)
+    },
+  })
+}
+
+function memoryOptionsOf(options: MemberStoreOptions, rowCacheBytes: number): MemoryOptions {
+  const { logger, heapBytes = Number.POSITIVE_INFINITY } = options.environment
+  return {
+    limits: () => ({ availableBytes: availableMemory(options), heapBytes, rowCacheBytes }),
+    onWarning: (warning, status) => logMemoryWarning(logger, warning, status),
+  }
+}
+
+function earlyCompactionOf(options: MemberStoreOptions): OpenStoreOptions['earlyCompaction'] {
+  const { configuration, identity, space } = options
+  const { earlyCompaction, autoCompaction } = configuration
+  const isForNewCluster = earlyCompaction === 'new-cluster'
+  // A deployment file's default must not override the choice to keep all history.
+  if (earlyCompaction === 'off' || (isForNewCluster && autoCompaction === undefined))
+    return undefined
+  // The memory engine's snapshots are stored with the WAL.
+  const disk = space.disks.at(identity.engine === 'memory' ? -1 : 0)
+  return {
+    isForNewCluster,
+    disk: disk && (() => disk.roomForKeys),
+  }
+}
+
+function wallClocksOf({ environment, peers }: MemberStoreOptions): OpenStoreOptions['wallClocks'] {
+  const { clock, revisionClock } = environment
+  if (revisionClock !== undefined) return { ownMs: () => revisionClock.dateMs(), isManual: true }
+  return {
+    ownMs: clock.dateMs,
+    peerMs: (id, signal) => peers.requests.dateOf(id, signal),
+  }
+}
+
+function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
+  const { configuration, identity, storage, peers, work, fatalErrors } = options
+  const { clock, logger, tuning } = options.environment
+  const { electionTimeoutMs, heartbeatIntervalMs } = configuration
+  return {
+    memberId: identity.memberId,
+    initialVoters: identity.initialMembers.map(({ id }) => id),
+    tickMs: heartbeatIntervalMs,
+    electionTicks: Math.floor(electionTimeoutMs / heartbeatIntervalMs),
+    heartbeatTicks: 1,
+    requestTimeoutMs: tuning?.requestTimeoutMs ?? requestTimeoutFor(electionTimeoutMs),
+    catchUpEntries: configuration.snapshotCatchUpEntries,
+    initialElectionTickAdvance: configuration.initialElectionTickAdvance,
+    isSeed: isSeed(options),
+    transport: peers.transport(identity.clusterId),
+    defer: clock.defer,
+    onFatal: fatalErrors.report,
+    onRemoved: () => fatalErrors.report(removedError(configuration, identity)),
+    onLeaderChange: leaderListener(options),
+    onLogSynced: (durationMs) => work.logSyncs.add(durationMs / 1000),
+    onDropped: ({ from, type }, problem) => {
+      if (problem === entriesLost) fatalErrors.report(entriesLostError(options.identity))
+      options.lostWrites.onDropped(from, problem)
+      logger.warn('dropped an invalid Raft message', { from: toHexId(from), type, problem })
+    },
+    ...(storage === undefined ? {} : { storage }),
+  }
+}
+
+/** Whether this member has just loaded the cluster's only copy of etcd's data. */
+function isSeed({ start }: MemberStoreOptions): boolean {
+  return start.term !== undefined
+}
+
+function rejectAddition(error: unknown): never {
+  const message = `cannot listen for peers: ${messageOf(error)}; restart this member with --listen-peer-urls`
+  throw new MetastoreError('address-unusable', message, { cause: error })
+}
+
+function leaderListener({ peers, work, environment }: MemberStoreOptions) {
+  const { logger } = environment
+  return (leaderId: bigint, term: number): void => {
+    if (leaderId === 0n) {
+      logger.info('lost leader', { term })
+      return
+    }
+    work.leaderChanges++
+    const leader = peers.members.find(({ id }) => id === leaderId)
+    logger.info('elected leader', { leaderId: toHexId(leaderId), leaderName: leader?.name, term })
+  }
+}
+
+async function openEngine(
+  options: MemberStoreOptions,
+  offset: MemberOffset,
+): Promise<ReplaceableEngine> {
+  const { directory, identity, fatalErrors, work, space } = options
+  const { clock, disk, logger } = options.environment
+  if (directory === undefined || identity.engine === 'memory')
+    return new MemoryEngine(clock.nextTurn)
+  const engine = await disk.openEngine({
+    folder: directory.levelFolder,
+    writeBufferSizeBytes: space.writeBufferSizeBytes,
+    offset,
+    // A seed that has peers reads its rows for their hash anyway, and they are waiting for it.
+    ...(isSeed(options) && identity.initialMembers.length > 1 && { verifiedAtOpenBytes: 0 }),
+    onBatchWritten: (durationMs) => work.engineCommits.add(durationMs / 1000),
+  })
+  engine.onFailure((error) => {
+    const isCorrupt = error.code === 'data-corrupt'
+    logger.error(isCorrupt ? 'found corrupt data' : 'storage engine write failed', { error })
+    // On a full disk, the engine resumes once there is space. The failed writes are in the log.
+    if (error.code === 'no-space') void space.data.releaseReserve()
+    else fatalErrors.report(error)
+  })
+  return engine
+}
+
+/** Loads the keys for signing and verifying tokens. */
+async function openJsonWebTokens({
+  configuration: { jwt },
+  environment: { clock, disk },
+}: MemberStoreOptions): Promise<JsonWebTokens | undefined> {
+  if (jwt === undefined) return undefined
+  const { signMethod, publicKeyPath, privateKeyPath, ttlMs } = jwt
+  const { JsonWebTokens } = await import('../../store/auth/json-web-tokens.js')
+  const read = async (path: string | undefined) =>
+    path === undefined ? undefined : disk.readKeyFile(path)
+  try {
+    const [publicKey, privateKey] = [await read(publicKeyPath), await read(privateKeyPath)]
+    return new JsonWebTokens({ signMethod, publicKey, privateKey, ttlMs, dateMs: clock.dateMs })
+  } catch (error) {
+    const message = `--auth-token: ${messageOf(error)}`
+    throw configurationError(message, error)
+  }
+}

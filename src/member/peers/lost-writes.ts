@@ -1,0 +1,64 @@
+import { toHexId } from '../../base/ids.js'
+import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
+import { followerAhead, leaderLacksCommitted } from '../../consensus/driver/index.js'
+import type { IdentifiedStartup } from '../startup.js'
+import type { PeerHost } from './peer-host.js'
+
+/**
+ * Acts on proof that the leader lacks committed writes. A member that has them is cut off from
+ * replication, which would mix the two histories or overwrite its own. It keeps running, because
+ * its status is what tells the operator.
+ */
+export class LostWrites {
+  readonly #startup: IdentifiedStartup
+  readonly #peers: PeerHost
+  /** The members that have the writes. */
+  readonly #survivors = new Set<bigint>()
+  #recording: Promise<void> | undefined
+
+  private constructor(startup: IdentifiedStartup, peers: PeerHost) {
+    this.#startup = startup
+    this.#peers = peers
+    startup.cleanup.defer(async () => this.#recording)
+  }
+
+  /** Call before the store opens. The proof is gone once the leader has compacted its log. */
+  static async open(startup: IdentifiedStartup, peers: PeerHost): Promise<LostWrites> {
+    const { markers, start, identity } = startup
+    const opened = new LostWrites(startup, peers)
+    if (start.kind === 'restart' && (await markers.has('overruled', identity.memberId))) {
+      opened.#protect(identity.memberId)
+    }
+    return opened
+  }
+
+  /** Call with each invalid Raft message. */
+  onDropped(from: bigint, reason: string): void {
+    const { markers, identity, environment } = this.#startup
+    if (reason === followerAhead) this.#protect(from)
+    if (reason !== leaderLacksCommitted) return
+    this.#protect(identity.memberId)
+    this.#recording ??= markers.write('overruled', identity.memberId).catch((error: unknown) => {
+      environment.logger.warn('failed to record that this member has the lost writes', { error })
+    })
+  }
+
+  get problems(): Problem[] {
+    return this.#peers.members
+      .filter(({ id }) => this.#survivors.has(id))
+      .map(({ id, name }) =>
+        problem('writes-lost', `member ${name || toHexId(id)} has writes that the leader lacks`),
+      )
+  }
+
+  #protect(survivor: bigint): void {
+    if (this.#survivors.has(survivor)) return
+    const { identity, environment } = this.#startup
+    this.#survivors.add(survivor)
+    this.#peers.shutOut(survivor === identity.memberId ? 'all' : survivor)
+    environment.logger.error('a member has committed writes that the leader lacks', {
+      memberId: toHexId(survivor),
+      hint: hintFor('writes-lost'),
+    })
+  }
+}

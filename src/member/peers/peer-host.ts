@@ -1,0 +1,313 @@
+import type { MemberActivities, MemberStatuses } from '../../api/grpc/index.js'
+import { asProgram } from '../../base/caller.js'
+import { toHexId } from '../../base/ids.js'
+import { lazy } from '../../base/lazy.js'
+import type { Logger } from '../../base/logging/logger.js'
+import { type Problem, problem } from '../../base/problems/kinds.js'
+import { randomPositiveId } from '../../base/random.js'
+import type { Transport } from '../../consensus/driver/index.js'
+import { isPeerUrl, type PeerUrls, peerTimeouts } from '../../consensus/peers/index.js'
+import { type ReplicatedStore, requireFreeName } from '../../store/index.js'
+import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../../wire/index.js'
+import { GatedTransport } from '../admission/gated-transport.js'
+import { type Identities, newIdentities } from '../admission/identities.js'
+import { type IdentitiesFolder, writeIdentities } from '../admission/identities-file.js'
+import { awaitedConfirmation, IdentityGate } from '../admission/identity-gate.js'
+import type { OwnDirectory } from '../admission/own-directory.js'
+import type { ClusterMember } from '../data-directory/member-identity.js'
+import type { PeerConnections } from '../environment.js'
+import type { IdentifiedStartup } from '../startup.js'
+import { startsEmpty } from '../startup.js'
+import {
+  hasOpenPeerPort,
+  listenForPeers,
+  openPeers,
+  quorumNeedsOldLinks,
+} from './peer-connections.js'
+import type { PeerRejections } from './peer-rejections.js'
+import { PeerRequests } from './peer-requests.js'
+
+/** Group for process-level requests. The store's group uses the cluster ID. */
+export const processGroupId = 0n
+
+type RecordedMember = ClusterMember & { readonly isLearner: boolean }
+
+export interface PeerHostOptions extends IdentifiedStartup {
+  /** Undefined if none are stored. */
+  readonly identities: Identities | undefined
+  readonly rejections: PeerRejections
+}
+
+/** Manages peer listeners and outgoing peer connections. */
+export class PeerHost {
+  readonly requests: PeerRequests
+  /** Whether the latest start decision was to create a cluster. */
+  mayCreate: boolean
+  readonly #identityGate: IdentityGate
+  readonly #network: PeerConnections
+  readonly #members: KnownMembers
+  readonly #options: PeerHostOptions
+  readonly #logger: Logger
+
+  private constructor(options: PeerHostOptions) {
+    const { configuration, environment, start, identity, identities, rejections } = options
+    const { clock } = environment
+    const logger = environment.logger.with({ caller: 'member/peers/peer-host.ts' })
+    const hasData = !startsEmpty(start.kind)
+    const members = new KnownMembers(options)
+    this.#options = options
+    this.#logger = logger
+    this.#members = members
+    // Only a decision to create one leaves the empty directory of a cluster of one.
+    this.mayCreate = start.kind === 'create' || (hasData && identity.initialMembers.length === 1)
+    const identityGate = new IdentityGate({
+      memberId: identity.memberId,
+      initialIds: identity.initialMembers.map(({ id }) => id),
+      isFirstStart: configuration.confirmFirstStart,
+      mayCreate: () => this.mayCreate,
+      identities: identities ?? newIdentities(randomPositiveId(environment.random)),
+      isStored: identities !== undefined,
+      hasData,
+      clock,
+      logger,
+      retryIntervalMs: configuration.electionTimeoutMs,
+      timeoutMs: peerTimeouts(configuration.electionTimeoutMs).requestTimeoutMs,
+      memberIds: () => this.members.map(({ id }) => id),
+      isConnected: (id) => this.isConnected(id),
+      ask: (...given) => this.requests.introduce(...given),
+      onReplaced: (peer) => rejections.onReplaced(peer),
+      onOutvoted: (...found) => rejections.onOutvoted(...found),
+    })
+    this.#identityGate = identityGate
+    this.#network = openPeers(options, options.work, {
+      memberId: identity.memberId,
+      clusterId: identity.clusterId,
+      peers: members.peers,
+      ownUrls: () => members.ownUrls,
+      isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
+      isUntrusted: (id) => members.isUntrusted(id),
+      keepsUntrusted: () =>
+        quorumNeedsOldLinks(
+          members.recorded,
+          (id) => id === identity.memberId || this.isConnected(id),
+          options.tls.peerFailures,
+        ),
+      // A stranger may belong to another bootstrap, so it cannot stop a member that has data.
+      onRemoved: (isStranger) => {
+        if (!isStranger) members.history?.cluster.confirmOwnRemoval()
+        if (!isStranger || identityGate.isEmpty) rejections.onRemoved(identityGate.isEmpty)
+      },
+      directoryId: () => identityGate.directory.directoryId,
+      // Introductions are process requests, so those are accepted from any peer.
+      accepts: (from, directoryId, groupId) =>
+        identityGate.accepts(from, directoryId) || groupId === processGroupId,
+      describeCluster: (request) => this.#describe(request),
+    })
+    const transport = this.#network.transport(processGroupId)
+    this.requests = new PeerRequests({
+      transport,
+      identityGate,
+      hasData,
+      clock,
+      dateMs: clock.dateMs,
+    })
+  }
+
+  /** @throws MetastoreError `address-unusable` */
+  static async open(options: PeerHostOptions): Promise<PeerHost> {
+    const { configuration, identity } = options
+    const opened = new PeerHost(options)
+    try {
+      const isAlone = identity.initialMembers.every(({ id }) => id === identity.memberId)
+      if (!isAlone || configuration.listenPeerUrls !== undefined) await opened.listen()
+      return opened
+    } catch (error) {
+      await opened.close()
+      throw error
+    }
+  }
+
+  /**
+   * Starts listening for peers. A single member without `--listen-peer-urls` defers this until
+   * another member is added. Idempotent.
+   * @throws MetastoreError `address-unusable`; the next call retries
+   */
+  readonly listen: () => Promise<void> = lazy(() => this.#bind())
+
+  async #bind(): Promise<void> {
+    const { configuration } = this.#options
+    await listenForPeers(this.#options, this.#network)
+    // Authentication can be enabled at any time, so the warning does not depend on it.
+    if (hasOpenPeerPort(configuration)) {
+      this.#logger.warn(
+        'the peer port is unauthenticated: anyone who can reach it can read and change all data, even with authentication enabled; use https peer URLs with --peer-trusted-ca-file, or a firewall',
+      )
+    }
+  }
+
+  async #describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
+    if (request.wantsSeedOffer && this.directory.isEmpty) {
+      return PeerCluster.create({ clusterId: this.#options.identity.clusterId, isEmpty: true })
+    }
+    // An empty directory looks like any other until it has been opened.
+    if (!this.directory.isOpen) return undefined
+    const cluster = await this.#members.describe(request, (id) => this.requests.hasRun(id))
+    return cluster && { ...cluster, restoredRevision: this.directory.standing.restoredRevision }
+  }
+
+  get directory(): OwnDirectory {
+    return this.#identityGate.directory
+  }
+
+  /** What keeps members from taking part, for `metastore status`. */
+  get problems(): Problem[] {
+    return this.#identityGate.waiting.map((id) => {
+      const name = this.members.find((member) => member.id === id)?.name || toHexId(id)
+      return problem('member-unconfirmed', `member ${name}: ${awaitedConfirmation}`)
+    })
+  }
+
+  /** Stops all Raft groups from talking to a peer, or to all. Status requests still pass. */
+  shutOut(peer: bigint | 'all'): void {
+    this.#identityGate.shut(peer)
+  }
+
+  transport(groupId: bigint): Transport {
+    return new GatedTransport(this.#network.transport(groupId), this.#identityGate)
+  }
+
+  /** A lost connection may not have been detected yet. */
+  isConnected(memberId: bigint): boolean {
+    return this.#network.isConnected(memberId)
+  }
+
+  /** The current members, as known locally. */
+  get members(): readonly ClusterMember[] {
+    return this.#members.all
+  }
+
+  get recordedMembers(): readonly RecordedMember[] {
+    return this.#members.recorded
+  }
+
+  /** Replaces the set of members to connect to. */
+  follow(members: readonly RecordedMember[]): void {
+    this.#members.follow(members)
+    this.#network.setPeers(this.#members.peers)
+  }
+
+  /**
+   * Called once the store is open, since it records past and removed members.
+   * @param folder undefined if nothing is persisted
+   */
+  async serveFrom(
+    history: ReplicatedStore,
+    statuses: MemberStatuses & MemberActivities,
+    folder: IdentitiesFolder | undefined,
+  ): Promise<void> {
+    this.#members.history = history
+    this.requests.serveFrom(history, statuses)
+    const save = async (identities: Identities): Promise<void> =>
+      folder && writeIdentities(folder, identities)
+    await this.#identityGate.start(history, save, this.#options.environment.signal)
+  }
+
+  /** Cancels in-flight requests. Idempotent. */
+  async close(): Promise<void> {
+    // The store is closed by now, so peers must not be served while a file is written.
+    await Promise.all([this.#identityGate.close(), this.requests.close(), this.#network.close()])
+  }
+}
+
+/** This member's latest view of the cluster membership. */
+class KnownMembers {
+  all: readonly ClusterMember[]
+  /** The store's last member list, which stays readable after the store has closed or failed. */
+  recorded: readonly RecordedMember[] = []
+  history: ReplicatedStore | undefined
+  readonly #first: readonly ClusterMember[]
+  readonly #options: PeerHostOptions
+
+  constructor(options: PeerHostOptions) {
+    this.#options = options
+    this.#first = options.start.members ?? options.identity.initialMembers
+    this.all = this.#first
+    this.#count()
+  }
+
+  /**
+   * A new member replays the log, in which its own addition comes last. Until then, it stays
+   * connected to the members that it learned of when joining.
+   */
+  follow(members: readonly RecordedMember[]): void {
+    const { identity } = this.#options
+    const isAmong = members.some(({ id }) => id === identity.memberId)
+    const others = this.#first.filter(({ id }) => members.every((member) => member.id !== id))
+    this.recorded = members
+    this.all = isAmong ? members : [...members, ...others]
+    this.#count()
+  }
+
+  get peers(): PeerUrls {
+    // As in etcd, an operator can set any string as a member's URL.
+    return new Map(this.all.map(({ id, peerUrls }) => [id, peerUrls.filter(isPeerUrl)]))
+  }
+
+  get ownUrls(): readonly string[] {
+    const { identity, configuration } = this.#options
+    const self = this.all.find(({ id }) => id === identity.memberId)
+    return self?.peerUrls ?? configuration.initialAdvertisePeerUrls
+  }
+
+  /** Whether a caller is neither a known member nor vouched for by a certificate, while authentication is enabled. */
+  isUntrusted(id: bigint): boolean {
+    if (this.all.some((member) => member.id === id)) return false
+    return (
+      hasOpenPeerPort(this.#options.configuration) &&
+      this.history?.auth.status(asProgram).enabled === true
+    )
+  }
+
+  /**
+   * Describes the cluster to a joining member, adding it first if it replaces another. Returns
+   * undefined until the store is open.
+   */
+  async describe(
+    request: PeerClusterRequest,
+    hasRun: (id: bigint) => boolean,
+  ): Promise<PeerCluster | undefined> {
+    const { history } = this
+    if (history === undefined) return undefined
+    requireFreeName(await history.members(), request)
+    const { peerUrls, replaces, silentMs, membershipId } = request
+    // The leader checks too, but it may be an earlier release or have other TLS settings.
+    if (replaces !== '' && hasOpenPeerPort(this.#options.configuration)) {
+      await history.checkAnonymousReplacement(replaces, peerUrls)
+    }
+    const { clusterId, initialMembers } = this.#options.identity
+    const joiningId =
+      replaces === ''
+        ? this.all.find((member) => haveSameUrls(member.peerUrls, peerUrls))?.id
+        : (await history.cluster.replaceMember(replaces, peerUrls, silentMs, membershipId)).member
+            ?.id
+    const wire = ({ id: memberId, name, peerUrls }: ClusterMember) =>
+      PeerClusterMember.create({ memberId, name, peerUrls: [...peerUrls] })
+    return PeerCluster.create({
+      clusterId,
+      founders: initialMembers.map(wire),
+      members: this.all.map((member) => ({ ...wire(member), hasRun: hasRun(member.id) })),
+      appliedIndex: history.getRaftStatus().applied,
+      joiningId: joiningId ?? 0n,
+    })
+  }
+
+  /** Registers every peer, so that its metrics appear even before a failure. */
+  #count(): void {
+    const { identity, work } = this.#options
+    for (const { id } of this.all) if (id !== identity.memberId) work.peer(id)
+  }
+}
+
+function haveSameUrls(left: readonly string[], right: readonly string[]): boolean {
+  return left.toSorted().join(',') === right.toSorted().join(',')
+}

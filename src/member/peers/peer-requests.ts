@@ -1,0 +1,165 @@
+import type { MemberActivities, MemberStatuses } from '../../api/grpc/index.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { type Clock, pause } from '../../base/time/clock.js'
+import type { PeerReceiver, Transport } from '../../consensus/driver/index.js'
+import type { HashOptions } from '../../store/index.js'
+import {
+  type GetClientActivityRequest,
+  GetClientActivityResponse,
+  HashKVResponse,
+  type Introduction,
+  MemberStatus,
+  ProcessRequest,
+  TakenPartResponse,
+  WallClockResponse,
+} from '../../wire/index.js'
+import type { IdentityGate } from '../admission/identity-gate.js'
+
+/** Delay between checks for an open store. */
+const retryIntervalMs = 20
+
+export interface PeerRequestsOptions {
+  /** Carries peer requests that belong to no Raft group. Closed by {@link PeerRequests.close}. */
+  readonly transport: Transport
+  readonly identityGate: Pick<
+    IdentityGate,
+    'connected' | 'remembers' | 'respond' | 'isOpenTo' | 'openTo'
+  >
+  /**
+   * Whether this member starts with data. If so, it responds to peers only once its store is open.
+   */
+  readonly hasData: boolean
+  readonly clock: Clock
+  /** The wall clock to report to peers. */
+  readonly dateMs: () => number
+}
+
+/** The local store, which records the members that have participated in the cluster. */
+export interface MemberHistory {
+  /** Whether the member has run in this cluster before. */
+  hasParticipated(memberId: bigint): boolean
+  comparableHash(revision: number, options: HashOptions): Promise<HashKVResponse>
+}
+
+type OwnReports = Pick<MemberStatuses & MemberActivities, 'own' | 'activity'>
+
+/** Sends and serves the peer requests that belong to no Raft group. */
+export class PeerRequests implements PeerReceiver {
+  readonly #options: PeerRequestsOptions
+  #history: MemberHistory | undefined
+  #statuses: OwnReports | undefined
+
+  /** Starts serving peer requests. */
+  constructor(options: PeerRequestsOptions) {
+    this.#options = options
+    options.transport.start(this)
+  }
+
+  /**
+   * Called once the store is open. If the member started with data, peer requests wait until then.
+   */
+  serveFrom(history: MemberHistory, statuses?: OwnReports): void {
+    this.#history = history
+    this.#statuses = statuses
+  }
+
+  /** Whether the member is known to have run in this cluster. */
+  hasRun(id: bigint): boolean {
+    return this.#options.identityGate.remembers(id) || this.#history?.hasParticipated(id) === true
+  }
+
+  /** The hash of another member's data at a revision. */
+  async hashOf(
+    id: bigint,
+    revision: number,
+    bypassCache: boolean,
+    signal: CancelSignal,
+  ): Promise<HashKVResponse> {
+    const { identityGate } = this.#options
+    if (!identityGate.isOpenTo(id)) await identityGate.openTo(id, signal)
+    const request = { hashKv: { revision }, hashAnew: bypassCache }
+    return HashKVResponse.decode(await this.#send(id, request, signal))
+  }
+
+  async introduce(
+    id: bigint,
+    introduction: Introduction,
+    signal: CancelSignal,
+  ): Promise<TakenPartResponse> {
+    return TakenPartResponse.decode(await this.#send(id, { takenPart: { introduction } }, signal))
+  }
+
+  /** Fetches another member's status. */
+  async statusOf(id: bigint, signal: CancelSignal): Promise<MemberStatus> {
+    return MemberStatus.decode(await this.#send(id, { memberStatus: {} }, signal))
+  }
+
+  /** Fetches the activity of another member's clients. */
+  async activityOf(
+    id: bigint,
+    clientActivity: GetClientActivityRequest,
+    signal: CancelSignal,
+  ): Promise<GetClientActivityResponse> {
+    return GetClientActivityResponse.decode(await this.#send(id, { clientActivity }, signal))
+  }
+
+  /** Reads another member's wall clock. */
+  async dateOf(id: bigint, signal: CancelSignal): Promise<number> {
+    return WallClockResponse.decode(await this.#send(id, { wallClock: {} }, signal)).timeMs
+  }
+
+  #send(id: bigint, init: Partial<ProcessRequest>, signal: CancelSignal): Promise<Buffer> {
+    const request = ProcessRequest.encode(ProcessRequest.create(init))
+    return this.#options.transport.sendRequest(id, request, signal)
+  }
+
+  /** Idempotent. */
+  close(): Promise<void> {
+    return this.#options.transport.close()
+  }
+
+  async handleRequest(from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
+    const { takenPart, hashKv, hashAnew, memberStatus, wallClock, clientActivity } =
+      ProcessRequest.decode(request)
+    const { identityGate, hasData, clock } = this.#options
+    if (wallClock !== undefined) {
+      return WallClockResponse.encode({ timeMs: Math.floor(this.#options.dateMs()) })
+    }
+    if (hashKv !== undefined && this.#history !== undefined) {
+      if (!identityGate.isOpenTo(from)) throw new MetastoreError('no-leader')
+      return HashKVResponse.encode(
+        await this.#history.comparableHash(hashKv.revision, { signal, bypassCache: hashAnew }),
+      )
+    }
+    if (memberStatus !== undefined && this.#statuses !== undefined) {
+      return MemberStatus.encode(this.#statuses.own())
+    }
+    if (clientActivity !== undefined) {
+      // A member that is still starting has no clients.
+      const report = this.#statuses?.activity.report(clientActivity)
+      return GetClientActivityResponse.encode(report ?? GetClientActivityResponse.create())
+    }
+    if (takenPart === undefined) throw new MetastoreError('unimplemented')
+    if (takenPart.introduction !== undefined) {
+      const introduction = await identityGate.respond(from, takenPart.introduction)
+      return TakenPartResponse.encode({ takenPart: introduction.youTookPart, introduction })
+    }
+    // Up to 0.5.0, an empty member asks in this way whether it has run before.
+    while (hasData && this.#history === undefined) {
+      if (signal.aborted) throw signal.reason
+      await pause(clock, retryIntervalMs, signal)
+    }
+    return TakenPartResponse.encode({ takenPart: this.hasRun(from), introduction: undefined })
+  }
+
+  receive(): void {}
+
+  connected(peer: bigint): void {
+    this.#options.identityGate.connected(peer)
+  }
+
+  receiveSnapshot(): Promise<void> {
+    return Promise.reject(new MetastoreError('unimplemented'))
+  }
+}

@@ -1,0 +1,69 @@
+// The problems that only a member itself can notice. `base/problems/` judges the rest.
+
+import { asProgram } from '../../base/caller.js'
+import type { DiskGuard } from '../../base/disk/disk-guard.js'
+import { type Problem, problem } from '../../base/problems/kinds.js'
+import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../store/index.js'
+import type { TopicCounts } from '../../topics/controller/index.js'
+import type { MemberConfiguration } from '../configuration/index.js'
+
+const mebibytes = (bytes: number): string => `${Math.max(0, Math.round(bytes / 2 ** 20))} MiB`
+
+type Disk = Pick<DiskGuard, 'isLow' | 'isNearlyFull' | 'freeBytes'>
+
+/** Names no path, because every user may read the status. */
+export function diskProblems(name: string, disks: readonly Disk[]): Problem[] {
+  return disks.flatMap((disk, at) => {
+    const room = `member ${name} has ${mebibytes(disk.freeBytes)} free on its ${at === 0 ? 'data' : 'WAL'} disk`
+    if (disk.isLow('keys')) return problem('disk-full', `${room}, and rejects new data`)
+    if (disk.isLow('records')) return problem('disk-full', `${room}, and rejects topic records`)
+    return disk.isNearlyFull ? problem('disk-low', room) : []
+  })
+}
+
+export function storeProblems(
+  { name, initialAuth }: MemberConfiguration,
+  store: ReplicatedStore,
+): Problem[] {
+  return [
+    ...waitProblems(name, store.gate),
+    ...(initialAuth ? authProblems(store) : []),
+    ...memoryProblems(name, store.memoryStatus()),
+  ]
+}
+
+/** For a member that is configured for authentication. */
+function authProblems({ gate, auth }: ReplicatedStore): Problem[] {
+  if (!gate.isOpen || auth.status(asProgram).enabled) return []
+  return [problem('auth-disabled', 'every client can read and write every key')]
+}
+
+function waitProblems(name: string, gate: ReplicatedStore['gate']): Problem[] {
+  if (gate.isOpen) return []
+  const state = gate.hasData ? 'finished its initial setup' : "received the cluster's data"
+  return [problem('member-waiting', `member ${name} has not ${state} yet`)]
+}
+
+function memoryProblems(name: string, memory: MemoryStatus): Problem[] {
+  const { usedBytes, budgetBytes, historyBytes, needsCompaction, alarms } = memory
+  const used = `member ${name} uses ${mebibytes(usedBytes)} of its ${mebibytes(budgetBytes)} for data`
+  const history = `history takes ${mebibytes(historyBytes)} of member ${name}'s memory`
+  return [
+    ...(isMemoryLow(memory) && alarms === 0 ? [problem('memory-low', used)] : []),
+    ...(needsCompaction ? [problem('history-large', history)] : []),
+  ]
+}
+
+export function partitionProblems(totals: ReturnType<TopicCounts['unhealthy']>): Problem[] {
+  const counts = [
+    ['lost', totals.lost],
+    ['offline', totals.offline],
+    ['under-replicated', totals.underReplicated],
+    ['rebuilding', totals.rebuilding],
+  ] as const
+  return counts.flatMap(([state, count]) => {
+    if (count === 0) return []
+    const subject = count === 1 ? '1 partition is' : `${count} partitions are`
+    return problem(`partitions-${state}`, `${subject} ${state}`)
+  })
+}

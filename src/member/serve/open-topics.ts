@@ -1,0 +1,65 @@
+import { messageOf } from '../../base/errors/errors.js'
+import { isError } from '../../base/realm.js'
+import { Topics } from '../../topics/controller/index.js'
+import type { PartitionGroups } from '../../topics/partitions/index.js'
+import { AlarmType } from '../../wire/index.js'
+import type { OpenedData } from '../open/open-data.js'
+import { partitionProblems } from '../report/local-problems.js'
+import { startsEmpty } from '../startup.js'
+
+/** Election timeouts without a heartbeat before a broker is considered offline. */
+const brokerElectionTimeouts = 5
+
+/** Opens a member's topics. Partition data is stored next to the store's log. */
+export function openTopics(data: OpenedData): Topics {
+  const { clock, disk, logger } = data.environment
+  const { store, peers, storage, work } = data
+  const timeoutMs = brokerElectionTimeouts * data.configuration.electionTimeoutMs
+  const hadTopics = store.isPrefixReserved
+  const { commit } = store.getRaftStatus()
+  // Entries up to the stored commit index may have created replicas in an earlier run.
+  const isNew = () =>
+    startsEmpty(data.start.kind) || (!hadTopics && store.getRaftStatus().applied >= commit)
+  data.problems.register(() => partitionProblems(work.topics.unhealthy()))
+  return new Topics({
+    store,
+    network: peers,
+    clock,
+    logger,
+    counts: work.topics,
+    heapBytes: data.environment.heapBytes,
+    maxReplicas: data.configuration.maxPartitionReplicas,
+    brokerTimeoutSeconds: Math.ceil(timeoutMs / 1000),
+    openBackup: storage && (() => disk.openTopicsBackup(`${storage.directory}/topics-backup`)),
+    openGroups: () => openPartitions(data, isNew()),
+  })
+}
+
+async function openPartitions(data: OpenedData, isNew: boolean): Promise<PartitionGroups> {
+  const { environment, fatalErrors, identity, peers, storage } = data
+  const { clock, random, tuning } = environment
+  const logger = environment.logger.with({ caller: 'member/serve/open-topics.ts' })
+  const { openPartitionGroups } =
+    tuning?.partitions ?? (await import('../../topics/partitions/index.js'))
+  const groups = await openPartitionGroups({
+    memberId: identity.memberId,
+    network: peers,
+    random,
+    clock,
+    dateMs: clock.dateMs,
+    defer: clock.defer,
+    storage: storage && {
+      fileSystem: storage.fileSystem,
+      directory: `${storage.directory}/partitions`,
+      segmentBytes: storage.segmentBytes,
+      isNew,
+      logger,
+    },
+    space: data.space.log,
+    hasSpaceAlarm: () =>
+      data.store.storageStatus().alarms.some(({ alarm }) => alarm === AlarmType.NOSPACE),
+    logger,
+    onFatal: (error) => fatalErrors.report(isError(error) ? error : new Error(messageOf(error))),
+  })
+  return tuning?.wrapPartitions?.(groups) ?? groups
+}

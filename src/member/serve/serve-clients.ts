@@ -1,0 +1,139 @@
+import { auditedSetup, auditStep } from '../../api/grpc/index.js'
+import { lazy } from '../../base/lazy.js'
+import { gateStep, type ProgramStore, type SetupStore, wrapStore } from '../../store/index.js'
+import type { Topics } from '../../topics/controller/index.js'
+import type { Backups } from '../backup/backups.js'
+import type { MemberConfiguration } from '../configuration/index.js'
+import type { MemberIdentity } from '../data-directory/member-identity.js'
+import type { ClientListener } from '../environment.js'
+import type { OpenedData } from '../open/open-data.js'
+import { spaceHint } from '../report/cluster-log.js'
+import { ClusterWait } from './cluster-wait.js'
+import { enableInitialAuth } from './initial-auth.js'
+import { openTopics } from './open-topics.js'
+
+/** Grace period for in-flight requests at shutdown. */
+const closeGraceMs = 700
+
+interface Listening {
+  readonly host: ClientListener
+  readonly topics: Topics
+}
+
+/**
+ * Listens for clients once a leader is known and the log is applied, or after
+ * `--wait-cluster-ready-timeout`, as in etcd. The store's gate decides when they are served.
+ */
+export async function serveClients(
+  data: OpenedData,
+  backups: Backups | undefined,
+): Promise<Listening> {
+  const { clock, logger, signal, prepare } = data.environment
+  const { configuration, store, identity } = data
+  const { initialAuth, waitClusterReadyTimeoutMs } = configuration
+  const { gate } = store
+  const waitFor = (timeoutMs?: number) =>
+    new ClusterWait({
+      clock,
+      timeoutMs,
+      retryIntervalMs: configuration.heartbeatIntervalMs,
+      signals: [data.fatalErrors.signal, ...(signal === undefined ? [] : [signal])],
+    })
+  const listenOnce = lazy(() => listen(data, backups))
+  gate.awaitData(data.peers.directory.standing)
+  let isNew: boolean | undefined
+  const describe = () => {
+    const { standing } = data.peers.directory
+    isNew ??= store.isNew(standing.restoredRevision)
+    return { ...standing, compactsEarly: isNew && configuration.earlyCompaction !== 'off' }
+  }
+  const caughtUp = waitFor()
+    .untilApplied(store)
+    .then(() => {
+      // Settles whether the cluster is new before clients can write.
+      describe()
+      gate.markCaughtUp()
+    })
+  // It may outlast the start, and then fails at shutdown.
+  caughtUp.catch(() => {})
+  // Operators take the start as the end of a restore, a migration or --initial-auth.
+  const setup = Promise.all([
+    (configuration.restoreIfEmpty || configuration.migrateFromEtcd) &&
+      store.getRaftStatus().applied === 0 &&
+      caughtUp,
+    initialAuth && enableInitialAuth(setupStoreOf(data), waitFor(), logger),
+  ])
+  if (!(await waitFor(waitClusterReadyTimeoutMs).untilDone(setup))) {
+    gate.awaitSetup()
+    await listenOnce()
+    logger.info('waiting for a quorum to finish the setup; serving only probes and status')
+    await setup
+  }
+  const clusterWait = waitFor(waitClusterReadyTimeoutMs)
+  const isReady = await clusterWait.untilDone(caughtUp)
+  await prepare?.(setupStoreOf(data))
+  gate.finishSetup()
+  const { host, topics } = await listenOnce()
+  store.resumeLeaseExpiry()
+  const self = {
+    id: identity.memberId,
+    name: configuration.name,
+    peerUrls: ownPeerUrls(configuration, identity),
+    clientUrls: host.advertisedUrls,
+  }
+  const published = store.publish(self, describe)
+  if (!isReady || !(await clusterWait.untilDone(published))) {
+    logger.warn(
+      gate.isOpen
+        ? 'timed out waiting for the cluster; serving clients without a leader'
+        : 'timed out waiting for the cluster; serving only probes and status until this member has caught up',
+    )
+  }
+  const { quotaBytes, quotaUsedBytes } = store.storageStatus()
+  if (quotaBytes > 0 && quotaUsedBytes >= quotaBytes) {
+    const fields = { quotaBytes, quotaUsedBytes, hint: spaceHint }
+    logger.warn('storage quota exceeded; writes are rejected until space is freed', fields)
+  }
+  return { host, topics }
+}
+
+async function listen(data: OpenedData, backups: Backups | undefined): Promise<Listening> {
+  const { network, logger } = data.environment
+  const { configuration, cleanup, store, tls, work, statuses } = data
+  const topics = openTopics(data)
+  cleanup.defer(() => topics.close())
+  // Runs after the clients are drained, so that their last writes are backed up.
+  cleanup.defer(async () => backups?.close())
+  const host = await network.listenForClients({
+    configuration,
+    store,
+    topics,
+    statuses,
+    audit: data.audit,
+    predecessor: data.waitingListener,
+    tls: tls.clients,
+    work,
+    logger,
+  })
+  cleanup.defer(() => host.close(closeGraceMs))
+  return { host, topics }
+}
+
+/** Call after {@link serveClients}. */
+export function programStoreOf({ store, audit }: OpenedData): ProgramStore {
+  return wrapStore(store, [gateStep(store.gate), ...(audit ? [auditStep(audit)] : [])])
+}
+
+/** Does not wait for the gate, which stays shut until the setup is done. */
+function setupStoreOf({ store, audit }: OpenedData): SetupStore {
+  return audit === undefined ? store : auditedSetup(store, audit)
+}
+
+/** Recorded peer URLs take precedence over the flags, which apply only at bootstrap. */
+function ownPeerUrls(
+  { initialAdvertisePeerUrls }: MemberConfiguration,
+  { initialMembers, memberId }: MemberIdentity,
+): readonly string[] {
+  const urls = initialMembers.find(({ id }) => id === memberId)?.peerUrls ?? []
+  return urls.length > 0 ? urls : initialAdvertisePeerUrls
+}
