@@ -42,8 +42,11 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   ],
   'consensus/wal/segment.ts': ['2 remove, 1 rename', 'a preallocated segment without entries'],
   'consensus/wal/shared-log.ts': ['1 remove', 'replays a removal in memory'],
-  'member/backup/restore.ts': ['1 remove, 1 rename', 'an empty folder of an unfinished install'],
-  'member/identity/identities-file.ts': [
+  'member/install/restore/restore.ts': [
+    '1 remove, 1 rename',
+    'an empty folder of an unfinished install',
+  ],
+  'member/admission/identities-file.ts': [
     '1 replaceFile',
     'a record that drops only what the log holds',
   ],

@@ -118,6 +118,26 @@ const mayImport: Record<string, readonly string[]> = {
   ],
   ui: ['transfer'],
 }
+/** The entries of `src/member/`, from the lowest layer up. Each may import those before it. */
+const memberLayers = [
+  'configuration',
+  'data-directory',
+  'migrations',
+  'environment.ts',
+  'etcd',
+  'admission',
+  'errors.ts',
+  'startup.ts',
+  'peers',
+  'report',
+  'decide',
+  'install',
+  'open',
+  'backup',
+  'serve',
+  'member.ts',
+  'system',
+]
 /** Files that use nothing from Node, so the web UI may import them too. */
 const portable = [
   'src/base/archive-summary.ts',
@@ -178,6 +198,19 @@ describe('the source tree', () => {
       imports.filter(({ from }) => from !== undefined && !from.startsWith('src/')).map(() => path),
     )
     expect([strangers.map(({ path }) => path), outside]).toEqual([[], []])
+  })
+
+  test('every entry of src/member is listed, and imports only from lower layers', () => {
+    const entryOf = (path = '') => /^src\/member\/([^/]+)/.exec(path)?.[1]
+    const layerOf = (path?: string) => memberLayers.indexOf(entryOf(path) ?? '')
+    const inside = sources.filter(({ path }) => entryOf(path) !== undefined)
+    const wrong = inside.flatMap(({ path, imports }) =>
+      imports
+        .filter(({ from }) => layerOf(from) > layerOf(path))
+        .map(({ from }) => `${path} imports ${from}`),
+    )
+    expect(new Set(inside.map(({ path }) => entryOf(path)))).toEqual(new Set(memberLayers))
+    expect(wrong).toEqual([])
   })
 
   test('only member startup imports the readers of old formats', () => {
