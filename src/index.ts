@@ -1,5 +1,4 @@
 export type { LogFields, Logger } from './base/logging/logger.js'
-export type { ConsoleLike, LoggerOption, PinoLike } from './base/logging/logger-adapter.js'
 export * from './client.js'
 export type { AuthOptions, RoleOptions, UserOptions } from './embed/auth-options.js'
 export type {
@@ -7,6 +6,7 @@ export type {
   EmbeddedWatchStream as WatchStream,
   MessageInit,
 } from './embed/embedded-store.js'
+export type { ConsoleLike, LoggerOption, PinoLike } from './embed/logger-adapter.js'
 export { Metastore, type MetastoreOptions } from './embed/metastore.js'
 export { TestClock } from './embed/test-clock.js'
 export {

@@ -13,7 +13,7 @@ import { commandEntry, ioThreadEntry, libraryEntries, output, root } from './ent
  * These patch the environment before libraries and Node's network modules load. Each stays a
  * separate file, because a merged chunk loads all of its libraries first.
  */
-const preludes = ['base/time/timers', 'base/missing-globals']
+const preludes = ['base/time/timers', 'base/runtime/missing-globals']
 
 /**
  * Rolldown exports a namespace such as `messages` through a getter. Vitest evaluates a linked package itself, and sees only

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { endpointOf } from '../../src/base/address.js'
+import { endpointOf } from '../../src/base/network/address.js'
 import type { Guard } from './guard.js'
 import { LocalMember, type MemberSpec } from './local-member.js'
 import type { ProcessEnd } from './member-process.js'

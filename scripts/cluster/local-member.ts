@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type Address, endpointOf } from '../../src/base/address.js'
+import { type Address, endpointOf } from '../../src/base/network/address.js'
 import { ClusterService, MaintenanceService } from '../../src/wire/generated/services.js'
 import {
   MemberAddRequest,

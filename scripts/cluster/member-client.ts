@@ -1,4 +1,4 @@
-import type { Address } from '../../src/base/address.js'
+import type { Address } from '../../src/base/network/address.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { type CallStatus, statusCodes } from '../../src/net/rpc/call-context.js'
 import { type ClientCall, ClientConnection } from '../../src/net/rpc/client-connection.js'

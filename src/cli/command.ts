@@ -1,5 +1,5 @@
-import { redactUrlsIn } from '../base/encoding/redact-url.js'
 import { hasCode, messageOf } from '../base/errors/errors.js'
+import { redactUrlsIn } from '../base/network/redact-url.js'
 import { readConfigText } from '../member/configuration/index.js'
 import { loadHandler } from './handlers.js'
 import { drained, printProblem } from './output/printing.js'

@@ -1,5 +1,5 @@
-import '../base/missing-globals.js'
-import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
+import '../base/runtime/missing-globals.js'
+import { type CancelSignal, CancelSource } from '../base/async/cancel-signal.js'
 import type { MetastoreError } from '../base/errors/errors.js'
 import { type Event, EventType, type KeyValue } from '../wire/index.js'
 import { untilClosed } from './closing.js'

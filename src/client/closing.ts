@@ -1,4 +1,4 @@
-import { type CancelSignal, CancelSource, withLinkedSource } from '../base/cancel-signal.js'
+import { type CancelSignal, CancelSource, withLinkedSource } from '../base/async/cancel-signal.js'
 import type { Clock } from '../base/time/clock.js'
 import { awaitCleanup } from './concurrency/index.js'
 

@@ -1,4 +1,4 @@
-import { readCanceledError } from '../base/cancel-signal.js'
+import { readCanceledError } from '../base/async/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { type PointInTime as ParsedPoint, parsePointInTime } from '../base/time/point-in-time.js'
 import { HistoryService } from '../wire/generated/services.js'

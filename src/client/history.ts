@@ -1,6 +1,5 @@
-import { readCanceledError } from '../base/cancel-signal.js'
+import { readCanceledError } from '../base/async/cancel-signal.js'
 import { emptyBuffer } from '../base/encoding/bytes.js'
-import { turnIfDue } from '../base/time/time-slice.js'
 import { HistoryService } from '../wire/generated/services.js'
 import {
   EventType,
@@ -13,6 +12,7 @@ import {
 import type { ClientCallOptions, ClientContext, Entry, MalformedValueOptions } from './context.js'
 import { callHistory, type PointInTime, parsePoint, revisionOf } from './history-calls.js'
 import type { KeyCodec, KeyRange } from './keys.js'
+import { turnIfDue } from './time-slice.js'
 import { checkOptions } from './values.js'
 import type { ReasonOptions } from './writes.js'
 

@@ -1,4 +1,4 @@
-export type { ArchiveSummary } from '../base/archive-summary.js'
+export type { ArchiveSummary } from '../base/problems/archive-summary.js'
 export type { Problem } from '../base/problems/kinds.js'
 export {
   type Change,

@@ -1,4 +1,4 @@
-import { writeCanceledError } from '../base/cancel-signal.js'
+import { writeCanceledError } from '../base/async/cancel-signal.js'
 import { reasonHeader } from '../base/reason.js'
 import { type CallStatus, statusCodes } from '../net/rpc/call-context.js'
 import type { CallTransport } from '../net/rpc/call-transport.js'

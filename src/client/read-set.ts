@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../base/cancel-signal.js'
+import type { CancelSignal } from '../base/async/cancel-signal.js'
 import { type ByteString, toByteString } from '../base/encoding/bytes.js'
 import { hasCode } from '../base/errors/errors.js'
 import { type Compare, CompareResult, isAtRevision, type KeyValue } from '../wire/index.js'

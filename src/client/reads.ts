@@ -1,13 +1,13 @@
-import { readCanceledError } from '../base/cancel-signal.js'
+import { readCanceledError } from '../base/async/cancel-signal.js'
 import { keyAfter } from '../base/encoding/bytes.js'
-import { isPromise } from '../base/realm.js'
+import { isPromise } from '../base/runtime/realm.js'
 import type { PointInTime as ParsedPoint } from '../base/time/point-in-time.js'
-import { turnIfDue } from '../base/time/time-slice.js'
 import type { RangeRequest } from '../wire/index.js'
 import { readPages } from './concurrency/index.js'
 import type { ClientCallOptions, ClientContext, Entry } from './context.js'
 import { type PointInTime, parsePoint, revisionOf } from './history-calls.js'
 import type { KeyCodec, KeyRange } from './keys.js'
+import { turnIfDue } from './time-slice.js'
 import { checkOptions } from './values.js'
 
 export interface ReadOptions extends ClientCallOptions {

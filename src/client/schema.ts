@@ -1,6 +1,6 @@
 import { excerpt } from '../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../base/errors/errors.js'
-import { isPromise } from '../base/realm.js'
+import { isPromise } from '../base/runtime/realm.js'
 import { andThen, jsonValues, type ValueCodec } from './values.js'
 
 const maxReportedIssues = 3

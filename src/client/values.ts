@@ -1,9 +1,9 @@
 import { inspect, types } from 'node:util'
-import { isSignal } from '../base/cancel-signal.js'
+import { isSignal } from '../base/async/cancel-signal.js'
 import { excerpt, quote } from '../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../base/errors/errors.js'
-import { isPromise, isUint8Array } from '../base/realm.js'
 import { maxReasonBytes } from '../base/reason.js'
+import { isPromise, isUint8Array } from '../base/runtime/realm.js'
 
 /** Encodes and decodes client values. Only an asynchronous schema makes it return promises. */
 export interface ValueCodec<Value> {

@@ -1,6 +1,6 @@
 import { quote } from '../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
-import { isPromise } from '../base/realm.js'
+import { isPromise } from '../base/runtime/realm.js'
 import {
   DeleteRangeRequest,
   type DeleteRangeResponse,

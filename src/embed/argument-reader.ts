@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { type CancelSignal, CancelSource, isSignal } from '../base/cancel-signal.js'
+import { type CancelSignal, CancelSource, isSignal } from '../base/async/cancel-signal.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import type { MembersOptions } from '../store/store.js'
 import type { WatchSink } from '../store/watch/index.js'

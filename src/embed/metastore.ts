@@ -1,11 +1,10 @@
 // Must stay first: any other import may load classic-level.
-import '../base/missing-globals.js'
+import '../base/runtime/missing-globals.js'
 import { resolve } from 'node:path'
 import * as v from 'valibot'
-import { endpointOf } from '../base/address.js'
 import { program } from '../base/caller.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
-import { isLoggerOption, type LoggerOption, toLogger } from '../base/logging/logger-adapter.js'
+import { endpointOf } from '../base/network/address.js'
 import { systemClock } from '../base/time/clock.js'
 import { ProcessRef, withProcessRef } from '../base/time/process-ref.js'
 import {
@@ -39,6 +38,7 @@ import {
   flagOptionTexts,
   type OptionText,
 } from './flag-options.js'
+import { isLoggerOption, type LoggerOption, toLogger } from './logger-adapter.js'
 import { type Seed, SeedData } from './seed.js'
 import { clockUserOf, TestClock } from './test-clock.js'
 

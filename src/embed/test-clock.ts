@@ -1,7 +1,7 @@
 import { types } from 'node:util'
+import { Mutex } from '../base/async/mutex.js'
 import { asProgram } from '../base/caller.js'
 import { configurationError } from '../base/errors/errors.js'
-import { Mutex } from '../base/mutex.js'
 import type { Clock, Timer } from '../base/time/clock.js'
 import { ProcessRef } from '../base/time/process-ref.js'
 import { setImmediate } from '../base/time/timers.js'

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../base/cancel-signal.js'
+import type { CancelSignal } from '../base/async/cancel-signal.js'
 import type { Logger } from '../base/logging/logger.js'
 import { clockToleranceMs } from '../base/problems/clocks.js'
 import { type Clock, withDeadline } from '../base/time/clock.js'

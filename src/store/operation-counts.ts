@@ -1,5 +1,5 @@
+import { doubled, Histogram } from '../base/collections/histogram.js'
 import { MetastoreError } from '../base/errors/errors.js'
-import { doubled, Histogram } from '../base/histogram.js'
 import type { Clock } from '../base/time/clock.js'
 import type { RequestTiming } from '../base/time/request-timing.js'
 import type { Command, TxnResponse } from '../wire/index.js'

@@ -1,5 +1,5 @@
+import { abortable, writeCanceledError } from '../base/async/cancel-signal.js'
 import type { Caller } from '../base/caller.js'
-import { abortable, writeCanceledError } from '../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { requireReason } from '../base/reason.js'
 import {

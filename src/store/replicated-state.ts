@@ -1,7 +1,7 @@
 import type { Caller } from '../base/caller.js'
 import { asBuffer } from '../base/encoding/bytes.js'
 import { invariant, MetastoreError, messageOf } from '../base/errors/errors.js'
-import { isPromise } from '../base/realm.js'
+import { isPromise } from '../base/runtime/realm.js'
 import type { RequestTiming } from '../base/time/request-timing.js'
 import { isOlder } from '../base/version.js'
 import type {

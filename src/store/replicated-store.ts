@@ -1,8 +1,7 @@
-import type { ByteShare } from '../base/budgets/byte-budget.js'
 import type { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { anonymous, asProgram } from '../base/caller.js'
 import { MetastoreError } from '../base/errors/errors.js'
-import { isPromise } from '../base/realm.js'
+import { isPromise } from '../base/runtime/realm.js'
 import { isOlder } from '../base/version.js'
 import type { ForceOutcome, RaftStatus } from '../consensus/driver/index.js'
 import {
@@ -84,6 +83,7 @@ import {
   type RangeResult,
   recordedMember,
 } from './mvcc/index.js'
+import type { ByteShare } from './mvcc/reads/byte-budget.js'
 import type { OperationCounts } from './operation-counts.js'
 import type { ServingGate } from './serving/serving-gate.js'
 import type {

@@ -1,7 +1,7 @@
+import type { CancelSignal } from '../base/async/cancel-signal.js'
 import type { Claimant } from '../base/budgets/fair-budget.js'
 import type { ClientId } from '../base/budgets/fair-queue.js'
 import type { Caller } from '../base/caller.js'
-import type { CancelSignal } from '../base/cancel-signal.js'
 import type { RequestTiming } from '../base/time/request-timing.js'
 import type { RaftStatus } from '../consensus/driver/raft-node.js'
 import type {

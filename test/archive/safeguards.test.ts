@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { segmentKey } from '../../src/archive/format/names.js'
+import { segmentKey } from '../../src/archive/format/files/names.js'
 import { DirectoryTarget } from '../../src/archive/target/directory-target.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { backupFiles } from '../../src/archive/writer/backup-files.js'

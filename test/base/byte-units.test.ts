@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { scaleBytes } from '../../src/base/byte-units.js'
+import { scaleBytes } from '../../src/base/encoding/byte-units.js'
 
 test.each([
   [0, 0, 'B'],

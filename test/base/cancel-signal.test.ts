@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { abortable, CancelSource } from '../../src/base/cancel-signal.js'
+import { abortable, CancelSource } from '../../src/base/async/cancel-signal.js'
 import { withDeadline } from '../../src/base/time/clock.js'
 import { FakeClock } from '../support/fake-clock.js'
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { FairBudget, maxWaitingRequests } from '../../src/base/budgets/fair-budget.js'
 import { connectionOf, FairQueue } from '../../src/base/budgets/fair-queue.js'
-import { CancelSource } from '../../src/base/cancel-signal.js'
 
 const drain = (queue) => Array.from({ length: queue.size }, () => queue.shift())
 

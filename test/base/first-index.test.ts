@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { firstIndex } from '../../src/base/collections.js'
+import { firstIndex } from '../../src/base/collections/collections.js'
 
 test('returns the lower bound in a sorted list, or its length', () => {
   const item = fc.integer({ min: 0, max: 20 })

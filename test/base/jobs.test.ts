@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
-import { CancelSource } from '../../src/base/cancel-signal.js'
-import { jobTable, never } from '../../src/base/job-table.js'
-import { Job, startJob } from '../../src/base/jobs.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
+import { jobTable, never } from '../../src/base/async/job-table.js'
+import { Job, startJob } from '../../src/base/async/jobs.js'
 import { pause } from '../../src/base/time/clock.js'
 import { FakeClock } from '../support/fake-clock.js'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { type Linked, LinkedSet } from '../../src/base/collections.js'
+import { type Linked, LinkedSet } from '../../src/base/collections/collections.js'
 
 class Item implements Linked {
   linkedBefore: Linked | undefined = undefined

@@ -4,7 +4,7 @@ import { pino } from 'pino'
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import { type Logger, silentLogger } from '../../src/base/logging/logger.js'
-import { toLogger } from '../../src/base/logging/logger-adapter.js'
+import { toLogger } from '../../src/embed/logger-adapter.js'
 import { createMetastore } from '../support/embedded-server.js'
 
 function recordingPino() {

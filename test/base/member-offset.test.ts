@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { offsetAmong } from '../../src/base/member-offset.js'
+import { offsetAmong } from '../../src/base/time/member-offset.js'
 
 test('members are spaced evenly by ID, including one that is not listed yet', () => {
   const members = [{ id: 90n }, { id: 7n }, { id: 8n }]

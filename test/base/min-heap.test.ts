@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type HeapItem, MinHeap } from '../../src/base/min-heap.js'
+import { type HeapItem, MinHeap } from '../../src/base/collections/min-heap.js'
 
 function item(rank: number): HeapItem {
   return { rank, place: -1 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Mutex } from '../../src/base/mutex.js'
+import { Mutex } from '../../src/base/async/mutex.js'
 
 test('tasks run one at a time, and a failure affects only its caller', async () => {
   const mutex = new Mutex()

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { describeArchive, summarizeArchive } from '../../src/base/archive-summary.js'
+import { describeArchive, summarizeArchive } from '../../src/base/problems/archive-summary.js'
 import { certificateProblems } from '../../src/base/problems/certificates.js'
 import { clockSkewOf } from '../../src/base/problems/clocks.js'
 import { findProblems } from '../../src/base/problems/find-problems.js'

@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { messageOf } from '../../src/base/errors/errors.js'
-import { isError, isPromise, isUint8Array } from '../../src/base/realm.js'
+import { isError, isPromise, isUint8Array } from '../../src/base/runtime/realm.js'
 import { createMetastore } from '../support/embedded-server.js'
 
 test.each([

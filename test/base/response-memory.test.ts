@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { Reservation, ResponseMemory } from '../../src/base/budgets/response-memory.js'
 import { UnsentResponses } from '../../src/base/budgets/unsent-responses.js'
-import { CancelSource } from '../../src/base/cancel-signal.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 const mebibyte = 1024 * 1024

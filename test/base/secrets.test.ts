@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { looksSecret, maskDiff, maskSecrets } from '../../src/base/secrets.js'
+import { looksSecret, maskDiff, maskSecrets } from '../../src/base/keys/secrets.js'
 
 const words = (text: string) => text.trim().split(/\s+/)
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Semaphore } from '../../src/base/semaphore.js'
+import { Semaphore } from '../../src/base/async/semaphore.js'
 
 test('a failed task passes its slot to the task that has waited longest', async () => {
   const semaphore = new Semaphore(1)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { Slabs } from '../../src/base/encoding/slabs.js'
 import { Segments } from '../../src/store/mvcc/key-index/segments.js'
+import { Slabs } from '../../src/store/mvcc/slabs.js'
 
 const mebibyte = 1024 * 1024
 const reservedBytes = (blocks: readonly Uint8Array[]) =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { parseSocketUrl, serverNameOf } from '../../src/base/socket-url.js'
+import { parseSocketUrl, serverNameOf } from '../../src/base/network/socket-url.js'
 
 test.each([
   ['unix://localhost:2380', 'localhost:2380', false, 'localhost'],

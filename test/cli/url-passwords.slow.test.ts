@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { describe, expect, test } from 'vitest'
-import { redactUrl, redactUrlsIn } from '../../src/base/encoding/redact-url.js'
 import { boundFields } from '../../src/base/logging/log-fields.js'
+import { redactUrl, redactUrlsIn } from '../../src/base/network/redact-url.js'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { connect } from '../../src/client/connect.js'
 import { ConnectionSettings } from '../../src/client/index.js'

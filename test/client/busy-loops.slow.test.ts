@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
-import { turnIfDue } from '../../src/base/time/time-slice.js'
 import { monotonicMs, nextTurn, setImmediate } from '../../src/base/time/timers.js'
+import { turnIfDue } from '../../src/client/time-slice.js'
 import { ServedClient, ways } from './client-fixture.js'
 
 const itemCount = 24

@@ -1,6 +1,6 @@
 import { constants } from 'node:http2'
 import { expect, onTestFinished, test } from 'vitest'
-import { CancelSource } from '../../src/base/cancel-signal.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { Channel, callOn } from '../../src/client/transport/channel.js'
 import { responseOf } from '../../src/client/transport/open-call.js'
 import { connect } from '../../src/index.js'

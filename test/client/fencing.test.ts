@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { abortable } from '../../src/base/cancel-signal.js'
+import { abortable } from '../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { ProcessRef } from '../../src/base/time/process-ref.js'

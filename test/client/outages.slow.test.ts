@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { CancelSource } from '../../src/base/cancel-signal.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { Session } from '../../src/client/concurrency/index.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { describeArchive, summarizeArchive } from '../../src/base/archive-summary.js'
 import { MetastoreError } from '../../src/base/errors/errors.js'
+import { describeArchive, summarizeArchive } from '../../src/base/problems/archive-summary.js'
 import { systemClock } from '../../src/base/time/clock.js'
 import { clusterStatusOf } from '../../src/client/operations/cluster-status.js'
 import { readStatus } from '../../src/client/operations/status.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CancelSource } from '../../src/base/cancel-signal.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import type { PeerReceiver, SnapshotRequest } from '../../src/consensus/driver/index.js'
 import { configurationOf } from '../../src/consensus/raft/index.js'
 import { seededRandom } from '../support/seeded-random.js'

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest'
-import { CancelSource } from '../../src/base/cancel-signal.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { ReplaceableLevelEngine } from '../../src/store/engine/index.js'
 import { BatchGate, databaseWith, TemporaryFolders } from '../support/level-engine.js'
 import { backgroundErrorLogger } from '../support/listening-logger.js'

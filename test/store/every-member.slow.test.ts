@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { CancelSource } from '../../src/base/cancel-signal.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { bytes, rejection } from '../support/requests.js'
 import { idOf, requestTimeoutMs, type Store, StoreCluster } from './store-cluster.js'
 

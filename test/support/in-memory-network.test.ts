@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CancelSource } from '../../src/base/cancel-signal.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import type { PeerMessage, PeerReceiver } from '../../src/consensus/driver/index.js'
 import { configurationOf } from '../../src/consensus/raft/index.js'

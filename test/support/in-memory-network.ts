@@ -3,7 +3,7 @@ import {
   type CancelSignal,
   type CancelSource,
   withLinkedSource,
-} from '../../src/base/cancel-signal.js'
+} from '../../src/base/async/cancel-signal.js'
 import { invariant, MetastoreError } from '../../src/base/errors/errors.js'
 import type {
   PeerMessage,

@@ -1,4 +1,4 @@
-import { isPromise } from '../../src/base/realm.js'
+import { isPromise } from '../../src/base/runtime/realm.js'
 import type { EngineView, Row, RowScan } from '../../src/store/engine/index.js'
 
 /** A scan without the rows that `skips` selects, like a LevelDB iterator that cannot open a table. */

@@ -8,7 +8,7 @@ test('built-in types are checked with base/realm.ts, which works in the Jest san
   const builtIn =
     /(?:\binstanceof |\bv\.instance\()((?:Type|Range|Syntax|Aggregate)?Error|DOMException|Promise|Buffer|\w*Array|ArrayBuffer|AbortSignal|Map|Set|Date|RegExp|URL|Object|Function)\b/g
   const violations = sources
-    .filter(({ path }) => path !== 'src/base/realm.ts')
+    .filter(({ path }) => path !== 'src/base/runtime/realm.ts')
     .flatMap(({ path, text }) => [...text.matchAll(builtIn)].map(([use]) => `${path}: ${use}`))
   expect(violations).toEqual([])
 })

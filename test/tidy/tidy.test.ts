@@ -140,17 +140,17 @@ const memberLayers = [
 ]
 /** Files that use nothing from Node, so the web UI may import them too. */
 const portable = [
-  'src/base/archive-summary.ts',
-  'src/base/byte-units.ts',
+  'src/base/problems/archive-summary.ts',
+  'src/base/encoding/byte-units.ts',
   'src/base/problems/kinds.ts',
   ...listFiles('src/base/problems/kinds', () => true),
   'src/base/time/durations.ts',
   'src/base/encoding/parse-json.ts',
   'src/base/formats.ts',
   'src/base/version.ts',
-  'src/base/paging.ts',
+  'src/base/keys/paging.ts',
   ...listFiles('src/base/instances', () => true),
-  'src/base/secrets.ts',
+  'src/base/keys/secrets.ts',
   'src/base/encoding/byte-string.ts',
   'src/base/time/point-in-time.ts',
   'src/base/time/written-date.ts',

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import { clientOf } from '../../net/rpc/client-id.js'
 import {

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { excerpt, shellWord } from '../../base/encoding/quoting.js'
 import { statusNumbers } from '../grpc/error-mapping.js'
-import type { Exchange, Fields } from './exchange.js'
+import type { Exchange, Fields } from './transport/exchange.js'
 
 export interface AccessRules {
   /** Allowed CORS origins, or `*` for all. */

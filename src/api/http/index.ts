@@ -1,6 +1,6 @@
 export type { BackupReport, MemberBackups } from './member-backups.js'
 export type { SiteMember, SiteSettings } from './site.js'
 export { siteMember, siteServices, waitingSiteMember } from './site-member.js'
-export type { StatusSources } from './status-endpoints.js'
+export type { StatusSources } from './status/status-endpoints.js'
+export { WorkCounts } from './status/work-counts.js'
 export { WebServer } from './web-server.js'
-export { WorkCounts } from './work-counts.js'

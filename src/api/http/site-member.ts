@@ -1,14 +1,14 @@
-import { lazy } from '../../base/lazy.js'
+import { lazy } from '../../base/async/lazy.js'
 import type { AuditLog } from '../grpc/index.js'
-import { type Fields, Responder } from './exchange.js'
 import type { SiteMember } from './site.js'
-import type { StatusSources } from './status-endpoints.js'
-import type { WorkCounts } from './work-counts.js'
+import type { StatusSources } from './status/status-endpoints.js'
+import type { WorkCounts } from './status/work-counts.js'
+import { type Fields, Responder } from './transport/exchange.js'
 
 /** The endpoints are loaded by the first request for one. */
 export function siteMember(sources: StatusSources, audit: AuditLog | undefined): SiteMember {
   const loadEndpoints = lazy(async () => {
-    const { StatusEndpoints } = await import('./status-endpoints.js')
+    const { StatusEndpoints } = await import('./status/status-endpoints.js')
     return new StatusEndpoints(sources)
   })
   return {
@@ -19,7 +19,9 @@ export function siteMember(sources: StatusSources, audit: AuditLog | undefined):
 
 /** For a member that has no store yet. */
 export function waitingSiteMember(work: WorkCounts, audit: AuditLog | undefined): SiteMember {
-  const loadPages = lazy(async () => (await import('./waiting-site.js')).waitingStatusPages(work))
+  const loadPages = lazy(async () =>
+    (await import('./status/waiting-site.js')).waitingStatusPages(work),
+  )
   return {
     serveStatus: async (responder) => (await loadPages())(responder),
     onForbidden: forbiddenRecorder(audit),

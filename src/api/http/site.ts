@@ -1,9 +1,9 @@
-import { lazy } from '../../base/lazy.js'
+import { lazy } from '../../base/async/lazy.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { CallSink } from '../../net/rpc/call-transport.js'
 import { statusNumbers } from '../grpc/error-mapping.js'
 import { type AccessRules, rejectIfForbidden } from './access.js'
-import type { Exchange, Responder } from './exchange.js'
+import type { Exchange, Responder } from './transport/exchange.js'
 
 export interface SiteSettings {
   readonly access: AccessRules
@@ -34,7 +34,7 @@ export class Site {
   readonly #loadWebUi = lazy(async () => (await import('./web-ui-files.js')).WebUiFiles.read())
   /** Loads the protobuf JSON library on first use, to keep startup fast. */
   readonly #loadGateway = lazy(async () => {
-    const { Gateway } = await import('./gateway.js')
+    const { Gateway } = await import('./gateway/gateway.js')
     return new Gateway({ calls: this.#calls, maxReceiveBytes: this.#options.maxReceiveBytes })
   })
 

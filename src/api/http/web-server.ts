@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net'
-import { lazy } from '../../base/lazy.js'
+import { lazy } from '../../base/async/lazy.js'
 import type { Http2Stream, RequestHeaders } from '../../net/http2/index.js'
 import type { SocketPeer } from '../../net/rpc/call-context.js'
 import type { CallSink } from '../../net/rpc/call-transport.js'
 import type { WebHandler } from '../../net/rpc/connections.js'
-import { Http2Exchange } from './exchange.js'
-import type { Http1Server } from './http1.js'
 import type { Site, SiteOptions } from './site.js'
+import { Http2Exchange } from './transport/exchange.js'
+import type { Http1Server } from './transport/http1.js'
 
 interface Loaded {
   readonly site: Site
@@ -66,7 +66,7 @@ export class WebServer implements WebHandler {
   async #load(): Promise<Loaded> {
     const [{ Site }, { Http1Server }] = await Promise.all([
       import('./site.js'),
-      import('./http1.js'),
+      import('./transport/http1.js'),
     ])
     const site = new Site(this.#options, this.#calls)
     const http1 = new Http1Server((exchange) => site.serve(exchange), this.#onInternalError)

@@ -4,7 +4,7 @@ import { extname, join, relative, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import { packagePath } from '../../base/disk/package-files.js'
-import type { Exchange, Fields } from './exchange.js'
+import type { Exchange, Fields } from './transport/exchange.js'
 
 /**
  * Restricts the web UI to its own scripts and server. Trusted Types make the browser refuse to

@@ -1,66 +1,23 @@
-export { listBaseSnapshots, readApplyState, readBaseSnapshot, verifyBase } from './bases.js'
+export {
+  listBaseSnapshots,
+  readApplyState,
+  readBaseSnapshot,
+  verifyBase,
+} from './catalogue/bases.js'
 export {
   type Catalogue,
   type Gap,
   type Period,
   readCatalogue,
   type Timeline,
-} from './catalogue.js'
-export { type CurrentRecord, currentKey, readCurrent, writeCurrent } from './current.js'
-export { findDamagedSegments } from './damaged-segments.js'
-export type { ArchiveFile } from './envelope.js'
-export { findExpired, recordsName } from './expiry.js'
+} from './catalogue/catalogue.js'
+export { findDamagedSegments } from './catalogue/damaged-segments.js'
 export {
-  listRestores,
-  type RestoredStart,
-  readLineage,
-  restoreLineageKey,
-  timelineLineageKey,
-  writeLineage,
-} from './lineage.js'
-export {
-  type BaseManifest,
-  decodeBase,
-  decodeRun,
-  encodeBase,
-  encodeRun,
-  type RunManifest,
-  runIdOf,
-} from './manifests.js'
-export { type ArchivedMember, encodeMemberList, isAt, readLatestMembers } from './member-lists.js'
-export { defaultMergeTuning, Merger, type MergerOptions, type MergeTuning } from './merger.js'
-export {
-  newWriterId,
-  type Origin,
-  type RunId,
-  replacesSegments,
-  snapshotDateMs,
-  snapshotName,
-  timelineOf,
-} from './names.js'
-export { lastRestorable, type Plan, type Point, planPeriod, planRestore } from './plan.js'
-export {
-  countSchema,
-  describePosition,
-  type Position,
-  positionSchema,
-  type RecordedHash,
-} from './position.js'
-export { probePlan } from './probe-plan.js'
-export { readEntries } from './read-entries.js'
-export { highestRevisionOf, raisedRevision } from './restore-revision.js'
-export { applyRetention } from './retention.js'
-export {
-  type ArchivedEntry,
-  type ArchiveSegment,
-  type Compress,
-  compressInline,
-  compressInThreadPool,
-  encodeSegment,
-  maxRunSegments,
-  segmentTargetBytes,
-} from './segment.js'
-export { findSharedRevision, type RevisionAt } from './shared-revision.js'
+  type ArchivedMember,
+  encodeMemberList,
+  isAt,
+  readLatestMembers,
+} from './catalogue/member-lists.js'
 export {
   contests,
   hasWrites,
@@ -71,7 +28,65 @@ export {
   pendingSuccessor,
   succeeds,
   unforkedId,
-} from './succession.js'
-export { inParallel } from './survey.js'
-export { findTip, type Tip } from './tip.js'
-export { skippingUnreadable } from './unreadable.js'
+} from './catalogue/succession.js'
+export { inParallel } from './catalogue/survey.js'
+export { findTip, type Tip } from './catalogue/tip.js'
+export { skippingUnreadable } from './catalogue/unreadable.js'
+export { findExpired, recordsName } from './cleanup/expiry.js'
+export {
+  defaultMergeTuning,
+  Merger,
+  type MergerOptions,
+  type MergeTuning,
+} from './cleanup/merger.js'
+export { applyRetention } from './cleanup/retention.js'
+export { type CurrentRecord, currentKey, readCurrent, writeCurrent } from './files/current.js'
+export type { ArchiveFile } from './files/envelope.js'
+export {
+  listRestores,
+  type RestoredStart,
+  readLineage,
+  restoreLineageKey,
+  timelineLineageKey,
+  writeLineage,
+} from './files/lineage.js'
+export {
+  type BaseManifest,
+  decodeBase,
+  decodeRun,
+  encodeBase,
+  encodeRun,
+  type RunManifest,
+  runIdOf,
+} from './files/manifests.js'
+export {
+  newWriterId,
+  type Origin,
+  type RunId,
+  replacesSegments,
+  snapshotDateMs,
+  snapshotName,
+  timelineOf,
+} from './files/names.js'
+export {
+  countSchema,
+  describePosition,
+  type Position,
+  positionSchema,
+  type RecordedHash,
+} from './files/position.js'
+export {
+  type ArchivedEntry,
+  type ArchiveSegment,
+  type Compress,
+  compressInline,
+  compressInThreadPool,
+  encodeSegment,
+  maxRunSegments,
+  segmentTargetBytes,
+} from './files/segment.js'
+export { lastRestorable, type Plan, type Point, planPeriod, planRestore } from './restore/plan.js'
+export { probePlan } from './restore/probe-plan.js'
+export { readEntries } from './restore/read-entries.js'
+export { highestRevisionOf, raisedRevision } from './restore/restore-revision.js'
+export { findSharedRevision, type RevisionAt } from './restore/shared-revision.js'

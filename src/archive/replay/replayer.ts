@@ -1,5 +1,5 @@
 import { asBuffer } from '../../base/encoding/bytes.js'
-import { isPromise } from '../../base/realm.js'
+import { isPromise } from '../../base/runtime/realm.js'
 import { BatchMeter, type Engine } from '../../store/engine/index.js'
 import {
   KeyValueState,

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import * as v from 'valibot'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
-import { isError } from '../../base/realm.js'
+import { isError } from '../../base/runtime/realm.js'
 import { countSchema, positionSchema } from '../format/index.js'
 import type { Target } from '../target/index.js'
 

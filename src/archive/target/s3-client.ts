@@ -1,6 +1,6 @@
 import type { S3Client, S3ClientConfig } from '@aws-sdk/client-s3'
 import { configurationError } from '../../base/errors/errors.js'
-import { parseUrl } from '../../base/url.js'
+import { parseUrl } from '../../base/network/url.js'
 import type { S3Sdk } from './s3-sdk.js'
 
 /** Holds the SDK's client, which keeps credentials that have no expiry for as long as it lives. */

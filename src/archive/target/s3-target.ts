@@ -6,7 +6,7 @@ import {
   type CancelSignal,
   toAbortSignal,
   withLinkedSource,
-} from '../../base/cancel-signal.js'
+} from '../../base/async/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemClock, withDeadline } from '../../base/time/clock.js'
 import { connectToS3, type S3Connection } from './s3-client.js'

@@ -1,4 +1,4 @@
-import { abortable, CancelSource } from '../../base/cancel-signal.js'
+import { abortable, CancelSource } from '../../base/async/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
@@ -7,6 +7,7 @@ import { backoffBoundMs } from '../../base/time/backoff.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { AppliedLog, ReplicatedStore } from '../../store/index.js'
 import { ArchiveStatus } from '../../wire/index.js'
+import { runFolder } from '../format/files/names.js'
 import {
   type ArchiveFile,
   type BaseManifest,
@@ -20,7 +21,6 @@ import {
   segmentTargetBytes,
   type Tip,
 } from '../format/index.js'
-import { runFolder } from '../format/names.js'
 import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
 import { Lag } from './lag.js'

@@ -1,7 +1,7 @@
+import { startJob } from '../../base/async/jobs.js'
 import { isNoSpace } from '../../base/disk/io-errors.js'
-import { startJob } from '../../base/jobs.js'
 import type { Logger } from '../../base/logging/logger.js'
-import { isError } from '../../base/realm.js'
+import { isError } from '../../base/runtime/realm.js'
 import type { Clock } from '../../base/time/clock.js'
 import {
   defaultMergeTuning,

@@ -1,6 +1,6 @@
 import type { AppliedLog } from '../../store/index.js'
+import { archiveFolder, parseBaseName, parseRunName } from '../format/files/names.js'
 import { findTip, type Origin, type Tip, timelineOf } from '../format/index.js'
-import { archiveFolder, parseBaseName, parseRunName } from '../format/names.js'
 import type { Target } from '../target/index.js'
 import type { LogReader } from './log-reader.js'
 

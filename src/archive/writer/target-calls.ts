@@ -1,4 +1,4 @@
-import { abortable, type CancelSignal, toAbortSignal } from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 

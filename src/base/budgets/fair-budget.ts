@@ -1,4 +1,4 @@
-import { type CancelSignal, readCanceledError } from '../cancel-signal.js'
+import { type CancelSignal, readCanceledError } from '../async/cancel-signal.js'
 import { invariant, MetastoreError } from '../errors/errors.js'
 import { type ClientId, FairQueue, programClient } from './fair-queue.js'
 

@@ -1,5 +1,5 @@
-import { type Linked, LinkedSet } from '../collections.js'
-import { type HeapItem, MinHeap } from '../min-heap.js'
+import { type Linked, LinkedSet } from '../collections/collections.js'
+import { type HeapItem, MinHeap } from '../collections/min-heap.js'
 
 /**
  * Whom work is accounted to: a connection, or {@link programClient}. It contains user text. See

@@ -1,4 +1,4 @@
-import { readCanceledError } from '../cancel-signal.js'
+import { readCanceledError } from '../async/cancel-signal.js'
 import { invariant, MetastoreError } from '../errors/errors.js'
 import type { Clock, Timer } from '../time/clock.js'
 import { type Claimant, maxWaitingRequests } from './fair-budget.js'

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../cancel-signal.js'
+import type { CancelSignal } from '../async/cancel-signal.js'
 import type { FileSystem } from './file-system.js'
 
 const pieceBytes = 256 * 1024

@@ -1,6 +1,6 @@
 import { constants } from 'node:os'
 import { hasCode, MetastoreError, messageOf } from '../errors/errors.js'
-import { isError } from '../realm.js'
+import { isError } from '../runtime/realm.js'
 
 /**
  * - `corruption`: a checksum mismatch or invalid structure. Only this kind may cause data to be

@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs'
-import '../missing-globals.js'
+import '../runtime/missing-globals.js'
 import { decodeText } from '../encoding/text-decoding.js'
 
 /**

@@ -1,4 +1,4 @@
-import { isError } from '../realm.js'
+import { isError } from '../runtime/realm.js'
 import { type ErrorCode, errorCatalogue, type StatusName } from './error-catalogue.js'
 
 /**

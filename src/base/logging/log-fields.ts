@@ -1,7 +1,7 @@
 import { abridge, maxQuotedBytes } from '../encoding/quoting.js'
-import { redactUrlsIn } from '../encoding/redact-url.js'
 import { MetastoreError } from '../errors/errors.js'
-import { isError } from '../realm.js'
+import { redactUrlsIn } from '../network/redact-url.js'
+import { isError } from '../runtime/realm.js'
 import type { LogFields } from './logger.js'
 
 /** Applied to every string after truncation. */

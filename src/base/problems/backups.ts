@@ -1,5 +1,5 @@
-import { type ArchiveSummary, summarizeArchive } from '../archive-summary.js'
 import { formatSeconds } from '../time/durations.js'
+import { type ArchiveSummary, summarizeArchive } from './archive-summary.js'
 import { type Problem, problem } from './kinds.js'
 import { nameOf, type Observation } from './observation.js'
 

@@ -1,5 +1,5 @@
-import type { ArchiveReport } from '../archive-summary.js'
 import { toHexId } from '../ids.js'
+import type { ArchiveReport } from './archive-summary.js'
 import type { Problem } from './kinds.js'
 
 /** What an observer, a client or a member, has learned about one member. */

@@ -1,4 +1,4 @@
-import { type CancelSignal, type CancelSource, withLinkedSource } from '../cancel-signal.js'
+import { type CancelSignal, type CancelSource, withLinkedSource } from '../async/cancel-signal.js'
 import { clearTimeout, maxTimerMs, monotonicMs, setTimeout, wallMs } from './timers.js'
 
 /** A scheduled timer. Canceling it after it has fired or been canceled is a no-op. */

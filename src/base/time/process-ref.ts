@@ -1,4 +1,4 @@
-import { isPromise } from '../realm.js'
+import { isPromise } from '../runtime/realm.js'
 import { clearInterval, maxTimerMs, setInterval } from './timers.js'
 
 /**

@@ -1,8 +1,8 @@
 // Completes a command's connection flags from DNS or the terminal, and says which ones are missing.
 
-import { endpointOf } from '../../base/address.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { endpointOf } from '../../base/network/address.js'
 import { systemClock } from '../../base/time/clock.js'
 import { lacksCredentials, startAdvice } from '../../client/index.js'
 import { NameResolver } from '../../net/dns/index.js'

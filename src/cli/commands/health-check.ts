@@ -3,9 +3,9 @@ import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest, type RequestOptions } from 'node:https'
 import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { endpointOf } from '../../base/address.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { messageOf } from '../../base/errors/errors.js'
+import { endpointOf } from '../../base/network/address.js'
 import {
   type Configuration,
   type ListenUrl,

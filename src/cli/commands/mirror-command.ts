@@ -1,4 +1,4 @@
-import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
+import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
 import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { abridge, excerpt } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'

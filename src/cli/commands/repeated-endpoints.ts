@@ -1,9 +1,9 @@
 // A repeated --endpoints either overrides a default or adds a member. The member list tells which.
 
 import { quote } from '../../base/encoding/quoting.js'
-import { redactUrl } from '../../base/encoding/redact-url.js'
 import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode } from '../../base/errors/errors.js'
+import { redactUrl } from '../../base/network/redact-url.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { connectStore, type RemoteStore } from '../../client/index.js'
 import { memberListMethod } from '../../wire/generated/cluster-service.js'

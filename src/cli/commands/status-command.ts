@@ -1,6 +1,6 @@
-import { describeArchive } from '../../base/archive-summary.js'
-import { scaleBytes } from '../../base/byte-units.js'
+import { scaleBytes } from '../../base/encoding/byte-units.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
+import { describeArchive } from '../../base/problems/archive-summary.js'
 import { byKind } from '../../base/problems/kinds.js'
 import { systemClock } from '../../base/time/clock.js'
 import { formatSeconds } from '../../base/time/durations.js'

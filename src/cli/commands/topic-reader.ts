@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
+import { Semaphore } from '../../base/async/semaphore.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { Semaphore } from '../../base/semaphore.js'
 import { pause, systemClock } from '../../base/time/clock.js'
 import {
   PartitionReader,

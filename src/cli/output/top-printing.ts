@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { scaleBytes } from '../../base/byte-units.js'
+import { scaleBytes } from '../../base/encoding/byte-units.js'
 import { toByteString } from '../../base/encoding/bytes.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { toHexId } from '../../base/ids.js'

@@ -1,7 +1,7 @@
 import { Command, CommanderError, Option } from 'commander'
 import { excerpt, quote } from '../../base/encoding/quoting.js'
-import { redactUrl } from '../../base/encoding/redact-url.js'
 import { configurationError } from '../../base/errors/errors.js'
+import { redactUrl } from '../../base/network/redact-url.js'
 import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
 import {
   type ConfigurationSources,

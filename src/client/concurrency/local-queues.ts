@@ -1,10 +1,10 @@
-import { program } from '../../base/caller.js'
 import {
   abortable,
   type CancelSignal,
   CancelSource,
   readCanceledError,
-} from '../../base/cancel-signal.js'
+} from '../../base/async/cancel-signal.js'
+import { program } from '../../base/caller.js'
 import { type ByteString, emptyBuffer, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Event, EventType, type ResponseHeader } from '../../wire/index.js'

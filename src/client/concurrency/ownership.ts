@@ -1,4 +1,4 @@
-import { abortable, readCanceledError, withLinkedSource } from '../../base/cancel-signal.js'
+import { abortable, readCanceledError, withLinkedSource } from '../../base/async/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { KeyValue, ResponseHeader, TxnRequest, TxnResponse } from '../../wire/index.js'

@@ -1,4 +1,4 @@
-import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
+import { type CancelSignal, readCanceledError } from '../../base/async/cancel-signal.js'
 import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {

@@ -1,4 +1,8 @@
-import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
+import {
+  type CancelSignal,
+  CancelSource,
+  readCanceledError,
+} from '../../base/async/cancel-signal.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode, type MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'

@@ -1,5 +1,5 @@
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { Caller } from '../../base/caller.js'
-import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import type {
   DeleteRangeRequest,

@@ -4,11 +4,11 @@ import {
   CancelSource,
   readCanceledError,
   withLinkedSource,
-} from '../../base/cancel-signal.js'
+} from '../../base/async/cancel-signal.js'
+import { Mutex } from '../../base/async/mutex.js'
 import { keyAfter, prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode } from '../../base/errors/errors.js'
-import { Mutex } from '../../base/mutex.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import { isOutage, keepReloading } from '../live/reloads.js'

@@ -1,11 +1,11 @@
-import type { CancelSource } from '../../base/cancel-signal.js'
+import type { CancelSource } from '../../base/async/cancel-signal.js'
 import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-import { turnIfDue } from '../../base/time/time-slice.js'
 import { type Event, EventType, type KeyValue, type RangeRequest } from '../../wire/index.js'
 import { readPages, type StoreCalls } from '../concurrency/index.js'
 import type { KeyRange } from '../keys.js'
 import { isUnchanged, LiveSession } from '../live/live-session.js'
+import { turnIfDue } from '../time-slice.js'
 import type { PrefixEntry, PrefixSnapshot } from './prefix-snapshot.js'
 
 /** A backlog within both limits is delivered revision by revision, and a larger one as a whole. */

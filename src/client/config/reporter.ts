@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { CancelSource } from '../../base/cancel-signal.js'
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../../base/errors/errors.js'
 import { encodeReport, type InstanceReport } from '../../base/instances/instance-report.js'

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { KeyValue } from '../../wire/index.js'
 import { Retries, watchFirst } from '../concurrency/index.js'
 import type { ClientConnection } from '../context.js'

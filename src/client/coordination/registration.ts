@@ -1,7 +1,11 @@
-import { type CancelSignal, CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
+import {
+  type CancelSignal,
+  CancelSource,
+  withLinkedSource,
+} from '../../base/async/cancel-signal.js'
+import { Mutex } from '../../base/async/mutex.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { Mutex } from '../../base/mutex.js'
 import { EventType, FilterType } from '../../wire/index.js'
 import { untilClosed } from '../closing.js'
 import { awaitCleanup, Retries, SingleStreamWatch } from '../concurrency/index.js'

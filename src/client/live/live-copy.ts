@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
-import { turnIfDue } from '../../base/time/time-slice.js'
 import { type Event, EventType, type KeyValue } from '../../wire/index.js'
 import type { ClientContext, Entry } from '../context.js'
+import { turnIfDue } from '../time-slice.js'
 import { UnreadableValueError } from '../values.js'
 
 /** A change to a live map. `previous` is the value that the map held before. */

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
 import type { ErrorCode } from '../../base/errors/error-catalogue.js'
-import { isError } from '../../base/realm.js'
+import { isError } from '../../base/runtime/realm.js'
 import type { ProcessRef } from '../../base/time/process-ref.js'
 import { callListener, warn } from '../listeners.js'
 import type { LiveChange } from './live-copy.js'

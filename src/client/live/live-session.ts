@@ -1,7 +1,6 @@
-import { abortable, type CancelSource } from '../../base/cancel-signal.js'
+import { abortable, type CancelSource } from '../../base/async/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-import { turnIfDue } from '../../base/time/time-slice.js'
 import {
   type Event,
   EventType,
@@ -13,6 +12,7 @@ import { byRevision } from '../by-revision.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import { readPages } from '../concurrency/index.js'
 import type { KeyRange } from '../keys.js'
+import { turnIfDue } from '../time-slice.js'
 import { type FeedBatch, LiveFeed } from './live-feed.js'
 
 const checkIntervalMs = 2000

@@ -1,4 +1,8 @@
-import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
+import {
+  type CancelSignal,
+  CancelSource,
+  readCanceledError,
+} from '../../base/async/cancel-signal.js'
 import type { ClientContext, Entry } from '../context.js'
 import { KeyError } from '../key-error.js'
 import type { KeyRange } from '../keys.js'

@@ -1,4 +1,8 @@
-import { type CancelSignal, type CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
+import {
+  type CancelSignal,
+  type CancelSource,
+  withLinkedSource,
+} from '../../base/async/cancel-signal.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'

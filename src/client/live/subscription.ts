@@ -1,8 +1,8 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { hasCode } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { ProcessRef } from '../../base/time/process-ref.js'
-import { turnIfDue } from '../../base/time/time-slice.js'
+import { turnIfDue } from '../time-slice.js'
 
 export interface SubscriptionOptions {
   /** Stops the item source. Idempotent. */

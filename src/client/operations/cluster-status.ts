@@ -1,5 +1,5 @@
-import type { ArchiveSummary } from '../../base/archive-summary.js'
 import { toHexId } from '../../base/ids.js'
+import type { ArchiveSummary } from '../../base/problems/archive-summary.js'
 import { alarmsOf, availabilityProblems } from '../../base/problems/availability.js'
 import { archiveOf } from '../../base/problems/backups.js'
 import { findProblems } from '../../base/problems/find-problems.js'

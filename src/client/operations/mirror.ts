@@ -1,9 +1,13 @@
-import { type CancelSignal, CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
+import {
+  type CancelSignal,
+  CancelSource,
+  withLinkedSource,
+} from '../../base/async/cancel-signal.js'
 import { keyAfter } from '../../base/encoding/bytes.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { isReservedKey } from '../../base/reserved-keys.js'
+import { isReservedKey } from '../../base/keys/reserved-keys.js'
 import type { Clock } from '../../base/time/clock.js'
 import { TopicsService } from '../../wire/generated/services.js'
 import {

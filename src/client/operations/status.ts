@@ -1,4 +1,8 @@
-import { type CancelSignal, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
+import {
+  type CancelSignal,
+  CancelSource,
+  readCanceledError,
+} from '../../base/async/cancel-signal.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { waitsOf } from '../../base/problems/availability.js'
 import { toProblem } from '../../base/problems/kinds.js'

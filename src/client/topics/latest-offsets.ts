@@ -1,4 +1,4 @@
-import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
+import { type CancelSignal, withLinkedSource } from '../../base/async/cancel-signal.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { PartitionReader } from './partition-reader.js'
 

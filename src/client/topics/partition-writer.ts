@@ -1,4 +1,4 @@
-import type { CancelSource } from '../../base/cancel-signal.js'
+import type { CancelSource } from '../../base/async/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Random, randomPositiveId } from '../../base/random.js'

@@ -1,6 +1,6 @@
-import { abortable, type CancelSignal, writeCanceledError } from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal, writeCanceledError } from '../../base/async/cancel-signal.js'
+import { Semaphore } from '../../base/async/semaphore.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { Semaphore } from '../../base/semaphore.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 import type { AppendRequest, AppendResponse, PartitionOffset } from '../../wire/index.js'
 import type { RpcOptions } from '../transport/rpc.js'

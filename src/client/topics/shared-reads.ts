@@ -3,9 +3,9 @@ import {
   type CancelSignal,
   CancelSource,
   readCanceledError,
-} from '../../base/cancel-signal.js'
+} from '../../base/async/cancel-signal.js'
+import { Semaphore } from '../../base/async/semaphore.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { Semaphore } from '../../base/semaphore.js'
 import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 import { nextTurn } from '../../base/time/timers.js'
 import type { DescribeQuorumResponse, PartitionOffset, ReplicaStatus } from '../../wire/index.js'

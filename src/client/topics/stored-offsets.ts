@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto'
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import {
   offsetsFolder,
   parseOffsets,
   type StoredTopic,
   type StoredValue,
-} from '../../base/consumer-offsets.js'
-import { quote } from '../../base/encoding/quoting.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+} from '../../base/keys/consumer-offsets.js'
 import { isAtRevision, type KeyValue, putOp, rangeOp } from '../../wire/index.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
   alterTopicConfigMethod,

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { type Broker, type Partition, type Topic, TopicConfig } from '../../wire/index.js'

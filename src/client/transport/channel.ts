@@ -1,4 +1,4 @@
-import { abortable, type CancelSignal } from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal } from '../../base/async/cancel-signal.js'
 import { isStaleAuth } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'

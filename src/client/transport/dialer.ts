@@ -1,5 +1,5 @@
-import { endpointOf } from '../../base/address.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { endpointOf } from '../../base/network/address.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import type { Grpc } from './load-grpc.js'
 import { type Lookup, NameLookup, systemLookup } from './name-lookup.js'

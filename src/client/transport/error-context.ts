@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto'
 import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { errorCatalogue } from '../../base/errors/error-catalogue.js'
-import { isUint8Array } from '../../base/realm.js'
+import { isUint8Array } from '../../base/runtime/realm.js'
 import type { TxnRequest } from '../../wire/index.js'
 
 /** The fields by which requests select keys. */

@@ -4,7 +4,7 @@ import {
   CancelSource,
   readCanceledError,
   writeCanceledError,
-} from '../../base/cancel-signal.js'
+} from '../../base/async/cancel-signal.js'
 import { type Credentials, isStaleAuth, isUnavailable } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause, withDeadline } from '../../base/time/clock.js'

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Channel, Metadata } from '@grpc/grpc-js'
-import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/address.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/network/address.js'
 import type { Clock } from '../../base/time/clock.js'
 import { areTimersFaked, setImmediate } from '../../base/time/timers.js'
 import { closedReason, connectTls, describeTlsFailure } from '../../net/tls/index.js'

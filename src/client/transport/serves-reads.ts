@@ -1,4 +1,4 @@
-import { CancelSource } from '../../base/cancel-signal.js'
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { isStaleAuth } from '../../base/errors/error-kinds.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import { KvService } from '../../wire/generated/services.js'

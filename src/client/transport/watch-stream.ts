@@ -1,4 +1,4 @@
-import { CancelSource } from '../../base/cancel-signal.js'
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { type Credentials, isTemporary } from '../../base/errors/error-kinds.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'

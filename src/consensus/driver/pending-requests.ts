@@ -1,5 +1,5 @@
-import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
-import { type Linked, LinkedSet } from '../../base/collections.js'
+import { type CancelSignal, readCanceledError } from '../../base/async/cancel-signal.js'
+import { type Linked, LinkedSet } from '../../base/collections/collections.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 
 export interface PendingRequestOwner {

@@ -1,6 +1,6 @@
 import { unguarded } from '../../base/disk/disk-guard.js'
 import { invariant, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { isError } from '../../base/realm.js'
+import { isError } from '../../base/runtime/realm.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import {
   type Configuration,

@@ -1,5 +1,5 @@
+import { readCanceledError } from '../../base/async/cancel-signal.js'
 import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
-import { readCanceledError } from '../../base/cancel-signal.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { noMember, type Raft, type ReadState } from '../raft/index.js'
 import type { NodeContext } from './context.js'

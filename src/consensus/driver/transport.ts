@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { MemberId, Message } from '../raft/index.js'
 
 /** Raft's InstallSnapshot message. The chunks are sent separately. */

@@ -1,5 +1,5 @@
 import type { ConnectionOptions } from 'node:tls'
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'

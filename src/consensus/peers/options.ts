@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
-import type { Address } from '../../base/address.js'
 import type { Logger } from '../../base/logging/logger.js'
+import type { Address } from '../../base/network/address.js'
 import type { Random } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
 import { queueMicrotask } from '../../base/time/timers.js'

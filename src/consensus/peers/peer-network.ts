@@ -1,9 +1,13 @@
+import {
+  type CancelSignal,
+  type CancelSource,
+  withLinkedSource,
+} from '../../base/async/cancel-signal.js'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
-import { type CancelSignal, type CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
-import { parseSocketUrl, serverNameOf } from '../../base/socket-url.js'
-import { parseUrl } from '../../base/url.js'
+import { parseSocketUrl, serverNameOf } from '../../base/network/socket-url.js'
+import { parseUrl } from '../../base/network/url.js'
 import type { Route } from '../../net/rpc/method.js'
 import type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from '../driver/index.js'
 import type { MemberId } from '../raft/index.js'

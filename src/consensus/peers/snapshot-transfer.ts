@@ -1,4 +1,4 @@
-import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
+import { type CancelSignal, readCanceledError } from '../../base/async/cancel-signal.js'
 import { crc32c } from '../../base/encoding/crc32c.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type CallStatus, statusCodes } from '../../net/rpc/call-context.js'

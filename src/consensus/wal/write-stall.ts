@@ -1,4 +1,4 @@
-import { CancelSource } from '../../base/cancel-signal.js'
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { type SpaceGuard, unguarded } from '../../base/disk/disk-guard.js'
 import { isNoSpace } from '../../base/disk/io-errors.js'
 import { MetastoreError } from '../../base/errors/errors.js'

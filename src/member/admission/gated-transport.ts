@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type {
   PeerMessage,
   PeerReceiver,

@@ -1,6 +1,6 @@
+import { Mutex } from '../../base/async/mutex.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
-import { Mutex } from '../../base/mutex.js'
 import { restoredPosition } from '../../consensus/driver/index.js'
 import type { BootstrapRecord, ReplicatedStore } from '../../store/index.js'
 import { type Identities, isAdmitted, type Standing, upgradedBit } from './identities.js'

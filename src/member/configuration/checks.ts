@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import { quote } from '../../base/encoding/quoting.js'
-import { redactUrl } from '../../base/encoding/redact-url.js'
 import { configurationError } from '../../base/errors/errors.js'
+import { redactUrl } from '../../base/network/redact-url.js'
 import type { CompactionRetention } from '../../store/index.js'
 import type { Setting } from './settings/setting.js'
 import {

@@ -1,5 +1,5 @@
 import { quote } from '../../base/encoding/quoting.js'
-import { redactUrl } from '../../base/encoding/redact-url.js'
+import { redactUrl } from '../../base/network/redact-url.js'
 import type { SettingValues } from './settings/settings.js'
 import { differingUrls, type InitialMember, parseInitialMembers } from './syntax/urls.js'
 

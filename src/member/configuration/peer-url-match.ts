@@ -1,6 +1,6 @@
 import { isIP, SocketAddress } from 'node:net'
-import { endpointOf } from '../../base/address.js'
 import { configurationError } from '../../base/errors/errors.js'
+import { endpointOf } from '../../base/network/address.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { MemberConfiguration } from './configuration.js'
 import { parseAnyUrl } from './syntax/urls.js'

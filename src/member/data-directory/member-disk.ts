@@ -1,5 +1,5 @@
 import type { FileSystem } from '../../base/disk/file-system.js'
-import type { MemberOffset } from '../../base/member-offset.js'
+import type { MemberOffset } from '../../base/time/member-offset.js'
 import type { NodeStorage } from '../../consensus/driver/index.js'
 import type { ReplaceableEngine } from '../../store/engine/index.js'
 import type { BackupDatabase } from '../../topics/controller/index.js'

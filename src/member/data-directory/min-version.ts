@@ -1,7 +1,7 @@
 import { join } from 'node:path'
+import { Mutex } from '../../base/async/mutex.js'
 import { type FileSystem, readingFile, replaceFile } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
-import { Mutex } from '../../base/mutex.js'
 import { isOlder } from '../../base/version.js'
 
 /**

@@ -1,6 +1,6 @@
 import { WorkCounts } from '../../api/http/index.js'
+import { lazy } from '../../base/async/lazy.js'
 import { hasCode, messageOf } from '../../base/errors/errors.js'
-import { lazy } from '../../base/lazy.js'
 import { pause } from '../../base/time/clock.js'
 import { SeedOffer } from '../../wire/index.js'
 import { checkInitialCluster, type MemberConfiguration } from '../configuration/index.js'

@@ -1,4 +1,4 @@
-import { abortable } from '../../base/cancel-signal.js'
+import { abortable } from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { RateLimitedLogger } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'

@@ -1,7 +1,7 @@
-import { type Address, endpointOf } from '../../base/address.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
+import { type Address, endpointOf } from '../../base/network/address.js'
 import { isPeerUrl, parsePeerUrl } from '../../consensus/peers/index.js'
 import type { InitialMember, MemberConfiguration } from '../configuration/index.js'
 import type { MemberEnvironment, MemberResolver } from '../environment.js'

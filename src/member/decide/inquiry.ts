@@ -1,4 +1,4 @@
-import { CancelSource, toAbortSignal } from '../../base/cancel-signal.js'
+import { CancelSource, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { pause } from '../../base/time/clock.js'
 import {
   backedOffMs,

@@ -1,4 +1,4 @@
-import { CancelSource } from '../../base/cancel-signal.js'
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { clusterIdOf } from '../../base/ids.js'
 import { pause } from '../../base/time/clock.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'

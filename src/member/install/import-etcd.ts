@@ -1,7 +1,7 @@
 // Installs a data directory beside etcd's files, and leaves it closed.
 
+import { lazy } from '../../base/async/lazy.js'
 import { toHexId } from '../../base/ids.js'
-import { lazy } from '../../base/lazy.js'
 import { etcdDatabasePath } from '../data-directory/import-record.js'
 import { installData } from '../data-directory/install.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'

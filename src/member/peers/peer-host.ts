@@ -1,7 +1,7 @@
 import type { MemberActivities, MemberStatuses } from '../../api/grpc/index.js'
+import { lazy } from '../../base/async/lazy.js'
 import { asProgram } from '../../base/caller.js'
 import { toHexId } from '../../base/ids.js'
-import { lazy } from '../../base/lazy.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import { randomPositiveId } from '../../base/random.js'

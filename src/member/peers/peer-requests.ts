@@ -1,5 +1,5 @@
 import type { MemberActivities, MemberStatuses } from '../../api/grpc/index.js'
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { PeerReceiver, Transport } from '../../consensus/driver/index.js'

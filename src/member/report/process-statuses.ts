@@ -7,8 +7,8 @@ import {
   statusTimeoutMs,
 } from '../../api/grpc/index.js'
 import type { BackupReport, MemberBackups } from '../../api/http/index.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { asProgram, program } from '../../base/caller.js'
-import type { CancelSignal } from '../../base/cancel-signal.js'
 import { toHexId } from '../../base/ids.js'
 import { type ClockReading, clockSkewOf } from '../../base/problems/clocks.js'
 import { findProblems } from '../../base/problems/find-problems.js'

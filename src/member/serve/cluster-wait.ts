@@ -1,5 +1,5 @@
+import { abortable } from '../../base/async/cancel-signal.js'
 import { program } from '../../base/caller.js'
-import { abortable } from '../../base/cancel-signal.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { Store } from '../../store/index.js'

@@ -1,5 +1,5 @@
+import { abortable } from '../../base/async/cancel-signal.js'
 import { asProgram, program } from '../../base/caller.js'
-import { abortable } from '../../base/cancel-signal.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { enableAuth, type SetupStore } from '../../store/index.js'
 import type { ClusterWait } from './cluster-wait.js'

@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors/errors.js'
-import { isError } from '../../base/realm.js'
+import { isError } from '../../base/runtime/realm.js'
 import { Topics } from '../../topics/controller/index.js'
 import type { PartitionGroups } from '../../topics/partitions/index.js'
 import { AlarmType } from '../../wire/index.js'

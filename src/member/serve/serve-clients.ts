@@ -1,5 +1,5 @@
 import { auditedSetup, auditStep } from '../../api/grpc/index.js'
-import { lazy } from '../../base/lazy.js'
+import { lazy } from '../../base/async/lazy.js'
 import { gateStep, type ProgramStore, type SetupStore, wrapStore } from '../../store/index.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { Backups } from '../backup/backups.js'

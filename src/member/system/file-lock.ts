@@ -1,6 +1,6 @@
 import { close, constants, open } from 'node:fs'
 import { promisify } from 'node:util'
-import { isError } from '../../base/realm.js'
+import { isError } from '../../base/runtime/realm.js'
 
 /** An exclusive lock. The operating system releases it when the process exits. */
 export interface HeldLock {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { onIdleReport } from '../../base/idle-sockets.js'
+import { onIdleReport } from '../../base/network/idle-sockets.js'
 import type { ConnectionLimit, ConnectionPool } from '../../net/rpc/connection-limit.js'
 
 /** At a connection limit, gives a new connection the place of the one that has been idle longest. */

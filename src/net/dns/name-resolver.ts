@@ -1,7 +1,7 @@
 import { isIP, type LookupFunction } from 'node:net'
-import type { Address } from '../../base/address.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { excerpt } from '../../base/encoding/quoting.js'
+import type { Address } from '../../base/network/address.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { canceled, DnsQueries, isAbsent, notFound, timedOut } from './dns-queries.js'
 import { type NameSources, systemNameSources } from './name-sources.js'

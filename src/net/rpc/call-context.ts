@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import { type PeerCertificate, TLSSocket } from 'node:tls'
-import { endpointOf } from '../../base/address.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { ResponseMemory } from '../../base/budgets/response-memory.js'
 import type { Caller } from '../../base/caller.js'
-import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
+import { endpointOf } from '../../base/network/address.js'
 import type { RequestTiming } from '../../base/time/request-timing.js'
 import { setImmediate } from '../../base/time/timers.js'
 

@@ -1,4 +1,4 @@
-import { Histogram } from '../../base/histogram.js'
+import { Histogram } from '../../base/collections/histogram.js'
 
 /** Latency buckets in seconds, matching Go's gRPC metrics library. */
 const callSeconds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]

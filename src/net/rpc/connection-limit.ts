@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { endpointOf } from '../../base/address.js'
+import { endpointOf } from '../../base/network/address.js'
 import type { Interceptor } from './interceptor.js'
 
 /** A connection budget shared by several limits, such as those of all members in one process. */

@@ -1,6 +1,6 @@
 import type { Server, Socket } from 'node:net'
 import type { ResponseMemory } from '../../base/budgets/response-memory.js'
-import { LinkedSet } from '../../base/collections.js'
+import { LinkedSet } from '../../base/collections/collections.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { clearTimeout, setTimeout } from '../../base/time/timers.js'
 import type { ErrorToStatus } from './call-context.js'

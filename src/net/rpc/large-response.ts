@@ -1,9 +1,9 @@
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import type { Claimant } from '../../base/budgets/fair-budget.js'
 import type { ClientId } from '../../base/budgets/fair-queue.js'
 import type { ResponseMemory } from '../../base/budgets/response-memory.js'
 import type { Evictable } from '../../base/budgets/response-pool.js'
 import { UnsentResponses } from '../../base/budgets/unsent-responses.js'
-import { CancelSource } from '../../base/cancel-signal.js'
 import type { Timer } from '../../base/time/clock.js'
 
 /** The transport gets another chunk whenever it has less than one left. */

@@ -2,8 +2,8 @@ import { lookup } from 'node:dns/promises'
 import { access, constants, lstat, unlink } from 'node:fs/promises'
 import { connect, createServer, type ListenOptions, type Server, type Socket } from 'node:net'
 import { dirname } from 'node:path'
-import { endpointOf, tcpKeepaliveMs } from '../../base/address.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { endpointOf, tcpKeepaliveMs } from '../../base/network/address.js'
 import { nextTurn } from '../../base/time/timers.js'
 
 /** Returns why `path` cannot be a socket on this platform, or undefined if it can. */

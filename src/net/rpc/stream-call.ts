@@ -1,5 +1,5 @@
 import { invariant, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { isPromise } from '../../base/realm.js'
+import { isPromise } from '../../base/runtime/realm.js'
 import { okStatus, statusCodes } from './call-context.js'
 import type { CallTransport } from './call-transport.js'
 import type { Intercepted, StreamObserver } from './interceptor.js'

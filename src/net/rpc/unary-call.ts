@@ -1,6 +1,6 @@
 import { mediumResponseBytes, type ResponseMemory } from '../../base/budgets/response-memory.js'
 import { type MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { isPromise } from '../../base/realm.js'
+import { isPromise } from '../../base/runtime/realm.js'
 import { type CallStatus, okStatus, statusCodes } from './call-context.js'
 import type { CallTransport } from './call-transport.js'
 import type { Intercepted, MethodInterceptor } from './interceptor.js'

@@ -1,4 +1,4 @@
-import { isError } from '../../base/realm.js'
+import { isError } from '../../base/runtime/realm.js'
 
 /** Descriptions of remote certificate errors, by Node error code. */
 const certificateProblems: Readonly<Record<string, string>> = {

@@ -7,9 +7,9 @@ import {
   type PeerCertificate,
   type TLSSocket,
 } from 'node:tls'
-import type { Address } from '../../base/address.js'
 import { containErrors } from '../../base/errors/contain-errors.js'
 import { messageOf } from '../../base/errors/errors.js'
+import type { Address } from '../../base/network/address.js'
 import { setImmediate } from '../../base/time/timers.js'
 import { type CertificateCheck, problemOf } from './certificate-check.js'
 import { guardPeerCertificate } from './certificate-fields.js'

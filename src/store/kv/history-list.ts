@@ -1,4 +1,4 @@
-import { readCanceledError } from '../../base/cancel-signal.js'
+import { readCanceledError } from '../../base/async/cancel-signal.js'
 import {
   Event,
   EventType,

@@ -1,4 +1,4 @@
-import { readCanceledError } from '../../base/cancel-signal.js'
+import { readCanceledError } from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Timer } from '../../base/time/clock.js'
 import { type RangeRequest, RangeResponse } from '../../wire/index.js'

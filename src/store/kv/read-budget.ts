@@ -1,10 +1,10 @@
-import type { ByteShare } from '../../base/budgets/byte-budget.js'
 import { type Claimant, type Waiter, waitInQueue } from '../../base/budgets/fair-budget.js'
 import { FairQueue, programClient } from '../../base/budgets/fair-queue.js'
 import { Reservation, type ResponseMemory } from '../../base/budgets/response-memory.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { isPromise } from '../../base/realm.js'
+import { isPromise } from '../../base/runtime/realm.js'
 import type { Clock } from '../../base/time/clock.js'
+import type { ByteShare } from '../mvcc/reads/byte-budget.js'
 
 /** A read up to this size costs no more than its request, and reserves nothing. */
 const freeReadBytes = 4 * 1024

@@ -1,6 +1,6 @@
 // Serves History.Revision. It takes no key range, so it cannot be used to probe for key names.
 
-import { readCanceledError } from '../../base/cancel-signal.js'
+import { readCanceledError } from '../../base/async/cancel-signal.js'
 import { type ByteString, fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { MetastoreError } from '../../base/errors/errors.js'

@@ -1,5 +1,5 @@
+import { abortable, type CancelSignal, writeCanceledError } from '../../base/async/cancel-signal.js'
 import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
-import { abortable, type CancelSignal, writeCanceledError } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
 

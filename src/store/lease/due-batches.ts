@@ -1,4 +1,4 @@
-import { type HeapItem, MinHeap } from '../../base/min-heap.js'
+import { type HeapItem, MinHeap } from '../../base/collections/min-heap.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 
 /**

@@ -1,4 +1,4 @@
-import type { HeapItem } from '../../base/min-heap.js'
+import type { HeapItem } from '../../base/collections/min-heap.js'
 import type { Clock } from '../../base/time/clock.js'
 import { DueBatches, type Pace } from './due-batches.js'
 

@@ -1,5 +1,5 @@
+import { abortable, type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
 import { anonymous, program } from '../../base/caller.js'
-import { abortable, type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { type Codec, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { logBackgroundError } from '../../base/logging/logger.js'

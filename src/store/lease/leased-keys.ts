@@ -1,5 +1,5 @@
+import { readCanceledError } from '../../base/async/cancel-signal.js'
 import { type Caller, program } from '../../base/caller.js'
-import { readCanceledError } from '../../base/cancel-signal.js'
 import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { LeasedKeys, LeasedResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'

@@ -1,6 +1,6 @@
-import { abortable, type CancelSignal, writeCanceledError } from '../../base/cancel-signal.js'
+import { abortable, type CancelSignal, writeCanceledError } from '../../base/async/cancel-signal.js'
+import type { HeapItem } from '../../base/collections/min-heap.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { HeapItem } from '../../base/min-heap.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { DueBatches, type Pace } from './due-batches.js'
 import { LeaseCheckpoints, type LeaseRemainder } from './lease-checkpoints.js'

@@ -1,5 +1,5 @@
+import { abortable } from '../../base/async/cancel-signal.js'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
-import { abortable } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { HashKVRequest, HashKVResponse, HashResponse } from '../../wire/index.js'
 import { spreadTurnOf } from '../background-turn.js'

@@ -1,5 +1,5 @@
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { program } from '../../base/caller.js'
-import { CancelSource } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'

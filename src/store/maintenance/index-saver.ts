@@ -1,5 +1,5 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
-import { Job } from '../../base/jobs.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import { Job } from '../../base/async/jobs.js'
 import { logBackgroundError } from '../../base/logging/logger.js'
 import type { StoreContext } from '../context.js'
 import type { IndexFolder, Pause } from '../mvcc/index.js'

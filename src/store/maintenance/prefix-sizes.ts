@@ -1,5 +1,5 @@
+import { abortable, CancelSource, readCanceledError } from '../../base/async/cancel-signal.js'
 import { type Claimant, FairBudget } from '../../base/budgets/fair-budget.js'
-import { abortable, CancelSource, readCanceledError } from '../../base/cancel-signal.js'
 import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { GetPrefixSizesRequest, GetPrefixSizesResponse, PrefixSize } from '../../wire/index.js'

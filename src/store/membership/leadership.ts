@@ -1,4 +1,4 @@
-import { CancelSource } from '../../base/cancel-signal.js'
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { RaftNode } from '../../consensus/driver/index.js'

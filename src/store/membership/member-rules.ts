@@ -1,8 +1,8 @@
 import { excerpt, quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, toHexId } from '../../base/ids.js'
-import { parseSocketUrl } from '../../base/socket-url.js'
-import { parseUrl } from '../../base/url.js'
+import { parseSocketUrl } from '../../base/network/socket-url.js'
+import { parseUrl } from '../../base/network/url.js'
 import type { MemberInfo } from './members.js'
 
 /** The leader's view of the cluster, used to validate a membership change. */

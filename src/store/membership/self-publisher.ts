@@ -1,5 +1,5 @@
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { program } from '../../base/caller.js'
-import { CancelSource } from '../../base/cancel-signal.js'
 import { isUnavailable } from '../../base/errors/error-kinds.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { logBackgroundError } from '../../base/logging/logger.js'

@@ -1,4 +1,3 @@
-import type { ByteShare } from '../../base/budgets/byte-budget.js'
 import type { Caller } from '../../base/caller.js'
 import type { RangeRequest, TxnRequest } from '../../wire/index.js'
 import {
@@ -7,6 +6,7 @@ import {
   type RequiredPermission,
 } from './auth/required-permissions.js'
 import type { KeyValueState } from './key-value-state.js'
+import type { ByteShare } from './reads/byte-budget.js'
 import type { RangePosition } from './reads/range.js'
 
 /** The methods of the state whose responses contain keys. */

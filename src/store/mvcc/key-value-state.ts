@@ -1,4 +1,3 @@
-import type { ByteShare } from '../../base/budgets/byte-budget.js'
 import {
   type Alarm,
   type Command,
@@ -17,6 +16,7 @@ import { EntryApplier } from './entry-applier.js'
 import { hashAt, hashOfAll, hashOfCompaction, type StateHash } from './hash.js'
 import { KeyIndex } from './key-index/key-index.js'
 import { PrefixReservation } from './prefix-reservation.js'
+import type { ByteShare } from './reads/byte-budget.js'
 import { CommittedReader } from './reads/committed-reader.js'
 import {
   type History,

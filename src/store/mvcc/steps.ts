@@ -1,4 +1,4 @@
-import { isPromise } from '../../base/realm.js'
+import { isPromise } from '../../base/runtime/realm.js'
 
 /**
  * A computation that may wait for I/O by yielding promises. If it yields none, it completes

@@ -1,4 +1,8 @@
-import { type CancelSignal, readCanceledError, withLinkedSource } from '../../base/cancel-signal.js'
+import {
+  type CancelSignal,
+  readCanceledError,
+  withLinkedSource,
+} from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { logBackgroundError } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'

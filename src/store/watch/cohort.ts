@@ -1,6 +1,6 @@
-import type { Linked } from '../../base/collections.js'
+import type { Linked } from '../../base/collections/collections.js'
+import type { HeapItem } from '../../base/collections/min-heap.js'
 import type { ByteString } from '../../base/encoding/bytes.js'
-import type { HeapItem } from '../../base/min-heap.js'
 import type { TurnBudget } from './event-batch.js'
 import { IntervalIndex } from './interval-index.js'
 import type { Watcher } from './watcher.js'

@@ -1,4 +1,4 @@
-import { firstIndex } from '../../base/collections.js'
+import { firstIndex } from '../../base/collections/collections.js'
 import type { ByteString } from '../../base/encoding/bytes.js'
 import type { Event } from '../../wire/index.js'
 import type { KeyRange, KeySet } from '../mvcc/key-set.js'

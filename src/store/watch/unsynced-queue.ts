@@ -1,6 +1,6 @@
 import { FairQueue, type Ticket } from '../../base/budgets/fair-queue.js'
-import { LinkedSet } from '../../base/collections.js'
-import { type HeapItem, MinHeap } from '../../base/min-heap.js'
+import { LinkedSet } from '../../base/collections/collections.js'
+import { type HeapItem, MinHeap } from '../../base/collections/min-heap.js'
 import { type KeyRange, KeySet } from '../mvcc/key-set.js'
 import { Cohort, Cohorts } from './cohort.js'
 import { rangeOf, type Watcher, type WatcherStream, wantsPrevKv } from './watcher.js'

@@ -1,5 +1,5 @@
+import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
 import { program } from '../../base/caller.js'
-import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'

@@ -1,5 +1,5 @@
-import type { JobName } from '../../base/job-table.js'
-import { Job, type JobOptions } from '../../base/jobs.js'
+import type { JobName } from '../../base/async/job-table.js'
+import { Job, type JobOptions } from '../../base/async/jobs.js'
 import type { BrokerContext } from './context.js'
 
 /** Logs a failure of background work, which is retried. */

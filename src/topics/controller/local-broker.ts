@@ -1,6 +1,6 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import type { Job } from '../../base/async/jobs.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { Job } from '../../base/jobs.js'
 import { pause } from '../../base/time/clock.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import {

@@ -1,6 +1,6 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import type { Job } from '../../base/async/jobs.js'
 import { quote } from '../../base/encoding/quoting.js'
-import type { Job } from '../../base/jobs.js'
 import type { Retention } from '../partitions/index.js'
 import { logTopicError, startBrokerJob } from './broker-jobs.js'
 import type { BrokerContext } from './context.js'

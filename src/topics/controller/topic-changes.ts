@@ -1,5 +1,5 @@
+import { type CancelSignal, withLinkedSource } from '../../base/async/cancel-signal.js'
 import { essentialTopicController, topicController } from '../../base/caller.js'
-import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'

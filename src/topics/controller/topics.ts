@@ -1,6 +1,6 @@
+import type { Job } from '../../base/async/jobs.js'
 import { anonymous } from '../../base/caller.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import type { Job } from '../../base/jobs.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { CallerOptions, ReplicatedStore } from '../../store/index.js'

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 
 /**
  * Resolves when `holds` returns true, checking now and whenever `listeners` are called. Rejects

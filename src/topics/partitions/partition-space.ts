@@ -1,4 +1,4 @@
-import { CancelSource } from '../../base/cancel-signal.js'
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { type SpaceGuard, unguarded } from '../../base/disk/disk-guard.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'

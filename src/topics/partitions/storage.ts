@@ -1,10 +1,10 @@
 import { basename, dirname, join } from 'node:path'
+import type { Job } from '../../base/async/jobs.js'
+import { Semaphore } from '../../base/async/semaphore.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import type { Job } from '../../base/jobs.js'
 import type { Logger } from '../../base/logging/logger.js'
-import { Semaphore } from '../../base/semaphore.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import {
   configurationOf,

@@ -1,4 +1,4 @@
-import { scaleBytes } from '../../base/byte-units.js'
+import { scaleBytes } from '../../base/encoding/byte-units.js'
 
 const count = new Intl.NumberFormat('en')
 const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })

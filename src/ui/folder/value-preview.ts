@@ -1,5 +1,5 @@
 import { escapeControls } from '../../base/encoding/quoting.js'
-import { maskSecrets } from '../../base/secrets.js'
+import { maskSecrets } from '../../base/keys/secrets.js'
 import { type Bytes, excerpt, shown } from '../base/bytes.js'
 
 const maxShownBytes = 200

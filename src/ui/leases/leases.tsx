@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { maskSecrets } from '../../base/secrets.js'
+import { maskSecrets } from '../../base/keys/secrets.js'
 import { formatSeconds } from '../../base/time/durations.js'
 import { shown } from '../base/bytes.js'
 import { formatCount, formatCounted, formatId } from '../base/format.js'

@@ -1,4 +1,4 @@
-import { describeArchive } from '../../base/archive-summary.js'
+import { describeArchive } from '../../base/problems/archive-summary.js'
 import { byKind, type Problem } from '../../base/problems/kinds.js'
 import type { Status } from '../base/messages.js'
 import { archiveOf } from './archive.js'

@@ -1,6 +1,6 @@
 // Frozen: keeps the behaviour of release cabc7d8.
 
-import { firstIndex } from '../../base/collections.js'
+import { firstIndex } from '../../base/collections/collections.js'
 import type { ByteString } from '../../base/encoding/bytes.js'
 import type { KeyValue } from '../key-value.js'
 

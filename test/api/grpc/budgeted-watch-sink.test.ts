@@ -3,9 +3,9 @@ import {
   BudgetedWatchSink,
   WaitingEvents,
 } from '../../../src/api/grpc/services/budgeted-watch-sink.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { Reservation, ResponseMemory } from '../../../src/base/budgets/response-memory.js'
 import { anonymous } from '../../../src/base/caller.js'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
 import type { CallContext } from '../../../src/net/rpc/call-context.js'
 import type { Event, WatchResponse } from '../../../src/wire/index.js'
 import { FakeClock } from '../../support/fake-clock.js'

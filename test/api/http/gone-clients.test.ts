@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import { Http2Exchange } from '../../../src/api/http/exchange.js'
-import { Gateway } from '../../../src/api/http/gateway.js'
+import { Gateway } from '../../../src/api/http/gateway/gateway.js'
+import { Http2Exchange } from '../../../src/api/http/transport/exchange.js'
 import { KvService } from '../../../src/wire/generated/services.js'
 import { bodyOpener, tinyBodyBudget } from '../../support/tiny-body-budget.js'
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { Exchange } from '../../../src/api/http/exchange.js'
-import { HealthEndpoints } from '../../../src/api/http/health.js'
 import { WorkCounts } from '../../../src/api/http/index.js'
+import { HealthEndpoints } from '../../../src/api/http/status/health.js'
+import type { Exchange } from '../../../src/api/http/transport/exchange.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { FakeStore } from '../grpc/fake-store.js'
 

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
-import { JsonBody } from '../../../src/api/http/json-body.js'
+import { JsonBody } from '../../../src/api/http/gateway/json-body.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { BodyBudget } from '../../../src/net/rpc/requests/body-budget.js'
 import { bodyOpener, tinyBodyBudget } from '../../support/tiny-body-budget.js'

@@ -1,7 +1,7 @@
 import { fromBinary, toJson } from '@bufbuild/protobuf'
 import { expect, test } from 'vitest'
-import { encodeRequest } from '../../../src/api/http/json-messages.js'
-import { parseMessage } from '../../../src/api/http/json-parser.js'
+import { encodeRequest } from '../../../src/api/http/gateway/json-messages.js'
+import { parseMessage } from '../../../src/api/http/gateway/json-parser.js'
 import { methodDescriptor } from '../../../src/wire/registry.js'
 
 const limit = { maxElements: 300, tooManyElements: () => new Error('too many elements') }

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { problemSampler } from '../../../src/api/http/problem-metrics.js'
+import { problemSampler } from '../../../src/api/http/status/problem-metrics.js'
 import { problem } from '../../../src/base/problems/kinds.js'
 import { pause } from '../../../src/base/time/clock.js'
 import { MemberStatus } from '../../../src/wire/index.js'

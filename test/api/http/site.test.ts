@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Exchange } from '../../../src/api/http/exchange.js'
 import { Site, type SiteOptions } from '../../../src/api/http/site.js'
+import type { Exchange } from '../../../src/api/http/transport/exchange.js'
 import { type Line, recordingLogger } from '../../support/recording-logger.js'
 
 test('an error after the response has started is logged and aborts only that exchange', async () => {

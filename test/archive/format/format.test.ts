@@ -1,5 +1,8 @@
 import { brotliCompressSync, crc32 } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
+import { decodeApplyState } from '../../../src/archive/format/files/manifests.js'
+import { runFolder } from '../../../src/archive/format/files/names.js'
+import { decodeParts } from '../../../src/archive/format/files/segment.js'
 import {
   applyRetention,
   compressInThreadPool,
@@ -13,9 +16,6 @@ import {
   readCatalogue,
   snapshotName,
 } from '../../../src/archive/format/index.js'
-import { decodeApplyState } from '../../../src/archive/format/manifests.js'
-import { runFolder } from '../../../src/archive/format/names.js'
-import { decodeParts } from '../../../src/archive/format/segment.js'
 import { hourMs, id, position, range, SampleArchive } from './sample-archive.js'
 
 const atHour = (hour: number) => ({ kind: 'time' as const, timeMs: hour * hourMs })

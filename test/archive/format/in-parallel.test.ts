@@ -1,6 +1,6 @@
 import { getEventListeners, once } from 'node:events'
 import { expect, test } from 'vitest'
-import { inParallel } from '../../../src/archive/format/survey.js'
+import { inParallel } from '../../../src/archive/format/catalogue/survey.js'
 
 test("parallel requests share one listener on the caller's signal, and abort with its reason", async () => {
   const closing = new AbortController()

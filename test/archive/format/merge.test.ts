@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import * as v from 'valibot'
 import { expect, test } from 'vitest'
-import { openHeader } from '../../../src/archive/format/envelope.js'
+import { openHeader } from '../../../src/archive/format/files/envelope.js'
+import { decodeParts } from '../../../src/archive/format/files/segment.js'
 import {
   applyRetention,
   compressInline,
@@ -15,7 +16,6 @@ import {
   readCatalogue,
   readEntries,
 } from '../../../src/archive/format/index.js'
-import { decodeParts } from '../../../src/archive/format/segment.js'
 import { hourMs, id, position, range, SampleArchive } from './sample-archive.js'
 
 /** Writer `f` has no run, so that all runs are complete. */

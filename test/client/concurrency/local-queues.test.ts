@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
+import { type CancelSignal, CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { LocalQueues } from '../../../src/client/concurrency/index.js'
 import { SortTarget } from '../../../src/wire/index.js'
 import { openMemberStore } from '../../support/member-store.js'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { Retries } from '../../../src/client/concurrency/index.js'
 import { topicRetryPolicy } from '../../../src/client/topics/topic-calls.js'

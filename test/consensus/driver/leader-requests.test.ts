@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { codeOf } from '../../support/test-node.js'

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { envelopeOf } from '../../../src/consensus/driver/index.js'
 import { Elections, LeaderConditions } from '../../../src/consensus/driver/leader/leadership.js'

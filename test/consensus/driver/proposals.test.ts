@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { envelopeOf } from '../../../src/consensus/driver/index.js'
 import { reachableFrom } from '../../support/reachable-from.js'

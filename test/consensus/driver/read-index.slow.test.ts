@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { PeerMessage } from '../../../src/consensus/driver/index.js'
 import { envelopeOf } from '../../../src/consensus/driver/index.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { ClusterDescriber, maxReuseMs } from '../../../src/consensus/peers/describe-cluster.js'
 import { PeerCluster } from '../../../src/wire/index.js'
 import { FakeClock } from '../../support/fake-clock.js'

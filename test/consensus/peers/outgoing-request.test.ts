@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { hostKinds } from '../../support/hosts.js'
 import { waitFor } from '../../support/wait-for.js'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { crc32c } from '../../../src/base/encoding/crc32c.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { SnapshotRequest } from '../../../src/consensus/driver/index.js'

@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { errorMapping } from '../../../src/api/grpc/error-mapping.js'
-import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
+import { type CancelSignal, CancelSource } from '../../../src/base/async/cancel-signal.js'
 import type { Logger } from '../../../src/base/logging/logger.js'
 import { type Clock, systemClock } from '../../../src/base/time/clock.js'
 import type { PeerMessage, PeerReceiver, Transport } from '../../../src/consensus/driver/index.js'

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net'
 import { expect, test } from 'vitest'
-import { reportIdle } from '../../../src/base/idle-sockets.js'
+import { reportIdle } from '../../../src/base/network/idle-sockets.js'
 import { nextTurn } from '../../../src/base/time/timers.js'
 import { IdleConnections } from '../../../src/member/system/idle-connections.js'
 import { ConnectionLimit } from '../../../src/net/rpc/connection-limit.js'

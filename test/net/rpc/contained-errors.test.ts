@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { describe, expect, test } from 'vitest'
-import { Http1Server } from '../../../src/api/http/http1.js'
+import { Http1Server } from '../../../src/api/http/transport/http1.js'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { ClientConnection } from '../../../src/net/rpc/client-connection.js'
 import type { HostOptions } from '../../../src/net/rpc/host.js'

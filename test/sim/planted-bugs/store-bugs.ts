@@ -1,4 +1,4 @@
-import type { HeapItem } from '../../../src/base/min-heap.js'
+import type { HeapItem } from '../../../src/base/collections/min-heap.js'
 import type { SnapshotCapture } from '../../../src/consensus/driver/index.js'
 import { SnapshotStore } from '../../../src/consensus/driver/snapshots/snapshot-store.js'
 import type { SnapshotMetadata } from '../../../src/consensus/raft/index.js'

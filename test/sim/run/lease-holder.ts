@@ -1,4 +1,4 @@
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { assert } from '../check/violation.js'
 import { type ClientWorld, callerOf } from './client-world.js'

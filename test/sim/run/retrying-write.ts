@@ -1,4 +1,4 @@
-import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
+import { type CancelSignal, CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Store } from '../../../src/store/index.js'
 import { goClientRetries } from '../../support/retry-rules.js'

@@ -1,4 +1,4 @@
-import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
+import { type CancelSignal, CancelSource } from '../../../src/base/async/cancel-signal.js'
 import type { ErrorCode } from '../../../src/base/errors/error-catalogue.js'
 import { hasCode, MetastoreError, messageOf } from '../../../src/base/errors/errors.js'
 import type { Topics } from '../../../src/topics/controller/index.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Exchange } from '../../../src/api/http/exchange.js'
-import { HealthEndpoints } from '../../../src/api/http/health.js'
+import { HealthEndpoints } from '../../../src/api/http/status/health.js'
+import type { Exchange } from '../../../src/api/http/transport/exchange.js'
 import { AppendRequest, CreateTopicRequest, ReadRequest } from '../../../src/wire/index.js'
 import { unbound } from '../../support/bound-store.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'

@@ -1,6 +1,6 @@
 import { errorMapping } from '../../../src/api/grpc/index.js'
 import { dataRequirement } from '../../../src/api/grpc/interceptors.js'
-import type { CancelSignal } from '../../../src/base/cancel-signal.js'
+import type { CancelSignal } from '../../../src/base/async/cancel-signal.js'
 import { emptyBuffer } from '../../../src/base/encoding/bytes.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import type { Clock } from '../../../src/base/time/clock.js'

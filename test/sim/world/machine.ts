@@ -1,6 +1,6 @@
 import { compressInline } from '../../../src/archive/format/index.js'
 import { hasCode } from '../../../src/base/errors/errors.js'
-import { isError } from '../../../src/base/realm.js'
+import { isError } from '../../../src/base/runtime/realm.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
 import type { MemberTuning } from '../../../src/member/environment.js'

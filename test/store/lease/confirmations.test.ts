@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { maxWaitingRequests } from '../../../src/base/budgets/fair-budget.js'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
 import { Confirmations } from '../../../src/store/lease/confirmations.js'
 
 function leader() {

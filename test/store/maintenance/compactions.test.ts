@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { unguarded } from '../../../src/base/disk/disk-guard.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeyValueState, measurePrefix } from '../../../src/store/mvcc/index.js'
 import { noSizes, PrefixChildren } from '../../../src/store/mvcc/reads/prefix-children.js'

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
-import { ByteLimit } from '../../../src/base/budgets/byte-budget.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeySet, KeyValueState } from '../../../src/store/mvcc/index.js'
+import { ByteLimit } from '../../../src/store/mvcc/reads/byte-budget.js'
 import {
   Command,
   Compare,

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import type { Route } from '../../../net/rpc/method.js'

@@ -2,7 +2,7 @@ import {
   type CancelSignal,
   type CancelSource,
   withLinkedSource,
-} from '../../../base/cancel-signal.js'
+} from '../../../base/async/cancel-signal.js'
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import {

@@ -1,4 +1,4 @@
-import { CancelSource } from '../../../base/cancel-signal.js'
+import { CancelSource } from '../../../base/async/cancel-signal.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import type { Instance, InstanceSurvey } from '../../../base/instances/survey.js'
 import { systemClock } from '../../../base/time/clock.js'

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/time/clock.js'
-import { QuietPeriod } from '../../../base/time/quiet-period.js'
+import { QuietPeriod } from '../quiet-period.js'
 
 export type Environment = ReadonlyMap<string, string>
 

@@ -1,10 +1,10 @@
 // The members and settings of a cluster that `init` sets up, and the rules for their names.
 
 import { isIP } from 'node:net'
-import { endpointOf } from '../../../base/address.js'
 import { quote } from '../../../base/encoding/quoting.js'
-import { redactUrl } from '../../../base/encoding/redact-url.js'
 import { configurationError } from '../../../base/errors/errors.js'
+import { endpointOf } from '../../../base/network/address.js'
+import { redactUrl } from '../../../base/network/redact-url.js'
 
 export interface PlannedMember {
   readonly name: string

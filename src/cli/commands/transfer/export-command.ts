@@ -1,6 +1,6 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { reservedPrefix } from '../../../base/reserved-prefix.js'
+import { reservedPrefix } from '../../../base/keys/reserved-prefix.js'
 import {
   type ConfigFormat,
   type ExportFormat,

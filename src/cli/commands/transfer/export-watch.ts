@@ -4,7 +4,7 @@ import { basename, resolve } from 'node:path'
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
-import { isError } from '../../../base/realm.js'
+import { isError } from '../../../base/runtime/realm.js'
 import { systemClock as clock } from '../../../base/time/clock.js'
 import type { Reporter } from '../../../client/config/reporter.js'
 import {

@@ -9,7 +9,7 @@ import draft4 from 'ajv-draft-04'
 import formats from 'ajv-formats'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
-import { isError } from '../../../base/realm.js'
+import { isError } from '../../../base/runtime/realm.js'
 import { readDocument } from '../../../transfer/index.js'
 
 const schemaLimits = { bytes: 16 * 1024 ** 2, files: 1000 } as const

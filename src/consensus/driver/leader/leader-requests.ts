@@ -1,11 +1,11 @@
-import { FairBudget } from '../../../base/budgets/fair-budget.js'
 import {
   abortable,
   type CancelSignal,
   type CancelSource,
   readCanceledError,
   withLinkedSource,
-} from '../../../base/cancel-signal.js'
+} from '../../../base/async/cancel-signal.js'
+import { FairBudget } from '../../../base/budgets/fair-budget.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { withDeadline } from '../../../base/time/clock.js'
 import { type MemberId, noMember } from '../../raft/index.js'

@@ -1,4 +1,4 @@
-import { type CancelSignal, readCanceledError } from '../../../base/cancel-signal.js'
+import { type CancelSignal, readCanceledError } from '../../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import {

@@ -1,6 +1,6 @@
+import { writeCanceledError } from '../../../base/async/cancel-signal.js'
 import { maxWaitingRequests } from '../../../base/budgets/fair-budget.js'
 import { programClient } from '../../../base/budgets/fair-queue.js'
-import { writeCanceledError } from '../../../base/cancel-signal.js'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import type { ErrorCode } from '../../../base/errors/error-catalogue.js'
 import { MetastoreError } from '../../../base/errors/errors.js'

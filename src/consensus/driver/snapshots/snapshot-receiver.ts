@@ -1,4 +1,4 @@
-import { abortable, CancelSource } from '../../../base/cancel-signal.js'
+import { abortable, CancelSource } from '../../../base/async/cancel-signal.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
 import { noMember } from '../../raft/index.js'

@@ -1,4 +1,4 @@
-import { CancelSource } from '../../../base/cancel-signal.js'
+import { CancelSource } from '../../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { logBackgroundError } from '../../../base/logging/logger.js'
 import type { LogPosition, MemberId, Message, Raft } from '../../raft/index.js'

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { parseSocketUrl, type SocketUrl } from '../../../base/socket-url.js'
+import { parseSocketUrl, type SocketUrl } from '../../../base/network/socket-url.js'
 import { readWith, type ValueSchema } from './values.js'
 
 /** One `http://host:port` or `https://host:port`. */

@@ -1,6 +1,6 @@
 import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open, rename, stat } from 'node:fs/promises'
-import { CancelSource } from '../../../base/cancel-signal.js'
+import { CancelSource } from '../../../base/async/cancel-signal.js'
 import { inheritOwner } from '../../../base/disk/inherit-owner.js'
 import { systemCodeOf } from '../../../base/disk/io-errors.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'

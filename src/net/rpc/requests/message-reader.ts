@@ -1,7 +1,7 @@
 import { gunzipSync, inflateSync } from 'node:zlib'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { messageOf } from '../../../base/errors/errors.js'
-import { isError } from '../../../base/realm.js'
+import { isError } from '../../../base/runtime/realm.js'
 import { type CallStatus, statusCodes } from '../call-context.js'
 
 /** Each message is prefixed with a one-byte compression flag and a four-byte length. */

@@ -1,6 +1,6 @@
+import { CancelSource } from '../../../base/async/cancel-signal.js'
 import type { ClientId } from '../../../base/budgets/fair-queue.js'
 import { TransferProgress } from '../../../base/budgets/progress.js'
-import { CancelSource } from '../../../base/cancel-signal.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { type CallStatus, type Peer, statusCodes } from '../call-context.js'
 import {

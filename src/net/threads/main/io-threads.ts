@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { Job } from '../../../base/jobs.js'
+import { Job } from '../../../base/async/jobs.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { ConnectionOffload } from '../../rpc/host.js'
 import type { Protocols } from '../protocol.js'

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { invariant } from '../../../base/errors/errors.js'
-import { onIdleReport } from '../../../base/idle-sockets.js'
+import { onIdleReport } from '../../../base/network/idle-sockets.js'
 import { systemClock } from '../../../base/time/clock.js'
 import type { CallSink } from '../../rpc/call-transport.js'
 import { Connections, type WebHandler } from '../../rpc/connections.js'

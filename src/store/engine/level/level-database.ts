@@ -6,7 +6,7 @@ import { classifyIoError, codeOf, systemCodeOf } from '../../../base/disk/io-err
 import type { ByteString } from '../../../base/encoding/bytes.js'
 import { crc32c } from '../../../base/encoding/crc32c.js'
 import { invariant, MetastoreError, messageOf } from '../../../base/errors/errors.js'
-import { isError } from '../../../base/realm.js'
+import { isError } from '../../../base/runtime/realm.js'
 import { resetUnfinishedDatabase } from './unfinished-database.js'
 
 /**

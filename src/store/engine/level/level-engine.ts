@@ -1,8 +1,8 @@
-import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
+import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
-import type { MemberOffset } from '../../../base/member-offset.js'
 import { type Clock, pause, systemClock } from '../../../base/time/clock.js'
+import type { MemberOffset } from '../../../base/time/member-offset.js'
 import {
   closedError,
   corruptionIn,

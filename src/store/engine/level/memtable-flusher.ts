@@ -1,5 +1,5 @@
-import { type MemberOffset, offsetWindowMs } from '../../../base/member-offset.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
+import { type MemberOffset, offsetWindowMs } from '../../../base/time/member-offset.js'
 
 /** The size of the tables that compactions sync anyway. Smaller flushes only add compactions. */
 const flushBytes = 4 * 1024 * 1024

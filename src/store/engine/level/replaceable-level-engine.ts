@@ -1,9 +1,9 @@
-import type { CancelSignal } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import { never } from '../../../base/async/job-table.js'
+import { Job } from '../../../base/async/jobs.js'
+import { Mutex } from '../../../base/async/mutex.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
 import { hasCode, invariant, type MetastoreError } from '../../../base/errors/errors.js'
-import { never } from '../../../base/job-table.js'
-import { Job } from '../../../base/jobs.js'
-import { Mutex } from '../../../base/mutex.js'
 import { systemClock } from '../../../base/time/clock.js'
 import {
   closedError,

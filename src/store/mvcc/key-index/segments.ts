@@ -1,4 +1,4 @@
-import { Slabs } from '../../../base/encoding/slabs.js'
+import { Slabs } from '../slabs.js'
 
 /**
  * Off-heap memory that grows without copying and adds no GC cost. A segment consists of 8-byte

@@ -1,10 +1,10 @@
-import type { ByteShare } from '../../../base/budgets/byte-budget.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
 import type { MetastoreError } from '../../../base/errors/errors.js'
 import type { Engine, EngineView } from '../../engine/engine.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { RowCache } from '../rows/row-cache.js'
 import { type Pause, runSteps, type Steps } from '../steps.js'
+import type { ByteShare } from './byte-budget.js'
 import type { KeyReader } from './key-reader.js'
 import type { OpenReads } from './open-reads.js'
 

@@ -1,6 +1,6 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
-import { reservedSpan } from '../../../base/reserved-keys.js'
+import { reservedSpan } from '../../../base/keys/reserved-keys.js'
 import { type DiffRequest, DiffResponse, KeyDiff, type KeyValue } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
 import { Rejection } from '../rejection.js'

@@ -1,4 +1,3 @@
-import type { ByteShare } from '../../../base/budgets/byte-budget.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
 import { EncodedKeyValues, KeyValue, KeyValueFieldWriter } from '../../../wire/index.js'
 import { type CorruptionSink, corruptionIn } from '../../engine/engine.js'
@@ -7,6 +6,7 @@ import type { RowCache } from '../rows/row-cache.js'
 import { changeRow } from '../rows/rows.js'
 import { lostRowsError } from '../rows/scan-errors.js'
 import { type Pause, type Steps, settled } from '../steps.js'
+import type { ByteShare } from './byte-budget.js'
 
 type Rows = readonly (Buffer | undefined)[]
 

@@ -1,6 +1,6 @@
-import type { ByteShare } from '../../../base/budgets/byte-budget.js'
 import type { RangeRequest } from '../../../wire/index.js'
 import { runSteps } from '../steps.js'
+import type { ByteShare } from './byte-budget.js'
 import type { CommittedReader } from './committed-reader.js'
 import { executeRange, type RangeResult, type Readable } from './range.js'
 

@@ -1,6 +1,6 @@
-import { Slabs } from '../../../base/encoding/slabs.js'
 import { invariant } from '../../../base/errors/errors.js'
 import type { KeyRecords } from '../key-index/key-records.js'
+import { Slabs } from '../slabs.js'
 
 /** Allocation unit. A row never spans chunks. */
 const mostChunkBytes = 1024 * 1024

@@ -1,4 +1,4 @@
-import { isPromise } from '../../../base/realm.js'
+import { isPromise } from '../../../base/runtime/realm.js'
 import type { EngineView, Row, RowRange, RowScan } from '../../engine/engine.js'
 import { rowsWithPrefix } from './rows.js'
 

@@ -1,5 +1,5 @@
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
-import { Slabs } from '../../../base/encoding/slabs.js'
+import { Slabs } from '../slabs.js'
 
 const blockBytes = 256 * 1024
 

@@ -1,4 +1,3 @@
-import { ByteLimit, type ByteShare } from '../../../base/budgets/byte-budget.js'
 import { toByteString } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import {
@@ -10,6 +9,7 @@ import {
 } from '../../../wire/index.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
 import { type KeyRange, KeySet, singleKey } from '../key-set.js'
+import { ByteLimit, type ByteShare } from '../reads/byte-budget.js'
 import {
   bytesPerTurn,
   findVersion,

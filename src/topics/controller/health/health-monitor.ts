@@ -1,6 +1,6 @@
-import type { CancelSignal } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import { Job } from '../../../base/async/jobs.js'
 import { toHexId } from '../../../base/ids.js'
-import { Job } from '../../../base/jobs.js'
 import {
   type BrokerRequest,
   type ImpairedReplica,

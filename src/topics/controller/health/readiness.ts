@@ -1,5 +1,5 @@
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { topicController } from '../../../base/caller.js'
-import type { CancelSignal } from '../../../base/cancel-signal.js'
 import type { BrokerContext } from '../context.js'
 import type { LocalBroker } from '../local-broker.js'
 import type { Brokers } from '../metadata/brokers.js'

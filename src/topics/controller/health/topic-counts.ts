@@ -1,4 +1,4 @@
-import { doubled, Histogram } from '../../../base/histogram.js'
+import { doubled, Histogram } from '../../../base/collections/histogram.js'
 import { noPartitions, type PartitionTotals } from './partition-health.js'
 
 /** Exponential buckets starting at 10 ms. */

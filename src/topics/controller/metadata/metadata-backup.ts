@@ -1,12 +1,12 @@
-import { program, topicController } from '../../../base/caller.js'
 import {
   type CancelSignal,
   type CancelSource,
   withLinkedSource,
-} from '../../../base/cancel-signal.js'
-import { jobTable } from '../../../base/job-table.js'
-import type { Job } from '../../../base/jobs.js'
-import { reservedSpan } from '../../../base/reserved-keys.js'
+} from '../../../base/async/cancel-signal.js'
+import { jobTable } from '../../../base/async/job-table.js'
+import type { Job } from '../../../base/async/jobs.js'
+import { program, topicController } from '../../../base/caller.js'
+import { reservedSpan } from '../../../base/keys/reserved-keys.js'
 import { callsAs, readPages, Watch } from '../../../client/concurrency/index.js'
 import type { ReplicatedStore } from '../../../store/index.js'
 import { EventType, type RangeRequest } from '../../../wire/index.js'

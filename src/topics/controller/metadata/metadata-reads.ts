@@ -1,5 +1,5 @@
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { topicController } from '../../../base/caller.js'
-import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { prefixRange } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import type { CallerOptions, ReplicatedStore } from '../../../store/index.js'

@@ -1,6 +1,6 @@
+import type { Job } from '../../../base/async/jobs.js'
 import { topicController } from '../../../base/caller.js'
 import { invariant } from '../../../base/errors/errors.js'
-import type { Job } from '../../../base/jobs.js'
 import type { CallerOptions, MemberInfo, ReplicatedStore } from '../../../store/index.js'
 import type { Broker } from '../../../wire/index.js'
 import { logTopicError, startBrokerJob } from '../broker-jobs.js'

@@ -1,5 +1,5 @@
+import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
 import { topicController } from '../../../base/caller.js'
-import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { pause } from '../../../base/time/clock.js'
 import type { BrokerRequest } from '../../../wire/index.js'

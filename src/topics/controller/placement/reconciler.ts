@@ -1,5 +1,5 @@
+import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
 import { essentialTopicController } from '../../../base/caller.js'
-import { type CancelSignal, CancelSource } from '../../../base/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'

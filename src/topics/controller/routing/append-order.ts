@@ -2,7 +2,7 @@ import {
   type CancelSignal,
   type CancelSource,
   withLinkedSource,
-} from '../../../base/cancel-signal.js'
+} from '../../../base/async/cancel-signal.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { type Clock, pause } from '../../../base/time/clock.js'
 import type { AppendRequest, AppendResponse } from '../../../wire/index.js'

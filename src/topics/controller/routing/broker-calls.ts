@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { PeerReceiver, Transport } from '../../../consensus/driver/index.js'
 import { BrokerRequest } from '../../../wire/index.js'

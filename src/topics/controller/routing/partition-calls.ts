@@ -1,5 +1,5 @@
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import type { ResponseMemory } from '../../../base/budgets/response-memory.js'
-import type { CancelSignal } from '../../../base/cancel-signal.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import type { ErrorCode } from '../../../base/errors/error-catalogue.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'

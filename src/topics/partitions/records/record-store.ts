@@ -1,4 +1,4 @@
-import { firstIndex } from '../../../base/collections.js'
+import { firstIndex } from '../../../base/collections/collections.js'
 import { invariant } from '../../../base/errors/errors.js'
 import { countRecords, headerOf, isGap, visitRecords } from './record-batch.js'
 

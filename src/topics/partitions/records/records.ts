@@ -1,6 +1,6 @@
+import { Mutex } from '../../../base/async/mutex.js'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
-import { Mutex } from '../../../base/mutex.js'
 import { ByteReader, ByteWriter } from '../../../consensus/wal/format.js'
 import { Producers } from './producers.js'
 import { type AppendOrigin, decodeRemoval, headerOf, type Removal } from './record-batch.js'

@@ -1,6 +1,6 @@
+import { Mutex } from '../../../base/async/mutex.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { isNoSpace } from '../../../base/disk/io-errors.js'
-import { Mutex } from '../../../base/mutex.js'
 import { asDiskError } from '../../../consensus/wal/disk-io.js'
 import type { GroupLog } from '../group-log.js'
 import type { Inventory } from './inventory.js'

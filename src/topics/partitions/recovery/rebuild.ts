@@ -1,4 +1,4 @@
-import { CancelSource, withLinkedSource } from '../../../base/cancel-signal.js'
+import { CancelSource, withLinkedSource } from '../../../base/async/cancel-signal.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { Transport } from '../../../consensus/driver/index.js'

@@ -1,5 +1,5 @@
-import type { CancelSignal } from '../../../base/cancel-signal.js'
-import { Job } from '../../../base/jobs.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import { Job } from '../../../base/async/jobs.js'
 import { type Clock, pause } from '../../../base/time/clock.js'
 
 const bytesPerSecond = 4 * 1024 * 1024

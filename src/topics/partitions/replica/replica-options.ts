@@ -1,6 +1,6 @@
-import type { CancelSignal } from '../../../base/cancel-signal.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import type { Semaphore } from '../../../base/async/semaphore.js'
 import type { Random } from '../../../base/random.js'
-import type { Semaphore } from '../../../base/semaphore.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { Transport, WaitOptions } from '../../../consensus/driver/index.js'
 import type { ReadyScheduler } from '../../../consensus/driver/ready-loop.js'

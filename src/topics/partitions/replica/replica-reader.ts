@@ -1,5 +1,5 @@
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { maxWaitingRequests } from '../../../base/budgets/fair-budget.js'
-import type { CancelSignal } from '../../../base/cancel-signal.js'
 import type { Clock } from '../../../base/time/clock.js'
 import { PendingRequest, PendingRequests } from '../../../consensus/driver/pending-requests.js'
 import { type ExportedPage, type ExportRange, exportPage } from '../records/record-export.js'

@@ -1,0 +1,244 @@
+import { setImmediate } from '../../../base/time/timers.js'
+import type { Exchange, ExchangeListener } from '../transport/exchange.js'
+import { chunkLength, type JsonEncoder } from './json-encoder.js'
+
+/** Encoding pauses while this much JSON is unsent. */
+export const highWaterMarkBytes = 2 * chunkLength
+
+const successFields = {
+  'content-type': 'application/json',
+  // etcd's gateway forwards this gRPC response header.
+  'grpc-metadata-content-type': 'application/grpc',
+}
+
+/** One line of the body: `prefix`, the message if there is one, and `suffix`. */
+interface Line {
+  prefix: string
+  encoder: JsonEncoder | undefined
+  readonly suffix: string
+  /** The protobuf size of the message. */
+  readonly sizeBytes: number
+  /** How much of `sizeBytes` the chunks so far account for. */
+  writtenBytes: number
+  /** Set until the exchange has been told the line's size, if it needs that. */
+  measurement?: Measurement | undefined
+}
+
+interface Measurement {
+  jsonBytes: number
+  readonly createEncoder: (() => JsonEncoder) | undefined
+}
+
+interface UnsentChunk {
+  jsonBytes: number
+  readonly messageBytes: number
+}
+
+/**
+ * Writes the body of a successful response as fast as the client reads it. Messages wait in protobuf
+ * form, and a large one is converted one chunk per event loop turn.
+ */
+export class JsonResponse implements ExchangeListener {
+  readonly #exchange: Exchange
+  readonly #listener: ExchangeListener
+  #lines: Line[] = []
+  #unsentChunks: UnsentChunk[] = []
+  #unsentBytes = 0
+  #hasBegun = false
+  #isUnary = false
+  #isEnding = false
+  #isClosed = false
+  /** Whether a write is running or scheduled. */
+  #isWriting = false
+
+  /**
+   * `listener` is told of progress in protobuf bytes, because those are what a waiting response holds
+   * in memory. They add up to the sizes of the messages.
+   */
+  constructor(exchange: Exchange, listener: ExchangeListener) {
+    this.#exchange = exchange
+    this.#listener = listener
+    exchange.listener = this
+  }
+
+  /** Whether it is too late for an HTTP error status. */
+  get hasBegun(): boolean {
+    return this.#hasBegun
+  }
+
+  /** Sends the only message of a unary call, and ends the response. */
+  sendOnly(encoder: JsonEncoder, sizeBytes: number): void {
+    this.#isUnary = true
+    this.#isEnding = true
+    this.#add({ prefix: '', encoder, suffix: '\n', sizeBytes, writtenBytes: 0 })
+  }
+
+  /** Continues the message of {@link sendOnly}. */
+  append(part: Buffer): void {
+    this.#lines[0]?.encoder?.append(part)
+    if (!this.#isWriting) this.#scheduleWrite()
+  }
+
+  /** Sends one message of a stream. */
+  sendResult(createEncoder: () => JsonEncoder, sizeBytes: number): void {
+    this.#addToStream('{"result":', '}\n', sizeBytes, createEncoder)
+  }
+
+  /** Reports a stream's failure after its messages. */
+  sendError(error: object): void {
+    this.#addToStream(JSON.stringify({ error }), '\n', 0)
+  }
+
+  /** Ends the response after its messages. */
+  end(): void {
+    this.#isEnding = true
+    if (!this.#isWriting) this.#write()
+  }
+
+  /** Drops the unsent messages and aborts the exchange. */
+  abort(): void {
+    this.#close()
+    this.#exchange.abort()
+  }
+
+  onSent(bytes: number): void {
+    let messageBytes = 0
+    for (let rest = bytes; rest > 0; ) {
+      const chunk = this.#unsentChunks[0]
+      if (chunk === undefined) break
+      const taken = Math.min(rest, chunk.jsonBytes)
+      rest -= taken
+      chunk.jsonBytes -= taken
+      this.#unsentBytes -= taken
+      if (chunk.jsonBytes > 0) break
+      messageBytes += chunk.messageBytes
+      this.#unsentChunks.shift()
+    }
+    if (!this.#isWriting) this.#scheduleWrite()
+    if (messageBytes > 0) this.#listener.onSent(messageBytes)
+  }
+
+  onLost(): void {
+    this.#close()
+    this.#listener.onLost()
+  }
+
+  #close(): void {
+    this.#isClosed = true
+    this.#lines = []
+    this.#unsentChunks = []
+  }
+
+  #addToStream(
+    prefix: string,
+    suffix: string,
+    sizeBytes: number,
+    createEncoder?: () => JsonEncoder,
+  ): void {
+    const measurement = this.#exchange.needsMessageSizes
+      ? { jsonBytes: 0, createEncoder }
+      : undefined
+    this.#add({
+      prefix,
+      encoder: createEncoder?.(),
+      suffix,
+      sizeBytes,
+      writtenBytes: 0,
+      measurement,
+    })
+  }
+
+  #add(line: Line): void {
+    if (this.#isClosed) return
+    this.#lines.push(line)
+    if (!this.#isWriting) this.#write()
+  }
+
+  get #canWrite(): boolean {
+    const [line] = this.#lines
+    return line !== undefined && !line.encoder?.isStarved && this.#unsentBytes < highWaterMarkBytes
+  }
+
+  #scheduleWrite(): void {
+    this.#isWriting = this.#canWrite
+    if (this.#isWriting) setImmediate(() => this.#write())
+  }
+
+  /** Never throws, because the caller may be sending an event to many watchers. */
+  #write(): void {
+    this.#isWriting = true
+    try {
+      for (let length = 0; length < chunkLength && this.#canWrite; ) {
+        const line = this.#lines[0] as Line
+        length += line.measurement ? this.#measure(line, line.measurement) : this.#writeChunk(line)
+      }
+      if (this.#isEnding && this.#lines.length === 0 && !this.#isClosed) {
+        this.#isClosed = true
+        this.#begin()
+        this.#exchange.end()
+      }
+    } catch (thrown) {
+      this.#exchange.fail(thrown)
+      this.onLost()
+    }
+    this.#scheduleWrite()
+  }
+
+  /**
+   * Measures one more chunk, and returns the length of the text that it discarded. A message of
+   * several chunks is converted twice, so that its JSON is never in memory as a whole.
+   */
+  #measure(line: Line, measurement: Measurement): number {
+    this.#begin()
+    const text = line.encoder?.next() ?? ''
+    const isFirst = measurement.jsonBytes === 0
+    measurement.jsonBytes += Buffer.byteLength(text)
+    if (line.encoder?.isDone === false) return text.length
+    line.measurement = undefined
+    this.#exchange.startMessage(
+      measurement.jsonBytes + Buffer.byteLength(line.prefix + line.suffix),
+    )
+    if (isFirst) line.prefix += text
+    else line.encoder = measurement.createEncoder?.()
+    return isFirst ? 0 : text.length
+  }
+
+  /** Returns the length of the chunk. */
+  #writeChunk(line: Line): number {
+    const { encoder, sizeBytes, writtenBytes } = line
+    let text = line.prefix + (encoder?.next() ?? '')
+    line.prefix = ''
+    const isLast = encoder === undefined || encoder.isDone
+    // Hold back one byte, so that the message counts as unsent until its last chunk is sent.
+    line.writtenBytes = isLast ? sizeBytes : Math.min(encoder.readBytes, sizeBytes - 1)
+    if (isLast) {
+      text += line.suffix
+      this.#lines.shift()
+    }
+    const messageBytes = line.writtenBytes - writtenBytes
+    if (isLast && this.#isUnary && !this.#hasBegun) {
+      // A response of one chunk has a content length, and needs only one write.
+      this.#hasBegun = true
+      this.#isClosed = true
+      this.#noteUnsent(Buffer.byteLength(text), messageBytes)
+      this.#exchange.respond(200, successFields, text)
+    } else {
+      const bytes = Buffer.from(text)
+      this.#begin()
+      this.#noteUnsent(bytes.length, messageBytes)
+      this.#exchange.write(bytes)
+    }
+    return text.length
+  }
+
+  #noteUnsent(jsonBytes: number, messageBytes: number): void {
+    this.#unsentBytes += jsonBytes
+    this.#unsentChunks.push({ jsonBytes, messageBytes })
+  }
+
+  #begin(): void {
+    if (this.#hasBegun) return
+    this.#hasBegun = true
+    this.#exchange.begin(200, successFields)
+  }
+}

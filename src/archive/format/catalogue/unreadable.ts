@@ -1,0 +1,45 @@
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import type { Target } from '../../target/index.js'
+
+/** The errors of the objects and folders that could not be read, by name. */
+export type Unreadable = ReadonlyMap<string, MetastoreError>
+
+/**
+ * Runs `read` with a target on which an object that is denied, as in cold storage, counts as damaged,
+ * so that the reader does without it where it can. If it cannot, the error has the target's code again.
+ * Not for a reader that writes or deletes by what it finds.
+ */
+export async function skippingUnreadable<T>(
+  target: Target,
+  read: (target: Target, unreadable: Unreadable) => Promise<T>,
+): Promise<T> {
+  const unreadable = new Map<string, MetastoreError>()
+  const asDamage = (name: string) => (cause: unknown) => {
+    if (!hasCode(cause, 'backup-denied', 'backup-failed')) throw cause
+    unreadable.set(name, cause)
+    throw new MetastoreError('data-corrupt', cause.message, { cause })
+  }
+  const skipping: Target = {
+    locate: (name) => target.locate(name),
+    put: (...args) => target.put(...args),
+    delete: (...args) => target.delete(...args),
+    close: () => target.close(),
+    get: (name, options) => target.get(name, options).catch(asDamage(name)),
+    size: (name, options) => target.size(name, options).catch(asDamage(name)),
+    list: (folder, options) => target.list(folder, options).catch(asDamage(folder)),
+    async *stream(name, options) {
+      try {
+        yield* target.stream(name, options)
+      } catch (error) {
+        asDamage(name)(error)
+      }
+    },
+  }
+  try {
+    return await read(skipping, unreadable)
+  } catch (error) {
+    if (!hasCode(error, 'data-corrupt')) throw error
+    const cause = [...unreadable.values()].find(({ message }) => error.message.includes(message))
+    throw cause === undefined ? error : new MetastoreError(cause.code, error.message, { cause })
+  }
+}
