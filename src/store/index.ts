@@ -11,7 +11,7 @@ export { type MemberInfo, wireMember } from './membership/members.js'
 export { type OpenStoreOptions, openStore, type StoreLimits } from './open-store.js'
 export { ReplicatedState } from './replicated-state.js'
 export type { ReplicatedStore } from './replicated-store.js'
-export { gateStep } from './serving/gated-store.js'
+export { gateStep } from './serving/gate-step.js'
 export { type ProgramStore, type Step, wrapStore } from './serving/wrap-store.js'
 export type {
   CallerOptions,

@@ -20,9 +20,9 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { readPrefix } from '../stored-entries.js'
 import { ExportContent } from './export-content.js'
+import { exportToFile } from './export-file.js'
 import { configFileText, exportFormatOf, forTerminal } from './export-format.js'
 import { type ExportSource, readKeys, withExportSource } from './export-source.js'
-import { exportToFile } from './export-watch.js'
 import { OutputFile } from './output-file.js'
 
 const fileFlags = ['output', 'watch', 'check', 'reload', 'dry-run'] as const

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { AuditLog, auditStep } from '../../../src/api/grpc/index.js'
-import { wrapStore } from '../../../src/store/index.js'
+import { AuditLog, auditStep } from '../../../../src/api/grpc/index.js'
+import { wrapStore } from '../../../../src/store/index.js'
 
 test('the embedded store audits its changing methods and no others', async () => {
   const lines = []
