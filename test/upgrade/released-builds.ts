@@ -79,7 +79,7 @@ function fetchHistory(): Promise<void> {
   return historyFetch
 }
 
-async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
+export async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
   const { stdout } = await promisify(execFile)(command, args, { cwd, maxBuffer: 64 * 1024 * 1024 })
   return stdout.trim()
 }

@@ -6,13 +6,14 @@ import { startVitest, type TestModule } from 'vitest/node'
 import { builtRelease } from '../released-builds.js'
 import { releases } from '../releases.js'
 import { exceptions, fixtureSources } from './exceptions.js'
+import { forwardMovedSources } from './moved-sources.js'
 import { type Failure, problemsOf } from './verdict.js'
 
 const publicSuites = ['test/client/', 'test/embed/', 'test/cli/']
 const projectRoot = join(import.meta.dirname, '../../..')
 
 /** Returns a temporary checkout with the release's tests, and everything else from this one. */
-function mixedCheckout(released: string): string {
+async function mixedCheckout(released: string): Promise<string> {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'metastore-previous-')))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
   const copy = (from: string, ...names: string[]) => {
@@ -20,6 +21,7 @@ function mixedCheckout(released: string): string {
   }
   copy(released, 'test', 'vitest.config.ts')
   copy(projectRoot, 'src', 'proto', 'scripts', 'docs', 'package.json', 'tsconfig.json')
+  await forwardMovedSources(projectRoot, commit, folder)
   copy(released, ...(fixtureSources[commit] ?? []))
   if (version === '0.6.0') {
     copy(projectRoot, 'test/upgrade/previous-tests/omitted-callers.ts')
@@ -47,7 +49,7 @@ function failuresOf(module: TestModule): Failure[] {
 }
 
 const [{ commit, version }] = releases.slice(-1)
-process.chdir(mixedCheckout(await builtRelease(commit)))
+process.chdir(await mixedCheckout(await builtRelease(commit)))
 // The random cases of `npm test`, with its fixed seed.
 process.env.METASTORE_TEST_EFFORT = '0.1'
 const { state } = await startVitest('test', publicSuites, {
