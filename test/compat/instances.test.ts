@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
-import { instancesCases, openFleet } from '../cli/instances-cases.js'
+import { instancesCases, openFleet } from '../cli/commands/instances/instances-cases.js'
 import { startEtcd } from '../support/member-process.js'
 
 let endpoint = ''

@@ -1,0 +1,114 @@
+import { connect } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import { describe, expect, test } from 'vitest'
+import { selfSigned, writeIdentity } from '../../../support/certificates.js'
+import { serveMember } from '../../../support/served-member.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
+import { waitFor } from '../../../support/wait-for.js'
+
+function post(route: string, message: object, version = '1.1'): string {
+  const body = JSON.stringify(message)
+  const length = `content-length: ${Buffer.byteLength(body)}`
+  return `POST /v3/${route}?utf8=1 HTTP/${version}\r\nhost: localhost\r\n${length}\r\n\r\n${body}`
+}
+
+const watch = { create_request: { key: 'k' } }
+const put = (value: string) => post('kv/put', { key: 'k', value })
+const upgrade =
+  'GET /v3/watch HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n' +
+  `sec-websocket-version: 13\r\nsec-websocket-key: ${'A'.repeat(22)}==\r\n\r\n`
+
+/** Parses each chunk of a response on its own. JSON never contains a raw CRLF. */
+function messagesOf(response: string) {
+  const body = response.slice(response.indexOf('\r\n\r\n') + 4)
+  return [...body.matchAll(/(\w+)\r\n([^\r]+)\r\n/gy)].map(([, size = '', chunk = '']) => {
+    expect(Buffer.byteLength(chunk)).toBe(Number.parseInt(size, 16))
+    return JSON.parse(chunk)
+  })
+}
+
+describe.concurrent.each([
+  ['http', 0],
+  ['https', 0],
+  ['http', 1],
+  ['https', 1],
+])('%s with %d I/O threads', (scheme, threads) => {
+  async function serve(...flags: string[]) {
+    const folder = await temporaryFolder('http1')
+    const identity = await selfSigned()
+    const { cert, key } = writeIdentity(folder.path, 'server', identity)
+    const served = await serveMember(
+      '--listen-client-urls',
+      `${scheme}://127.0.0.1:0`,
+      '--grpc-server=own',
+      `--io-threads=${threads}`,
+      ...(scheme === 'https' ? ['--cert-file', cert, '--key-file', key] : []),
+      ...flags,
+    )
+    const address = { host: '127.0.0.1', port: Number(new URL(served.url).port), ca: identity.cert }
+    return {
+      /** Resolves once the response begins or the connection closes. */
+      async send(request: string) {
+        const socket = scheme === 'https' ? connectTls(address) : connect(address)
+        const client = { socket, text: '' }
+        socket.on('error', () => {}).write(request)
+        socket.setEncoding('utf8').on('data', (text) => {
+          client.text += text
+        })
+        await new Promise((resolve) => socket.once('data', resolve).once('close', resolve))
+        return client
+      },
+      async [Symbol.asyncDispose]() {
+        await served[Symbol.asyncDispose]()
+        await folder.remove()
+      },
+    }
+  }
+
+  test('each stream message is one chunk, also in a pipelined response', async () => {
+    await using server = await serve()
+    const live = await server.send(post('watch', watch))
+    const unchunked = await server.send(post('watch', watch, '1.0'))
+    const values = ['é"😀'.repeat(50_000), ...'abcdefgh', 'x'.repeat(65_500), 'the end']
+    await server.send(values.map(put).join(''))
+    const renewal = post('lease/keepalive', { ID: 1 })
+    const replay = post('watch', { create_request: { key: 'k', start_revision: 1 } })
+    const queued = await server.send(post('kv/put', { key: 'other' }) + renewal + replay)
+    await waitFor(
+      'all events',
+      () =>
+        [live, queued].every(({ text }) => /the end.*\n\r\n$/.test(text)) &&
+        /the end.*\n$/.test(unchunked.text),
+    )
+    const [, , renewed = '', replayed = ''] = queued.text.split('HTTP/1.1 200')
+    expect(messagesOf(renewed)).toMatchObject([{ result: { ID: '1' } }])
+    expect(renewed).toMatch(/\r\n0\r\n\r\n$/)
+    const lines = unchunked.text.split('\r\n\r\n')[1]?.trim().split('\n') ?? []
+    for (const messages of [
+      messagesOf(live.text),
+      messagesOf(replayed),
+      lines.map((line) => JSON.parse(line)),
+    ]) {
+      const events = messages.flatMap(({ result }) => result.events ?? [])
+      expect(events.map(({ kv }) => kv.value).join() === values.join()).toBe(true)
+    }
+  })
+
+  test('a new connection replaces an idle one, but no quiet watch or WebSocket', async ({
+    expect,
+  }) => {
+    await using server = await serve('--max-client-connections=4')
+    const watcher = await server.send(post('watch', { create_request: { key: 'quiet' } }))
+    const webSocket = await server.send(upgrade)
+    const oldest = await server.send(put('1'))
+    const kept = await server.send(put('2'))
+    expect(kept.text).not.toMatch(/timeout=/)
+    const isAdmitted = async () => (await server.send(post('watch', watch))).text !== ''
+    await expect.poll(isAdmitted, { timeout: 30_000, interval: 500 }).toBe(true)
+    await waitFor('the idle connection closes', () => oldest.socket.destroyed)
+    kept.socket.write(post('watch', watch))
+    await waitFor('the other one is reused', () => kept.text.includes('created'))
+    expect(await isAdmitted()).toBe(false)
+    expect([watcher, webSocket, kept].filter(({ socket }) => socket.destroyed)).toEqual([])
+  })
+})

@@ -1,0 +1,78 @@
+import { readdir, rm, writeFile } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { readCatalogue } from '../../../src/archive/format/index.js'
+import { openTarget } from '../../../src/archive/target/index.js'
+import { freePorts } from '../../../src/embed/testing/free-ports.js'
+import { decodeTopic, topicKey } from '../../../src/topics/controller/index.js'
+import { PutRequest, RangeRequest } from '../../../src/wire/index.js'
+import { createMetastore } from '../../support/embedded-server.js'
+import { serveMember } from '../../support/served-member.js'
+import { snapshotCommand } from '../../support/snapshot-command.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+import { waitFor } from '../../support/wait-for.js'
+import { TopicsClient } from '../../topics/controller/topics-cluster.js'
+
+const consumerKey = 'app/__consumers/jobs/worker'
+
+/** Archives three records in several snapshots, and a consumer that is ahead of them. */
+async function archiveTopic(folder: string): Promise<string[]> {
+  const archive = `${folder}/archive`
+  const [port] = await freePorts(1)
+  const flags = [
+    '--data-dir',
+    `${folder}/old`,
+    `--listen-client-urls=http://127.0.0.1:${port}`,
+    '--listen-peer-urls=http://127.0.0.1:0',
+  ]
+  {
+    await using served = await serveMember(...flags)
+    using client = new TopicsClient(new URL(served.url).host)
+    await client.create('jobs', 2, 1)
+    for (const partition of [0, 0, 1]) await client.append('jobs', partition, 'saved')
+    const { kvs } = await served.member.store.range(RangeRequest.create({ key: topicKey('jobs') }))
+    const stored = { topicId: decodeTopic(kvs[0]).id, owner: 'w', offsets: { 0: 7, 1: 0 } }
+    const put = { key: Buffer.from(consumerKey), value: Buffer.from(JSON.stringify(stored)) }
+    await served.member.store.put(PutRequest.create(put))
+  }
+  const backup = ['--backup-continuous', '--backup-include-records', '--backup-every=1s']
+  const target = await openTarget(archive)
+  const bases = async () => (await readCatalogue(target)).timelines[0]?.periods[0]?.bases ?? []
+  {
+    await using _ = await serveMember(...flags, `--backup-directory=${archive}`, ...backup)
+    await waitFor('three bases', async () => (await bases()).length >= 3)
+  }
+  return (await bases()).map(({ snapshot }) => snapshot)
+}
+
+test('the newest usable records are restored, and no consumer is left ahead of them', async () => {
+  await using folder = await temporaryFolder('archive-records')
+  const archive = `${folder.path}/archive`
+  const [oldest, older, ...newer] = await archiveTopic(folder.path)
+  const restore = (name: string, source = `--from=${archive}`) =>
+    snapshotCommand('restore', source, `--data-dir=${folder.path}/${name}`)
+  const offsetsIn = async (name: string) => {
+    await using server = await createMetastore({ dataDirectory: `${folder.path}/${name}` })
+    const { kvs } = await server.store.range({ key: Buffer.from(consumerKey) })
+    return JSON.parse(kvs[0].value.toString()).offsets
+  }
+
+  for (const name of newer) await rm(`${archive}/${name}.records`, { force: true })
+  expect((await restore('missing'))[1]).toContain(`3 records in 1 topic from ${archive}/${older}`)
+  expect(await offsetsIn('missing')).toEqual({ 0: 2, 1: 0 })
+
+  expect((await restore('file', `${archive}/${newer[0]}`))[1]).toContain('offsets of 1 consumer')
+  expect(await offsetsIn('file')).toEqual({ 0: 0, 1: 0 })
+
+  // As retention leaves the last snapshot with records.
+  const manifests = await readdir(`${archive}/continuous`)
+  await rm(`${archive}/continuous/${manifests.find((name) => name.includes(oldest))}`)
+  await writeFile(`${archive}/${older}.records`, 'damaged')
+  const [, printed] = await restore('plain')
+  expect(printed).toContain(`3 records in 1 topic from ${archive}/${oldest}`)
+  expect(printed).toContain(`used older topic records: ${archive}/${older}`)
+
+  await rm(`${archive}/owners`, { recursive: true })
+  expect(await restore('damaged')).toEqual([1, expect.stringContaining(`${older}.records`)])
+  await rm(`${archive}/${older}.records`)
+  expect((await restore('unowned'))[1]).toContain(`${oldest} has topic records, but is not known`)
+})

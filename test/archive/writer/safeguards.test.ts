@@ -1,0 +1,86 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { segmentKey } from '../../../src/archive/format/files/names.js'
+import { DirectoryTarget } from '../../../src/archive/target/directory-target.js'
+import { openTarget } from '../../../src/archive/target/index.js'
+import { backupFiles } from '../../../src/archive/writer/backup-files.js'
+import { LogReader } from '../../../src/archive/writer/log-reader.js'
+import { readWholeFile, replaceFile } from '../../../src/base/disk/file-system.js'
+import { readArchive } from '../../../src/member/decide/read-archive.js'
+import type { AppliedLog } from '../../../src/store/index.js'
+import { AuthUserAddRequest, Command } from '../../../src/wire/index.js'
+import { MemoryFiles } from '../../consensus/driver/memory-files.js'
+import { backgroundErrorLogger } from '../../support/listening-logger.js'
+import { openMemberStore } from '../../support/member-store.js'
+import { seededRandom } from '../../support/seeded-random.js'
+import { turnOnAuth } from '../../support/users.js'
+import { id, position } from '../format/sample-archive.js'
+
+test('archived entries hold no password or token', async () => {
+  const store = await openMemberStore(
+    { appliedLogBytes: 2 ** 20, logger: backgroundErrorLogger(expect.unreachable) },
+    { tickMs: 1 },
+  )
+  onTestFinished(() => store.close())
+  await turnOnAuth(store)
+  const unused = { name: 'bob', password: 'unused', options: { noPassword: true } }
+  await store.auth.change({ userAdd: AuthUserAddRequest.create(unused) })
+  const { token } = await store.auth.authenticate({ name: 'root', password: 'secret' })
+
+  const read = await new LogReader(store.appliedLog as AppliedLog).read(0, 2 ** 20)
+  const commands = read?.entries.map(({ data }) => Buffer.from(data)) ?? []
+  expect(Command.decode(commands.at(-1) as Buffer).grantToken?.user).toBe('root')
+  const secrets = ['secret', 'unused', token.split('.')[0] as string]
+  expect(secrets.filter((secret) => Buffer.concat(commands).includes(secret))).toEqual([])
+})
+
+test('a hung backup directory takes only two threads', async () => {
+  const disk = new MemoryFiles()
+  const hung: (() => void)[] = []
+  disk.exists = () => new Promise((resolve) => hung.push(() => resolve(true)))
+  const files = backupFiles(disk, [])
+  const calls = ['/a', '/b', '/c'].map((path) => files.exists(path))
+  await new Promise(setImmediate)
+  expect(hung).toHaveLength(2)
+  hung[0]?.()
+  await calls[0]
+  await new Promise(setImmediate)
+  expect(hung).toHaveLength(3)
+})
+
+test('the check for an unmounted backup directory counts towards those threads', async () => {
+  const hang = vi.fn(() => new Promise<never>(() => {}))
+  const fileSystem = Object.assign(new MemoryFiles(), { exists: hang })
+  const target = await openTarget('/backups', { files: backupFiles(fileSystem, []) })
+  const startup = { environment: { disk: { fileSystem, checkWritable: hang } } }
+  for (let read = 0; read < 4; read++) void readArchive(startup, target)
+  await new Promise(setImmediate)
+  expect(hang).toHaveBeenCalledTimes(2)
+})
+
+test("backups leave room on the member's own disk, but may fill another", async () => {
+  const low = { totalBytes: 2 ** 34, freeBytes: 2 ** 29 }
+  let own = low
+  const space = async (directory: string) => (directory === '/data' ? own : low)
+  const files = backupFiles(Object.assign(new MemoryFiles(), { space }), ['/data'])
+  await expect(replaceFile(files, '/backup', Buffer.of(1))).rejects.toThrow("member's own disk")
+  own = { ...low, freeBytes: 2 ** 33 }
+  await replaceFile(files, '/backup', Buffer.of(1))
+  expect(await readWholeFile(files, '/backup')).toEqual(Buffer.of(1))
+})
+
+test("backups leave inodes on the member's own disk, except to merge segments", async () => {
+  const inodes = { total: 524_288, free: 16_384 }
+  const space = async () => ({ totalBytes: 2 ** 33, freeBytes: 2 ** 32, inodes })
+  const files = backupFiles(Object.assign(new MemoryFiles(), { space }), ['/data'])
+  const target = new DirectoryTarget('/backup', files, seededRandom(1))
+  const put = (firstIndex: number, index: number) => {
+    const run = { timeline: id('1'), writer: id('a'), afterIndex: 0 }
+    return target.put(segmentKey({ run, firstIndex, last: position(index) }), Buffer.of(1))
+  }
+  await put(1, 1)
+  await put(2, 2)
+  inodes.free--
+  await expect(put(3, 3)).rejects.toThrow('last 16384 inodes')
+  await expect(files.makeDirectory('/backup/run')).rejects.toThrow('last 16384 inodes')
+  await put(1, 2)
+})

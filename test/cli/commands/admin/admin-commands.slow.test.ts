@@ -1,0 +1,185 @@
+import { execFileSync } from 'node:child_process'
+import * as v from 'valibot'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import * as client from '../../../../src/client/index.js'
+import { RemoteStore } from '../../../../src/client/transport/remote-store.js'
+import { MetastoreCluster } from '../../../../src/embed/testing/metastore-cluster.js'
+import { AuthService, ClusterService } from '../../../../src/wire/generated/services.js'
+import { methodRows } from '../../../../src/wire/methods.js'
+import { Authority, writeIdentity } from '../../../support/certificates.js'
+import { createMetastore } from '../../../support/embedded-server.js'
+import { entryPoint, startMember } from '../../../support/member-process.js'
+import { runLine } from '../../../support/run-command.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
+import { waitFor } from '../../../support/wait-for.js'
+
+afterEach(() => void vi.restoreAllMocks())
+
+async function start(options = {}) {
+  const server = await createMetastore(options)
+  const store = client.connectStore(server.endpoints, {})
+  onTestFinished(async () => {
+    store.close()
+    await server.close()
+  })
+  const env = { ETCDCTL_ENDPOINTS: server.endpoints.join() }
+  const run = (line, input = '', isTTY = false) => runLine(line, env, input, isTTY)
+  const users = async (flags = '') => JSON.parse((await run(`user list --json${flags}`)).out)
+  return { server, store, run, users }
+}
+
+test('a slip in the arguments changes nothing', async () => {
+  const { run, users } = await start()
+  for (const [line, input, text] of [
+    ['user add a --cert-only --write shop', '', 'use "shop/", or add --force'],
+    ['user add a --cert-only --read shop/*', '', 'is not a pattern; use "shop/"'],
+    ['user add a --cert-only --force --write=', '', 'add --all'],
+    ['user add a --cert-only --write /', '', 'add --all'],
+    ['user add a --write a/', '', '--password-stdin, or pass --cert-only'],
+    ['user add a:hidden --password-stdin', 'x', 'a name with ":"'],
+    ['user add a --password hidden', '', '--password belongs to --user'],
+    ['user add a --password-stdin', '\n', 'one line of 1 to 72 bytes'],
+    ['user add a --password-stdin', 'hidden\nmore\n', 'one line'],
+    ['user add a --cert-only --admin --read a/', '', 'every key'],
+    ['user add root --cert-only --read a/', '', 'every key'],
+    ['user remove root', '', 'cannot be removed'],
+    ['auth enable', '', 'needs a new password'],
+    ['auth enable --password-stdin', 'x'.repeat(73), '72 bytes'],
+    ['member add b=10.0.0.4', '', 'pass the address in --peer-urls'],
+    ['member add b --peer-urls 10.0.0.4', '', 'URLs with a port'],
+    ['compact 1y --yes', '', 'invalid time'],
+    ['compact now', '', 'add --yes'],
+  ]) {
+    const result = await run(line, input)
+    expect(result).toEqual({ code: 2, out: '', err: expect.stringContaining(text) })
+    expect(result.err).not.toContain('hidden')
+  }
+  expect(await users()).toEqual([])
+})
+
+test('a terminal is asked for the password twice', async () => {
+  const { run, users } = await start()
+  expect((await run('auth enable', 'one\rtwo\r', true)).err).toContain('the passwords differ')
+  const { code, err } = await run('auth enable', 'hidden\rhidden\r', true)
+  expect([code, err.includes('hidden')]).toEqual([0, false])
+  expect(await users(' --user root:hidden')).toMatchObject([{ name: 'root' }])
+})
+
+const access = [
+  { access: 'write', prefix: 'a/' },
+  { access: 'read', prefix: 'b/' },
+]
+
+test.each([
+  [
+    'user add new --write a/ --read b/ --cert-only',
+    4,
+    [{ name: 'new', permissions: access }, {}, {}],
+  ],
+  ['user add new --admin --cert-only', 2, [{ name: 'new', roles: ['root'] }, {}, {}]],
+  ['user remove old', 1, [{ name: 'root' }]],
+  ['auth enable --password-stdin', 4, [{ name: 'old' }, { name: 'root', roles: ['root'] }]],
+])('%s finishes after an interruption at any write', async (line, lastWrite, expected) => {
+  const { call } = RemoteStore.prototype
+  for (let failing = 0; failing <= lastWrite; failing++) {
+    const { run, users } = await start()
+    for (const each of ['old --read c/', 'root']) await run(`user add ${each} --cert-only`)
+    let writes = 0
+    const spy = vi.spyOn(RemoteStore.prototype, 'call')
+    spy.mockImplementation(async function (this: RemoteStore, method, ...rest) {
+      const isWrite = methodRows.get(method.path)?.effect === 'write'
+      if (isWrite && writes++ === failing) throw new Error('interrupted')
+      return call.call(this, method, ...rest)
+    })
+    expect((await run(line, 'secret')).err).toContain('interrupted')
+    spy.mockRestore()
+    expect(await run(line, 'secret')).toMatchObject({ code: 0 })
+    expect(await users(' --user root:secret')).toMatchObject(expected)
+  }
+})
+
+test("a role is not changed while it is shared, and does not pass to a new user of its owner's name", async () => {
+  const { run, store, users } = await start()
+  for (const name of ['a', 'b']) await run(`user add ${name} --write ${name}/ --cert-only`)
+  await store.call(AuthService.userGrantRole, { user: 'b', role: 'user:a' })
+  const before = await users()
+  for (const line of ['user add a --write c/', 'user remove a --write a/']) {
+    expect((await run(line)).err).toContain('would also change the access of "b"')
+  }
+  expect((await run('user remove b --write=')).err).toContain('does not grant write all keys')
+  expect((await run('user remove a')).err).toContain('keeping role "user:a"')
+  expect(await users()).toEqual(before.slice(1))
+  await store.call(AuthService.userDelete, { name: 'b' })
+  await run('user add b --read c/ --cert-only')
+  expect(await users()).toMatchObject([{ permissions: [{ access: 'read', prefix: 'c/' }] }])
+})
+
+test('a certificate user can use config, run, watches and locks under its prefix', async () => {
+  await using folder = await temporaryFolder('admin')
+  const authority = await Authority.create()
+  const ca = writeIdentity(folder.path, 'ca', authority.identity).cert
+  const issue = async (commonName) =>
+    writeIdentity(folder.path, commonName, await authority.issue({ commonName }))
+  await using server = await startMember({
+    engine: 'memory',
+    dataDirectory: `${folder.path}/data`,
+    identity: await issue('server'),
+    flags: ['--client-cert-auth', '--trusted-ca-file', ca],
+  })
+  const [root, shop] = [await issue('root'), await issue('shop')]
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_CACERT: ca }
+  const run = ({ cert, key }, line) =>
+    runLine(line, { ...env, ETCDCTL_CERT: cert, ETCDCTL_KEY: key }, 'secret')
+  expect(await run(root, 'auth enable --password-stdin')).toMatchObject({ code: 0 })
+  expect(await run(root, 'user add shop --write shop/ --cert-only')).toMatchObject({ err: '' })
+  const tls = { caFile: ca, certFile: shop.cert, keyFile: shop.key }
+  await using service = await client.connect(server.endpoint, { tls })
+  await service.put('shop/env/port', '1')
+  await using config = await service.config('shop/env/', v.object({ port: v.unknown() }))
+  await service.put('shop/env/port', '2')
+  await waitFor('the watched change', () => `${config.value.port}` === '2')
+  await (await service.lock('shop/job')).release()
+  const words = ['run', '--cert', shop.cert, '--key', shop.key, '--prefix', 'shop/env/', '--']
+  const program = [process.execPath, '-p', 'process.env.PORT']
+  expect(`${execFileSync(process.execPath, [entryPoint, ...words, ...program], { env })}`).toBe(
+    '2\n',
+  )
+  expect((await run(shop, 'user add shop --write other/')).err).toContain('permission denied')
+})
+
+test('a removal may not cost the quorum', async () => {
+  await using cluster = await MetastoreCluster.create(3)
+  const run = (line) => runLine(line, { ETCDCTL_ENDPOINTS: cluster.endpoints.join() })
+  await cluster.kill('c')
+  await cluster.leader()
+  expect((await run('member remove b')).err).toMatch(/would cost the quorum.*member "c"/)
+  const { id } = JSON.parse((await run('member list --json')).out)[2]
+  expect(await run(`member remove ${id} --force`)).toMatchObject({ code: 0 })
+  // This is the member that the command is connected to.
+  expect(await run('member remove a')).toMatchObject({ code: 0 })
+})
+
+test('an ambiguous or unknown member is not removed', async () => {
+  const { run } = await start()
+  const members = [1n, 2n, 10n].map((id) => ({ id, name: id > 2n ? 'b' : 'a', peerUrls: [] }))
+  const spy = vi.spyOn(RemoteStore.prototype, 'call').mockResolvedValue({ members })
+  expect((await run('member remove a')).err).toMatch(/ambiguous.*\n.*01 a.*\n.*02 a.*\n.*0a b/)
+  expect((await run('member remove c')).err).toContain('no member has the name')
+  expect(spy.mock.calls.every(([method]) => method === ClusterService.memberList)).toBe(true)
+})
+
+test('compact asks, and keeps history that a failing backup lacks', async () => {
+  const { server, run } = await start()
+  for (const value of ['1', '2', '3']) await server.client.put('k', value)
+  expect(await run('compact 3', 'n\n', true)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('before revision 3, keeping 1 later revision?'),
+  })
+  expect(await run('compact 2', 'y\n', true)).toMatchObject({ code: 0 })
+  expect((await run('compact 7d --yes')).out).toContain('Nothing to compact')
+  const findings = [{ id: 'backup-failing', detail: 'no such bucket' }]
+  vi.spyOn(client, 'readStatus').mockResolvedValue({ findings } as never)
+  expect((await run('compact 3 --yes')).err).toContain('no other copy: no such bucket')
+  expect((await run('get k --rev 2')).out).toBe('1')
+  expect(await run('compact 3 --yes --force')).toMatchObject({ code: 0 })
+})

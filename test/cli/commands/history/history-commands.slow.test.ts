@@ -1,0 +1,307 @@
+import { EventEmitter } from 'node:events'
+import { Readable } from 'node:stream'
+import { fileURLToPath } from 'node:url'
+import { expect, onTestFinished, test } from 'vitest'
+import { shellWord } from '../../../../src/base/encoding/quoting.js'
+import { runCommand } from '../../../../src/cli/command.js'
+import { scopeOf } from '../../../../src/cli/commands/history/diff-scope.js'
+import { readInvocation } from '../../../../src/cli/parsing/command-line.js'
+import { connectStore } from '../../../../src/client/index.js'
+import { TestClock } from '../../../../src/index.js'
+import { createMetastore } from '../../../support/embedded-server.js'
+
+interface Input {
+  /** Called when the command reads standard input. */
+  readonly read?: () => string | Promise<string>
+  readonly isTTY?: boolean
+}
+
+async function runWords(words: string[], { read = () => '', isTTY = false }: Input = {}) {
+  const result = { code: 0, out: '', err: '' }
+  async function* input() {
+    yield Buffer.from(await read())
+  }
+  const process = Object.assign(new EventEmitter(), {
+    argv: ['node', 'metastore', ...words],
+    env: { NO_COLOR: '1' },
+    stdin: Object.assign(Readable.from(input()), { isTTY }),
+    stdout: { write: (text: string) => (result.out += text), isTTY },
+    stderr: { write: (text: string) => (result.err += text) },
+  })
+  result.code = await runCommand(process as never)
+  return result
+}
+
+/** Revisions 2 and 3 are written at 10:00 UTC, and 4 to 6 at 11:00. */
+async function start() {
+  const clock = new TestClock({ start: new Date('2020-03-01T10:00Z') })
+  const server = await createMetastore({ clock })
+  const store = connectStore(server.endpoints, {})
+  onTestFinished(async () => {
+    store.close()
+    await server[Symbol.asyncDispose]()
+  })
+  const endpoints = server.endpoints.join()
+  const run = (words: string, input?: Input) =>
+    runWords(['--endpoints', endpoints, ...words.split(' ')], input)
+  const json = async (words: string) => JSON.parse((await run(`${words} --json`)).out)
+  await run('put a/port 80')
+  await run('put a/old 1')
+  await clock.advance('1h')
+  await run('put a/port 81 --reason größer')
+  await run('del a/old --reason unused')
+  await run('import - --prefix a/ --reason sync', { read: () => 'new=1' })
+  const values = async () => (await run('get a/ --prefix')).out.trim().replaceAll('\n', ' ')
+  return { server, store, run, json, values, endpoints }
+}
+
+const between = '2020-03-01T10:30:00Z'
+
+test('history prints changes newest first, with their times and reasons', async () => {
+  const { run, json } = await start()
+  const time = '2020-03-01T11:00:00.000Z'
+  expect(await json(`history a/ --prefix --since ${between}`)).toMatchObject([
+    { type: 'put', key: 'a/new', value: '1', revision: 6, time, kind: 'client', reason: 'sync' },
+    { type: 'delete', key: 'a/old', reason: 'unused', address: '127.0.0.1' },
+    { key: 'a/port', reason: 'größer' },
+  ])
+  expect(await json('history a/ --prefix --until 5 --limit 1')).toMatchObject([{ revision: 5 }])
+  expect(await json('history a/port --author alice')).toEqual([])
+  expect((await run('history a/old')).out.replace(/20\d\d-\S+/g, 'TIME')).toBe(
+    'revision 5  TIME  anonymous  from 127.0.0.1  reason "unused"\n  del a/old\n' +
+      'revision 3  TIME  anonymous  from 127.0.0.1\n  put a/old = "1"\n',
+  )
+})
+
+test('get, ls, export and diff read at a time or a revision', async () => {
+  const { run, json } = await start()
+  for (const at of [between, '3']) {
+    expect((await run(`get a/port --at ${at}`)).out).toBe('80')
+    expect((await run(`get a/new --at ${at}`)).code).toBe(3)
+    expect((await run(`ls a/ --at ${at}`)).out).toBe('a/old\na/port\n')
+    expect((await run(`export a/ --at ${at}`)).out).toContain('"80"')
+    expect((await run(`diff a/ --since ${at}`)).out).toBe(
+      '+ a/new = "1"\n- a/old = "1"\n~ a/port = "80" -> "81"\n' +
+        '1 added, 1 changed, 1 deleted (revision 3 to 6)\n',
+    )
+  }
+  const agoMs = Date.now() - Date.parse(between)
+  expect((await run(`get a/port --at ${agoMs}ms`)).out).toBe('80')
+  expect(await json('diff a/ --since 3 --until 4')).toMatchObject([
+    { before: { key: 'a/port', value: '80' }, after: { value: '81' } },
+  ])
+})
+
+test('rollback previews, skips leased keys and prints a command that undoes it', async () => {
+  const { store, run, json, values, endpoints } = await start()
+  await store.leaseGrant({ id: 7n, ttl: 100 })
+  await store.put({ key: Buffer.from('a/lock'), value: Buffer.from('x'), lease: 7n })
+  const undo = `rollback a/ --to 7 --endpoints ${endpoints}`
+  expect(
+    await run(`rollback a/ --to ${between} --reason bad`, { read: () => 'y\n', isTTY: true }),
+  ).toEqual({
+    code: 0,
+    out:
+      '! a/lock is skipped: attached to a lease\n' +
+      '- a/new = "1"\n+ a/old = "1"\n~ a/port = "81" -> "80"\n' +
+      '1 added, 1 changed, 1 deleted, 1 leased key skipped\n' +
+      `Rolled back to revision 3 (new revision 8)\nTo undo: metastore ${undo}\n`,
+    err: 'Roll back "a/" to revision 3? [y/N] ',
+  })
+  expect(await values()).toBe('a/lock x a/old 1 a/port 80')
+  expect(await json('history a/old --limit 1')).toMatchObject([{ kind: 'rollback', reason: 'bad' }])
+  expect((await run('rollback a/ --to 3')).out).toContain('nothing to roll back')
+  await runWords(`${undo} --yes`.split(' '))
+  expect(await values()).toBe('a/lock x a/new 1 a/port 81')
+})
+
+test('rollback changes nothing without a yes, or after a change since the preview', async () => {
+  const { run, values } = await start()
+  for (const answer of ['', '\n', 'n\n', 'yes please\n']) {
+    const { code, err } = await run('rollback a/ --to 3', { read: () => answer, isTTY: true })
+    expect([code, err]).toEqual([1, expect.stringContaining('canceled')])
+  }
+  const piped = await run('rollback a/ --to 3', { read: () => 'y\n' })
+  expect(piped).toMatchObject({ code: 2, err: expect.stringContaining('add --yes') })
+  expect((await run('rollback a/ --to 3 --yes --dry-run')).out).toContain('dry run')
+  const read = () => run('put a/port 82').then(() => 'y\n')
+  const raced = await run('rollback a/ --to 3', { read, isTTY: true })
+  expect(raced).toMatchObject({ code: 1, err: expect.stringContaining('since the preview') })
+  expect(await values()).toBe('a/new 1 a/port 82')
+})
+
+test.each(['a/port --exact', '--key a/port'])(
+  '%s selects one key, unlike a prefix',
+  async (key) => {
+    const { run, json, values, endpoints } = await start()
+    await run('put a/port-2 90')
+    for (const words of ['diff a/port --since 3', 'rollback a/port --to 4 --dry-run']) {
+      expect((await run(words)).err).toMatch(/warning: .* 1 other changed key; .* add --exact\n$/)
+    }
+    for (const words of ['diff a/por --since 3', 'diff a/new --since 3', 'diff a/ --since 3']) {
+      expect((await run(words)).err).toBe('')
+    }
+    expect(await json(`diff ${key} --since 3`)).toMatchObject([{ after: { value: '81' } }])
+    const undo = `rollback ${key} --to 7 --endpoints ${endpoints}`
+    expect(await run(`rollback ${key} --to 3 --yes`)).toEqual({
+      code: 0,
+      out: expect.stringContaining(`To undo: metastore ${undo}\n`),
+      err: '',
+    })
+    expect(await values()).toBe('a/new 1 a/port 80 a/port-2 90')
+    await runWords(`${undo} --yes`.split(' '))
+    expect(await values()).toBe('a/new 1 a/port 81 a/port-2 90')
+  },
+)
+
+const file = fileURLToPath(import.meta.url)
+
+test.each([
+  [['a/', '--key', 'old.pem', '--key', file], 'a/', file],
+  [['--key', 'a/b', '--key', file], 'a/b', file],
+  [['--key', file, '--key', 'a/b'], 'a/b', file],
+  [['--key', 'a/b'], 'a/b', undefined],
+  [[file, '--exact', '--key', 'missing.pem'], file, 'missing.pem'],
+])('--key can still name the TLS private key (%#)', (words, name, privateKey) => {
+  const sources = { words: ['diff', ...words], environment: {} }
+  const scope = scopeOf(readInvocation(sources as never) as never)
+  expect([scope.name, scope.connection.flags.key.at(-1)]).toEqual([name, privateKey])
+})
+
+test('rollback warns if nothing existed at the target', async () => {
+  const { run } = await start()
+  await run('put b/1 x')
+  for (const words of ['a/ --to 2020-01-01', 'b/ --to 6']) {
+    expect((await run(`rollback ${words} --dry-run`)).err).toMatch(/warning: .* whole prefix/)
+  }
+  expect((await run('rollback --key b/1 --to 6 --dry-run')).err).toMatch(/warning: .* deletes it/)
+  expect((await run('rollback a/ --to 5 --dry-run')).err).toBe('')
+})
+
+test('rollback --force succeeds although a key changes after every preview', async () => {
+  const { run, values } = await start()
+  const after = (words: string) => ({ read: () => run(words).then(() => 'y\n'), isTTY: true })
+  const raced = await run('rollback a/ --to 3', after('put a/port 82'))
+  expect(raced).toMatchObject({ code: 1, err: expect.stringContaining('add --force') })
+  const forced = await run('rollback a/ --to 3 --force', after('put a/busy 1'))
+  expect(forced.err).toContain('1 added, 1 changed, 2 deleted')
+  expect(forced.out).toContain('To undo: metastore rollback a/ --to 8 ')
+  expect(await values()).toBe('a/old 1 a/port 80')
+  await run('put a/port 83')
+  const needless = await run('rollback a/ --to 3 --force', after('put a/port 80'))
+  expect(needless.out).toMatch(/\nNothing is left to roll back\n$/)
+})
+
+test('history says when it cannot answer', async () => {
+  const { server, run } = await start()
+  const warnings = async (words: string) => {
+    const { code, out, err } = await run(`history ${words} --json`)
+    expect([code, JSON.parse(out)]).toEqual([0, expect.any(Array)])
+    return err
+  }
+  expect(await warnings('a/ --prefix')).toBe('')
+  expect(await warnings('b')).toBe('')
+  expect(await warnings('a/port --since 1583000000')).toContain('future revision')
+  expect(await warnings('a/port --until 7')).toContain('future revision')
+  expect(await warnings('a/port --since 2021-01-01')).toContain('in the future')
+  expect(await warnings('a/port --since 5 --until 3')).toContain('--until is before --since')
+  for (const folder of ['a/', 'a', 'a/ol']) expect(await warnings(folder)).toContain('--prefix')
+  await run('put a/port 82')
+  await server.store.compact({ revision: 6 })
+  for (const words of [
+    'a/old',
+    'a/old --since 4',
+    `a/old --since ${between}`,
+    'a/port --limit 2',
+  ]) {
+    expect(await warnings(words)).toContain('compacted')
+  }
+  for (const words of ['a/port --since 5', 'a/port --since 7', 'a/port --limit 1']) {
+    expect(await warnings(words)).toBe('')
+  }
+})
+
+test('history lists all changes of a large revision', async () => {
+  const { run, json } = await start()
+  const lines = Array.from({ length: 2100 }, (_, index) => `k${index}=1\n`)
+  await run('import - --prefix big/ --format env', { read: () => lines.join('') })
+  await run('del big/ --prefix')
+  const changes: { type: string; key: string }[] = await json('history big/ --prefix')
+  expect(changes).toHaveLength(4200)
+  expect(new Set(changes.map(({ type, key }) => `${type} ${key}`)).size).toBe(4200)
+  expect(await json('history big/ --prefix --limit 1500')).toEqual(changes.slice(0, 1500))
+})
+
+test('previews mask secrets on a terminal or on request', async () => {
+  const { run } = await start()
+  await run('put a/password hush1')
+  await run('put a/password hush2')
+  const changed = '~ a/password = "********" -> "******** (changed)"'
+  for (const [words, line] of [
+    ['history a/password', 'put a/password = "********"'],
+    ['diff a/ --since 7', changed],
+    ['rollback a/ --to 7 --dry-run', changed],
+    ['import - --prefix a/ --dry-run', changed],
+  ] as const) {
+    const terminal = { isTTY: true, read: () => 'password=hush3' }
+    const { out, err } = await run(words, terminal)
+    expect(out).toContain(line)
+    expect(out).not.toContain('hush')
+    expect(err).toContain('--show-secrets')
+    const piped = await run(words, { read: terminal.read })
+    expect(piped.out).toContain('hush2')
+    expect(await run(`${words} --show-secrets`, terminal)).toEqual(piped)
+    expect((await run(`${words} --json`, terminal)).out).toContain('hush2')
+    expect((await run(`${words} --mask-secrets`, { read: terminal.read })).out).toBe(
+      out.replace(/\p{Cc}\[\d+m/gu, ''),
+    )
+    const json = (await run(`${words} --mask-secrets --json`, { read: terminal.read })).out
+    expect(json).toContain('********')
+    expect(json).not.toContain('hush')
+  }
+})
+
+test('keys, values and reasons stay text', async () => {
+  const { run } = await start()
+  const text = '\x1b[2J\n\u202e\x9b'
+  await run(`put a/${text} ${text} --reason ${text}`)
+  for (const words of ['history a/ --prefix', 'history a/ --prefix --json', 'diff a/ --since 6']) {
+    const { out } = await run(words, { isTTY: true })
+    expect(out).toContain('[2J')
+    expect(out).toMatch(/^[ -~öß\n]+$/)
+  }
+  expect((await run(`rollback a/${text} --to 6 --yes`)).out).toMatch(/^[ -~\n]+$/)
+})
+
+test.each([
+  ['a/b', 'a/b'],
+  ['', "''"],
+  ["it's $(x)", String.raw`'it'\''s $(x)'`],
+  ["\\'\n\x1bab\u202e", String.raw`$'\\\'\x0A\x1Bab\xE2\x80\xAE'`],
+])('the undo command quotes its words for a shell (%#)', (word, quoted) => {
+  expect(shellWord(word)).toBe(quoted)
+})
+
+test.each([
+  ['get a --at 2026-02-30', '--at: invalid time "2026-02-30": there is no such date'],
+  ['get a --prefix --at 5m --rev 3', '--at: cannot be combined with --rev'],
+  ['export a --at soon', '--at: invalid time'],
+  ['history a --author=', '--author: must not be empty'],
+  ['diff --since 5', 'missing prefix'],
+  ['rollback --exact --key a/1 --to 5', 'missing key'],
+  ['rollback a/ --exact --prefix --to 5', 'cannot be combined'],
+  ['rollback --key= --to 5 --yes', 'missing key'],
+  ['rollback --key a/1 --key a/2 --to 5', 'only one key'],
+  ['diff a', 'diff: missing --since'],
+  ['diff a --since 5 --until 4', '--until: must not be before --since'],
+  ['rollback a --yes', 'rollback: missing --to'],
+  ['rollback  --to 5m --yes', 'add --all'],
+  [`del a --reason ${'x'.repeat(1025)}`, '--reason: invalid reason'],
+])('rejects invalid arguments without a server (%#)', async (words, problem) => {
+  const result = await runWords([
+    ...words.split(' '),
+    '--endpoints',
+    'unix:///nonexistent/metastore',
+  ])
+  expect(result).toEqual({ code: 2, out: '', err: expect.stringContaining(problem) })
+})

@@ -1,0 +1,72 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { runCommand } from '../../../src/cli/command.js'
+import { MetastoreCluster } from '../../../src/embed/testing/metastore-cluster.js'
+import { createMetastore } from '../../support/embedded-server.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+
+/** Returns the exit code and both outputs. */
+async function topic(endpoints: readonly string[], words: string) {
+  const printed = { out: '', problems: '' }
+  const stdout = { write: (text: string) => (printed.out += text) }
+  const stderr = { write: (text: string) => (printed.problems += text) }
+  const argv = ['node', 'metastore', 'topic', ...words.split(' ')]
+  const env = { ETCDCTL_ENDPOINTS: endpoints.join() }
+  const code = await runCommand({ argv, env, stdout, stderr } as never)
+  return { code, ...printed }
+}
+
+test('describes and deletes a topic while a broker is down', async () => {
+  await using cluster = await MetastoreCluster.create(3)
+  const { name, endpoints } = await cluster.leader()
+  const run = async (words: string) => {
+    const { code, out, problems } = await topic(endpoints, words)
+    expect([code, problems]).toEqual([0, ''])
+    return out
+  }
+  await run('create orders --replicas 3')
+  const down = cluster.members.find((member) => member.name !== name)?.name ?? ''
+  await cluster.kill(down)
+  await expect
+    .poll(() => run('describe orders'), { timeout: 10_000 })
+    .toContain('; under-replicated')
+  expect(await run('delete orders')).toMatch(
+    new RegExp(`^deleted topic orders with 1 partition\n  broker ${down} .* will clean up later`),
+  )
+})
+
+test('reads past a lost partition, and accepts a loss', async () => {
+  await using folder = await temporaryFolder('topic-loss')
+  const options = { name: 'a', dataDirectory: folder.path }
+  {
+    await using before = await createMetastore(options)
+    await topic(before.endpoints, 'create orders --partitions 2')
+    await topic(before.endpoints, 'append orders gone')
+  }
+  await rm(join(folder.path, 'partitions'), { recursive: true })
+  await using server = await createMetastore(options)
+  const run = (words: string) => topic(server.endpoints, words)
+  const remedy = 'metastore topic accept-loss orders --partition 0\n'
+  expect((await run('read orders --partition 0')).problems).toContain(remedy)
+  expect((await run('describe orders')).out).toContain(remedy)
+  expect((await run('accept-loss orders --partition 1 --dry-run')).out).toMatch(/^would accept/)
+  expect((await run('accept-loss orders --partition 1')).out).toMatch(
+    /^accepted data loss .*\n {2}lost on a: .*partitions.*\n {2}no records survive\n/,
+  )
+  await run('append orders kept --partition 1')
+  expect(await run('read orders')).toEqual({
+    code: 1,
+    out: 'kept\n',
+    problems: expect.stringContaining(`${remedy}metastore: the output is incomplete: 1 partition`),
+  })
+  const incomplete = await run('read orders --json')
+  expect([incomplete.code, JSON.parse(incomplete.out)]).toEqual([
+    1,
+    [{ partition: 1, offset: 0, value: 'kept' }],
+  ])
+  expect(JSON.parse((await run('accept-loss orders --partition 0 --json')).out)).toMatchObject({
+    partition: 0,
+    lost: [{ id: expect.stringMatching(/^[0-9a-f]{16}$/), name: 'a', condition: 'lost' }],
+  })
+})

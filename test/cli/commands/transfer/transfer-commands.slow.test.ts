@@ -1,0 +1,426 @@
+import { EventEmitter } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { runCommand } from '../../../../src/cli/command.js'
+import { readPrefix } from '../../../../src/cli/commands/stored-entries.js'
+import {
+  applyImport,
+  readAtomicLimits,
+} from '../../../../src/cli/commands/transfer/apply-import.js'
+import { describeChange } from '../../../../src/cli/output/diff-printing.js'
+import { connectStore } from '../../../../src/client/index.js'
+import {
+  defaultTransactionLimits,
+  planImport,
+  readImportFile,
+} from '../../../../src/transfer/index.js'
+import { KeysService } from '../../../../src/wire/generated/services.js'
+import { KeyChange, PutRequest, RequestOp } from '../../../../src/wire/index.js'
+import { createMetastore } from '../../../support/embedded-server.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
+
+async function start(options = {}) {
+  const server = await createMetastore(options)
+  const store = connectStore(server.endpoints, {})
+  onTestFinished(async () => {
+    store.close()
+    await server[Symbol.asyncDispose]()
+  })
+  const run = async (words: string, input = '', isTTY = false) => {
+    const result = { code: 0, out: '', err: '' }
+    const process = Object.assign(new EventEmitter(), {
+      argv: ['node', 'metastore', ...words.split(' '), '--endpoints', server.endpoints.join()],
+      env: {},
+      stdin: Readable.from([Buffer.from(input)]),
+      stdout: { write: (text: string) => (result.out += text) },
+      stderr: { write: (text: string) => (result.err += text), isTTY },
+    })
+    result.code = await runCommand(process as never)
+    return result
+  }
+  const put = (key: string, value: string, lease = 0n) =>
+    store.put({ key: Buffer.from(key, 'latin1'), value: Buffer.from(value, 'latin1'), lease })
+  const stored = async (prefix = '') => {
+    const all = []
+    for await (const { entries } of readPrefix(store, prefix)) all.push(...entries)
+    return all
+  }
+  const values = async (prefix = '') =>
+    Object.fromEntries((await stored(prefix)).map(({ key, value }) => [key, value]))
+  return { store, run, put, stored, values }
+}
+
+test('copies a prefix through an export in either format', async () => {
+  const { run, put, values } = await start()
+  await put('a/\xff', '\0\xfe')
+  await put('a/text', 'x\r\n')
+  for (const format of ['json', 'yaml']) {
+    const { out } = await run(`export a/ --format ${format}`)
+    expect((await run('import - --prune', out)).out).toContain('0 deleted, 2 unchanged\n')
+    await run(`import - --prefix ${format}/`, out)
+    expect(await values(format)).toEqual({
+      [`${format}/\xff`]: '\0\xfe',
+      [`${format}/text`]: 'x\r\n',
+    })
+  }
+})
+
+test('exports a configuration file whole or not at all, also from the past', async () => {
+  const { run, put } = await start()
+  const { header } = await put('a/db/port', '80')
+  await put('a/db', "it's $5")
+  const past = await run(`export a/ --format toml --typed --at ${header?.revision}`)
+  expect(past).toEqual({ code: 0, out: '[db]\nport = 80\n', err: '' })
+  const conflict = expect.stringContaining('"a/db", "a/db/port"')
+  expect(await run('export a/ --format toml')).toEqual({ code: 1, out: '', err: conflict })
+  const warning = expect.stringContaining('warning: "a/db": Node')
+  expect(await run('export a/ --format env')).toMatchObject({ code: 0, err: warning })
+  expect(await run('export a/ --typed')).toMatchObject({ code: 2, out: '' })
+  expect(await run('export a/ --format env --yaml')).toMatchObject({ code: 2, out: '' })
+})
+
+test('previews, then applies one transaction that keeps leases and unchanged keys', async () => {
+  const { store, run, put, stored } = await start()
+  await store.leaseGrant({ id: 7n, ttl: 100 })
+  await put('a/same', '1')
+  await put('a/leased', '1', 7n)
+  await put('a/old', '1')
+  await put('b', '1')
+  const file = 'same=1\nleased=2\nnew=3'
+  expect((await run('import - --prefix a/ --prune --dry-run', file)).out).toBe(
+    '~ a/leased = "1" -> "2" (leased)\n+ a/new = "3"\n- a/old = "1"\n' +
+      '1 added, 1 changed, 1 deleted, 1 unchanged (dry run: nothing was written)\n',
+  )
+  expect(await run('import - --prefix a/ --prune', file)).toEqual({
+    code: 0,
+    out: '1 added, 1 changed, 1 deleted, 1 unchanged (revision 6)\n',
+    err: '',
+  })
+  expect(await stored()).toMatchObject([
+    { key: 'a/leased', value: '2', modRevision: 6, isLeased: true },
+    { key: 'a/new', modRevision: 6 },
+    { key: 'a/same', modRevision: 2 },
+    { key: 'b' },
+  ])
+})
+
+test('changes nothing if the file is bad, empty or too large for the server', async () => {
+  const { run, put, values } = await start({ maxRequestBytes: 2000 })
+  await put('a/x', '1')
+  const large = `A=1\nB=${'x'.repeat(3000)}`
+  const partial = '{"header":{"revision":1},"kvs":[{"key":"eA==","value":"eA=="}],"more":true}'
+  for (const [flags, file, problem] of [
+    ['--prefix a/', 'A=1\nB', 'standard input: line 2: expected NAME=value'],
+    ['--prefix a/ --prune', '', 'the file is empty'],
+    ['--prefix a/ --prune', '{}', 'pruning would delete everything under "a/"'],
+    ['--prefix a/ --prune', partial, 'only part of its range'],
+    ['--prune', 'A=1', '--prune needs a non-empty --prefix'],
+    ['--prune --prefix=', 'A=1', '--prefix'],
+    ['--max-request-bytes 2000', large, 'line 2: "B" needs a request of'],
+    ['--max-txn-ops 1', large, "set --max-request-bytes to the server's limit"],
+  ] as const) {
+    const { code, err } = await run(`import - ${flags}`, file)
+    expect([code > 0, err]).toEqual([true, expect.stringContaining(problem)])
+  }
+  expect(await values()).toEqual({ 'a/x': '1' })
+})
+
+test('warns before it uses several transactions, and shows progress on a terminal', async () => {
+  const { run, stored } = await start({ maxRequestBytes: 200_000 })
+  const file = Array.from({ length: 130 }, (_, n) => `K${n}=${'x'.repeat(n > 127 ? 99_000 : 1)}`)
+  const { err } = await run('import - --max-request-bytes 200000', file.join('\n'), true)
+  expect(err).toMatch(/not atomic: 130 changes need 2 transactions.*importing: 35 of 130/s)
+  expect(await stored()).toHaveLength(130)
+  expect((await run('export K', '', true)).err).toContain('exporting: 130 keys')
+})
+
+test('applies a large import in one revision, and keeps the limit of a transaction', async () => {
+  const { store, run, put, stored } = await start()
+  await store.leaseGrant({ id: 7n, ttl: 100 })
+  await put('a/K0', 'old', 7n)
+  await put('a/pruned', '1')
+  const file = Array.from({ length: 10_000 }, (_, n) => `K${n}=${'x'.repeat(n && 128)}`).join('\n')
+  expect(await run('import - --format env --prefix a/ --prune', file)).toEqual({
+    code: 0,
+    out: '9999 added, 1 changed, 1 deleted, 0 unchanged (revision 4)\n',
+    err: '',
+  })
+  const entries = await stored()
+  expect(entries.filter(({ modRevision }) => modRevision === 4)).toHaveLength(10_000)
+  expect(entries[0]).toMatchObject({ key: 'a/K0', value: '', isLeased: true })
+  const keys = Array.from({ length: 20_001 }, (_, n) => Buffer.from(`b${n}`))
+  const success = keys
+    .slice(0, 129)
+    .map((key) => RequestOp.create({ requestPut: PutRequest.create({ key }) }))
+  const tooMany = { code: 'too-many-operations' }
+  await expect(store.txn({ success })).rejects.toMatchObject(tooMany)
+  const changes = keys.map((key) => KeyChange.create({ key }))
+  await expect(store.call(KeysService.import, { changes })).rejects.toMatchObject(tooMany)
+})
+
+test('warns of keys that a service would misread, without their values', async () => {
+  const { run } = await start()
+  const load = async (file: string, flags = '--typed') =>
+    (await run(`import - --format yaml --prefix a/ ${flags}`.trim(), file)).err
+  expect(await load('pin: "4711"\nq: "no"\nempty: {}\ndb: {port: 1}')).toBe('')
+  expect((await run('export a/ --format env --typed')).err).toBe('')
+  const { err } = await run('export a/ --format env')
+  expect(err).toMatch(/"a\/pin", "a\/q": .*add --typed\n$/)
+  expect(err).not.toContain('4711')
+  expect(await load('pin: "4711"', '--dry-run')).toMatch(/"a\/pin": .*add --typed/)
+  expect(await load('x: no\nl: [0644]\nok: 0.5')).toMatch(/"a\/x", "a\/l": stored as text/)
+  expect(await load('y: no', '')).toBe('')
+  const conflicting = 'empty: {cpu: 2}\ndb: none'
+  expect(await load(conflicting, '--typed --prune --dry-run')).toBe('')
+  expect(await load(conflicting)).toMatch(/"a\/db\/port", "a\/empty": .*--prune/)
+})
+
+test('neither exports nor prunes topic metadata', async () => {
+  const { run, put, values } = await start()
+  await put('__metastore/x', '1')
+  await put('_a', '1')
+  const { out, err } = await run('export _')
+  expect(JSON.parse(out).entries).toEqual([{ key: '_a', value: '1' }])
+  expect(err).toContain('skipped 1 key under __metastore/')
+  await run('import - --prune', out)
+  expect(await values()).toEqual({ '__metastore/x': '1', _a: '1' })
+})
+
+test.each([
+  ['a/changed', false, 'a/changed'],
+  ['a/same', false, 'a key'],
+  ['a/new', true, 'a key'],
+])('applies nothing after a concurrent write to %s', async (key, prune, named) => {
+  const { store, put, stored, values } = await start()
+  await put('a/same', '1')
+  const file = await readImportFile(Buffer.from('same=1\nchanged=2\nmore=3'), { prefix: 'a/' })
+  const plan = planImport(file, await stored(), { prune })
+  await put(key, 'theirs')
+  for (const atomicLimits of [undefined, await readAtomicLimits(store)]) {
+    const applying = applyImport(store, plan, {
+      limits: defaultTransactionLimits,
+      atomicLimits,
+      pruned: prune ? { prefix: 'a/', revision: 2 } : undefined,
+      signal: new AbortController().signal,
+      onProgress() {},
+    })
+    await expect(applying).rejects.toThrow(
+      `changed ${named} during the import\nnothing was imported`,
+    )
+  }
+  expect(await values()).toEqual({ 'a/same': '1', [key]: 'theirs' })
+})
+
+test('validates the file with the keys that stay, and reports drift', async () => {
+  const { run, put, values } = await start()
+  const folder = await temporaryFolder('schema')
+  onTestFinished(() => folder.remove())
+  const schema = join(folder.path, 'schema.yaml')
+  writeFileSync(schema, 'required: [host]\nadditionalProperties: {type: string}')
+  const load = (flags: string, file = 'pin: "1"') =>
+    run(`import - --format yaml --prefix a/ --schema ${schema} ${flags}`, file)
+  await put('a/host', '1')
+  expect((await load('--typed')).err).toContain('stored key "a/host" must be string')
+  await put('a/host', 'db')
+  expect((await load('--json')).err).toContain('line 1: "a/pin" must be string')
+  expect((await load('--typed --prune')).err).toContain('"a/host" is required')
+  expect((await load('--typed --dry-run --exit-code', 'pin: 1')).code).toBe(1)
+  expect((await load('--typed --exit-code')).code).toBe(2)
+  expect((await load('--typed --dry-run --exit-code')).code).toBe(3)
+  expect(await values()).toEqual({ 'a/host': 'db' })
+  expect((await load('--typed')).code).toBe(0)
+  expect((await load('--typed --dry-run --exit-code')).code).toBe(0)
+  expect(await values()).toEqual({ 'a/host': 'db', 'a/pin': '"1"' })
+})
+
+test.each([
+  ['put', 1],
+  ['delete', 128],
+])('writes nothing after a concurrent %s in a validated prefix', async (change, maxOperations) => {
+  const { store, put, stored, values } = await start()
+  await put('a/kept', '1')
+  const kept = await stored()
+  const limits = { ...defaultTransactionLimits, maxOperations }
+  const file = await readImportFile(Buffer.from('x=1\ny=2'), { prefix: 'a/' })
+  if (change === 'put') await put('a/other', '1')
+  else await store.deleteRange({ key: Buffer.from('a/kept') })
+  const applying = applyImport(store, planImport(file, kept, { limits }), {
+    limits,
+    validated: { prefix: 'a/', revision: 2, kept },
+    signal: new AbortController().signal,
+    onProgress() {},
+  })
+  await expect(applying).rejects.toThrow('changed a key during the import\nnothing was imported')
+  expect(await values('a/x')).toEqual({})
+})
+
+/** Starts a server with a lease, and a schema that allows only `port`, which it requires. */
+async function startWithLease() {
+  const started = await start()
+  const folder = await temporaryFolder('schema')
+  onTestFinished(() => folder.remove())
+  const schema = join(folder.path, 'schema.yaml')
+  writeFileSync(
+    schema,
+    'required: [port]\nproperties: {port: {type: integer}}\nadditionalProperties: false',
+  )
+  await started.store.leaseGrant({ id: 7n, ttl: 100 })
+  return { ...started, schema }
+}
+
+test('pruning, the drift check and a schema leave a leased key alone', async () => {
+  const { run, put, values, schema } = await startWithLease()
+  const load = (flags: string, file = 'port: 1') =>
+    run(`import - --format yaml --prefix a/ --schema ${schema} ${flags}`, file)
+  await put('a/lock/7', '', 7n)
+  await put('a/old', '')
+  expect(await load('--prune')).toEqual({
+    code: 0,
+    out: '1 added, 0 changed, 1 deleted, 0 unchanged (revision 4)\n',
+    err: expect.stringContaining('skipped 1 leased key\n'),
+  })
+  expect(await load('--prune --dry-run --exit-code')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^! a\/lock\/7 is skipped: attached to a lease\n0 added/),
+  })
+  for (const flags of ['--prune --json', '--prune --json --dry-run']) {
+    const result = { deleted: 0, skipped: [{ key: 'a/lock/7' }] }
+    expect(JSON.parse((await load(flags)).out)).toMatchObject(result)
+  }
+  expect(await load('--typed', 'port: 2')).toMatchObject({ code: 0, err: '' })
+  expect(await values()).toEqual({ 'a/lock/7': '', 'a/port': '2' })
+
+  await put('a/port', '2', 7n)
+  expect((await load('--prune', 'port: x')).err).toContain('"a/port" must be integer')
+  expect((await load('--prune', 'port: 3')).code).toBe(0)
+  await put('a/lock/7', '')
+  expect((await load('--prune --dry-run --exit-code', 'port: 3')).code).toBe(3)
+})
+
+test('pruning neither restores nor deletes a key that was exported with a lease', async () => {
+  const { store, run, put, values, schema } = await startWithLease()
+  await put('a/port', '1')
+  for (const key of ['a/released', 'a/rewritten']) await put(key, 'old', 7n)
+  const { out: file } = await run('export a/')
+  await store.deleteRange({ key: Buffer.from('a/released') })
+  await put('a/rewritten', 'new', 7n)
+  expect((await run('import - --prune --dry-run --exit-code', file)).code).toBe(0)
+  await put('a/port', '2')
+  const { err } = await run('import - --dry-run', file)
+  expect(err).toMatch(/warning: "a\/released": leases are not imported.*add --prune\n$/)
+  expect((await run(`import - --prune --schema ${schema}`, file)).code).toBe(0)
+  expect(await values()).toEqual({ 'a/port': '1', 'a/rewritten': 'new' })
+  await run('import - --prefix b/', file)
+  expect(Object.keys(await values('b/'))).toEqual(['b/port', 'b/released', 'b/rewritten'])
+})
+
+test('pruning keeps a key that has been leased since its export', async () => {
+  const { run, put, values } = await startWithLease()
+  await put('a/address', 'old')
+  const { out: file } = await run('export a/')
+  await put('a/address', 'live', 7n)
+  expect((await run('import - --prune --dry-run --exit-code', file)).code).toBe(0)
+  await run('import - --prune', file)
+  expect(await values()).toEqual({ 'a/address': 'live' })
+})
+
+describe.each([
+  ['pruned', 128, false],
+  ['pruned', 128, true],
+  ['validated', 128, true],
+  // The guard for the prefix takes the place of the one for a/old.
+  ['validated', 2, false],
+])('a %s import of up to %i operations (bulk: %s)', (guard, maxOperations, isBulk) => {
+  /** Before each attempt to write, another client puts the next key. Only a/other has no lease. */
+  async function importAmid(keys: string[]) {
+    const { store, put, stored, values } = await startWithLease()
+    await put('a/old', '')
+    const limits = { ...defaultTransactionLimits, maxOperations }
+    const file = await readImportFile(Buffer.from('port=1'), { prefix: 'a/' })
+    const plan = planImport(file, await stored(), { prune: true, limits })
+    const interfere = async () => {
+      const key = keys.shift()
+      if (key) await put(key, '', key === 'a/other' ? 0n : 7n)
+    }
+    const contended = {
+      range: store.range.bind(store),
+      txn: (request) => interfere().then(() => store.txn(request)),
+      call: (method, request) => interfere().then(() => store.call(method, request)),
+    } as typeof store
+    const outcome = await applyImport(contended, plan, {
+      limits,
+      atomicLimits: isBulk ? await readAtomicLimits(store) : undefined,
+      [guard]: { prefix: 'a/', revision: 2, kept: [] },
+      signal: new AbortController().signal,
+      onProgress() {},
+    }).catch((error) => error.message)
+    return { outcome, keys: Object.keys(await values()) }
+  }
+
+  test('succeeds beside a lock that is taken before every attempt', async () => {
+    expect((await importAmid(Array(100).fill('a/lock'))).keys).toEqual(['a/lock', 'a/port'])
+  })
+
+  test.each([
+    ['a/other', 'a key'],
+    ['a/old', 'a/old'],
+  ])('still fails if %s is put meanwhile', async (key, named) => {
+    expect(await importAmid(['a/lock', key])).toEqual({
+      outcome: `another client changed ${named} during the import\nnothing was imported`,
+      keys: [...new Set(['a/lock', 'a/old', key])],
+    })
+  })
+})
+
+test('a diff line shows where long values differ, and escapes control characters', () => {
+  const common = 'x'.repeat(500)
+  const before = { key: '', value: `${common}1`, modRevision: 1, isLeased: false }
+  expect(describeChange({ key: 'a\n', before, after: `${common}2` })).toMatch(
+    /^~ a\\n = "\.{3}x{40}1" -> "\.{3}x{40}2"$/,
+  )
+  expect(describeChange({ key: '\x1b\xff', before: undefined, after: '\x1b[2J' })).toBe(
+    '+ \\x1b\\xff = (binary, 4 bytes)',
+  )
+})
+
+test('--mask-secrets keeps the text of a rejected line out of the error', async () => {
+  const { run } = await start()
+  for (const [format, file] of [
+    ['yaml', 'password: *hunter2'],
+    ['json', '{"password": hunter2}'],
+    ['env', 'PASSWORD hunter2'],
+  ]) {
+    const words = `import - --format ${format} --prefix a/ --dry-run`
+    expect((await run(words, file)).err).toContain('hunter2')
+    const { code, err } = await run(`${words} --mask-secrets`, file)
+    expect([code, err]).toEqual([1, expect.stringContaining('line 1: invalid content')])
+    expect(err).not.toContain('hunter2')
+  }
+})
+
+test('a prefix without its slash prunes neighboring folders only on request', async () => {
+  const { run, put, values } = await start()
+  for (const key of ['shopold', 'shopdb/old', 'shop-secrets/key', 'shopping/a/b'])
+    await put(key, '')
+  const prune = (more = '') => run(`import - --prefix shop --prune${more}`, '{"db":{"port":1}}')
+  expect((await prune()).err).toContain('"shop-secrets/", "shopping/"; add --prune-neighbors')
+  expect(Object.keys(await values())).toEqual(['shop-secrets/key', 'shopdb/port', 'shopping/a/b'])
+  expect((await prune(' --dry-run --exit-code')).code).toBe(0)
+  await prune(' --prune-neighbors')
+  expect(await values()).toEqual({ 'shopdb/port': '1' })
+})
+
+test('export and rollback warn if they include a neighboring folder', async () => {
+  await using folder = await temporaryFolder('neighbors')
+  const { run, put } = await start()
+  await put('shop/port', '1')
+  expect((await run('export shop')).err).toBe('')
+  await put('shop-secrets/key', '2')
+  const output = `--output ${folder.path}/out`
+  for (const words of ['export', `export ${output}`, 'rollback --to 2 --dry-run']) {
+    expect((await run(`${words} shop`)).err).toContain('other folders, such as "shop-secrets/"')
+    expect((await run(`${words} shop/`)).err).not.toContain('other folders')
+  }
+})

@@ -1,0 +1,26 @@
+import { describe, expect, test } from 'vitest'
+import { ServedClient, take, ways } from '../client-fixture.js'
+
+describe.each(ways)('topics (%s)', (way) => {
+  test('carry JSON records from a producer to a consumer that resumes by name', async () => {
+    await using served = await ServedClient.create(way, { name: 'a' })
+    const { topics } = served.client.namespace('app/').json<number>()
+    const created = await topics.create('t', { retentionMs: 60_000 })
+    const summary = { name: 't', id: created.id, partitionCount: 1, replicas: 1 }
+    expect(created).toMatchObject({ ...summary, retentionMs: 60_000, retentionBytes: -1 })
+    expect(created.partitions).toMatchObject([{ partition: 0, leader: 'a', replicas: ['a'] }])
+    expect(await topics.list()).toEqual([summary])
+    await using producer = topics.producer('t')
+    const sent = await Promise.all([10, 11, 12].map((value) => producer.send(value)))
+    expect(sent.map(({ offset }) => offset)).toEqual([0, 1, 2])
+    await take(topics.consumer('t', { name: 'c' }), 2)
+    // The loop was left while it handled the second record.
+    expect(await take(topics.consumer('t', { name: 'c' }), 1)).toEqual([
+      { partition: 0, offset: 1, value: 11 },
+    ])
+    expect(await served.client.json().get('app/__consumers/t/c')).toMatchObject({
+      offsets: { 0: 1 },
+    })
+    expect([await topics.delete('t'), await topics.delete('t')]).toEqual([true, false])
+  })
+})

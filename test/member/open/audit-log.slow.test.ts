@@ -1,0 +1,137 @@
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { beforeEach, expect, test } from 'vitest'
+import { WebSocket } from 'ws'
+import { connect, Metastore, TestClock } from '../../../src/index.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+import { waitFor } from '../../support/wait-for.js'
+
+let folder: string
+
+beforeEach(async () => {
+  const temporary = await temporaryFolder('audit-log')
+  folder = temporary.path
+  return () => temporary.remove()
+})
+
+async function start(options: Parameters<typeof Metastore.create>[0]) {
+  const auditLog = join(folder, 'audit.log')
+  const server = await Metastore.create({ ...options, auditLog })
+  const url = `http://${server.endpoints[0]}/v3`
+  const post = async (path: string, body: object, headers: Record<string, string> = {}) => {
+    const init = { method: 'POST', body: JSON.stringify(body), headers }
+    return (await fetch(`${url}/${path}?utf8=1`, init)).json()
+  }
+  const closeAndRead = async () => {
+    await server.close()
+    const text = await readFile(auditLog, 'utf8')
+    expect(text).not.toContain('secret')
+    return text
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+  }
+  return { server, url, post, closeAndRead }
+}
+
+test('logs changes from every source, and no reads', async () => {
+  const clock = new TestClock()
+  const { server, post, closeAndRead } = await start({ name: 'a', clock })
+  await using _server = server
+  await using client = connect(server.endpoints)
+  await client.put('grpc', 'secret')
+  await client.get('grpc')
+  await post(
+    'kv/put',
+    { key: 'json', value: 'secret' },
+    { 'grpc-metadata-metastore-reason': 'why' },
+  )
+  await server.client.put('embedded', 'secret')
+  await post('lease/grant', { ID: 255, TTL: 5 })
+  await post('election/campaign', { name: 'e', lease: 255, value: 'secret' })
+  await clock.advance(6000)
+  await post('kv/compaction', { revision: 99 })
+  await post('metastore/topics/create', { name: 't', partitions: 1, replication_factor: 1 })
+  await post('metastore/topics/append', { topic: 't', records: ['secret'] })
+  const address = expect.stringMatching(/^127\.0\.0\.1:\d+$/)
+  expect(await closeAndRead()).toMatchObject([
+    { member: 'a', action: 'KV.Put', outcome: 'ok', address, keys: [{ key: 'grpc' }], revision: 2 },
+    { action: 'KV.Put', address, reason: 'why', keys: [{ key: 'json' }], revision: 3 },
+    { action: 'KV.Put', address: 'embedded', keys: [{ key: 'embedded' }], revision: 4 },
+    { action: 'Lease.LeaseGrant', lease: '00000000000000ff', ttl: 5 },
+    { action: 'Election.Campaign', name: 'e', keys: [{ key: 'e/ff' }], revision: 5 },
+    { action: 'Lease.Expire', lease: '00000000000000ff', revision: 6 },
+    { action: 'KV.Compact', outcome: 'failed', error: 'future-revision', targetRevision: 99 },
+    { action: 'Topics.CreateTopic', outcome: 'ok', topic: 't', partitions: 1 },
+    { action: 'Topics.Append', outcome: 'ok', topic: 't', records: 1, offset: 0 },
+  ])
+})
+
+test('logs changes of users, and each denial once', async () => {
+  const users = { root: { password: 'secret' }, ann: { password: 'secret' } }
+  const { server, url, post, closeAndRead } = await start({ auth: { users, bcryptCost: 4 } })
+  await using _server = server
+  await using ann = connect(server.endpoints, { user: 'ann', password: 'secret' })
+  await using stranger = connect(server.endpoints)
+  await post('auth/authenticate', { name: 'ann', password: 'wrong secret' })
+  await expect(ann.get('k')).rejects.toThrow('permission denied')
+  await expect(stranger.put('k', 'secret'.repeat(2000))).rejects.toThrow('user name is empty')
+  await post('kv/put', { key: 'k', value: 'secret'.repeat(2000) })
+  await post('lock/lock', { name: 'l', lease: 1 }, { authorization: 'secret' })
+  await post('kv/range', { key: 'k' }, { origin: 'http://other.example' })
+  const socket = new WebSocket(`${url.replace('http', 'ws')}/watch?utf8=1`)
+  await once(socket, 'open')
+  socket.send(JSON.stringify({ create_request: { key: 'w' } }))
+  await once(socket, 'message')
+  socket.terminate()
+  const lines = await closeAndRead()
+  expect(lines).toContainEqual(expect.objectContaining({ action: 'Auth.UserAdd', user: 'ann' }))
+  expect(lines).toContainEqual(expect.objectContaining({ action: 'Auth.AuthEnable' }))
+  expect(lines.filter(({ outcome }) => outcome !== 'ok')).toMatchObject([
+    { action: 'Auth.Authenticate', outcome: 'denied', error: 'login-failed', user: 'ann' },
+    { action: 'KV.Range', error: 'permission-denied', author: 'ann', keys: [{ key: 'k' }] },
+    { action: 'KV.Put', error: 'user-name-empty' },
+    { action: 'KV.Put', error: 'user-name-empty' },
+    { action: 'Lock.Lock', outcome: 'denied', error: 'invalid-auth-token', name: 'l' },
+    { action: 'HTTP.Request', outcome: 'denied' },
+    { action: 'Watch.Watch', outcome: 'denied', keys: [{ key: 'w' }] },
+  ])
+})
+
+test('logs automatic compaction', async () => {
+  const { server, closeAndRead } = await start({ autoCompactionRetention: '50ms' })
+  await using _server = server
+  await server.client.put('k', 'secret')
+  const text = () => readFile(join(folder, 'audit.log'), 'utf8')
+  await waitFor('a compaction', async () => (await text()).includes('"targetRevision":2'))
+  expect((await closeAndRead()).at(-1)).toMatchObject({ action: 'KV.AutoCompact', outcome: 'ok' })
+})
+
+test('logs a rollback once, but not its preview', async () => {
+  const { server, closeAndRead } = await start({})
+  await using _server = server
+  await server.client.put('a/k', 'secret')
+  await server.client.rollback('a/', { to: 1, reason: 'why' })
+  const keys = [{ key: 'a/', rangeEnd: 'a0' }]
+  expect(await closeAndRead()).toMatchObject([
+    { action: 'KV.Put' },
+    { action: 'History.Rollback', reason: 'why', keys, targetRevision: 1, deleted: 1, revision: 3 },
+  ])
+})
+
+test('the file may be in a new data directory, and is appended to after a restart', async () => {
+  const options = { dataDirectory: folder, engine: 'memory' } as const
+  for (const revisions of [[2], [2, 3]]) {
+    const { server, closeAndRead } = await start(options)
+    await server.client.put('k', 'secret')
+    expect((await closeAndRead()).map(({ revision }) => revision)).toEqual(revisions)
+  }
+})
+
+test('an unusable path fails the start', async () => {
+  await expect(Metastore.create({ auditLog: folder })).rejects.toMatchObject({
+    code: 'configuration-invalid',
+    message: expect.stringMatching(/^cannot open the audit log: EISDIR/),
+  })
+})

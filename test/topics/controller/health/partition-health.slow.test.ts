@@ -1,0 +1,111 @@
+import { expect, test } from 'vitest'
+import { silentLogger } from '../../../../src/base/logging/logger.js'
+import { HealthLog } from '../../../../src/topics/controller/health/health-log.js'
+import { assess, noPartitions } from '../../../../src/topics/controller/health/partition-health.js'
+import { DescribeTopicRequest, ImpairedReplica } from '../../../../src/wire/index.js'
+import { partitionsDirectory } from '../simulated-brokers.js'
+import { SimulatedTopic } from '../simulated-topic.js'
+
+const impairedAt = (brokerId: bigint, condition: string) =>
+  ImpairedReplica.create({ brokerId, condition })
+
+test.for([
+  ['all replicas work', [], [], ''],
+  ['a follower is down', [3n], [], 'underReplicated'],
+  ['the leader is down', [1n], [], 'offline underReplicated'],
+  ['a follower rebuilds', [], [impairedAt(2n, 'rebuilding')], 'underReplicated rebuilding'],
+  ['only the leader works', [3n], [impairedAt(2n, 'out-of-space')], 'offline underReplicated'],
+  [
+    'two replicas are lost',
+    [],
+    [impairedAt(2n, 'lost'), impairedAt(3n, 'lost')],
+    'lost offline underReplicated',
+  ],
+] as const)('assesses a partition when %s', ([, down, impaired, expected]) => {
+  const facts = { replicas: [1n, 2n, 3n], leaderId: 1n, impaired }
+  const health = assess(facts, (id) => !down.some((each) => each === id))
+  const states = Object.keys(health).filter((state) => health[state as keyof typeof health])
+  expect(states.join(' ')).toBe(expected)
+})
+
+test('logs lasting changes once, and continual changes periodically', () => {
+  const lines: unknown[] = []
+  const logger = {
+    ...silentLogger,
+    info: (message: string) => lines.push(message),
+    warn: (_message: string, fields?: Record<string, unknown>) => lines.push(fields?.offline),
+    with: () => logger,
+  }
+  const log = new HealthLog(logger)
+  const sample = (...counts: number[]) => {
+    for (const offline of counts) log.sample({ totals: { ...noPartitions, offline }, examples: [] })
+    return lines.splice(0)
+  }
+  expect(sample(0, 5, 5, 0, 0, 0)).toEqual([])
+  expect(sample(5, 5, 5, 5, 5, 5)).toEqual([5])
+  expect(sample(11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21)).toEqual([20])
+  expect(sample(0, 0, 0, 0)).toEqual(['all partitions are healthy again'])
+})
+
+test.for([
+  [1, { offline: 1, underReplicated: 1 }],
+  [3, { offline: 0, underReplicated: 3 }],
+] as const)('counts a broker that is down at replication factor %i', async ([replicas, totals]) => {
+  const topic = await SimulatedTopic.start()
+  await topic.create(replicas, 3)
+  const unhealthy = () => topic.at(1n).counts.unhealthy()
+  expect(unhealthy()).toEqual(noPartitions)
+  topic.crash(3n, false)
+  await topic.clock.until(() => unhealthy().offline === totals.offline)
+  expect(unhealthy()).toEqual({ ...noPartitions, ...totals })
+  const request = DescribeTopicRequest.create({ name: 'orders' })
+  const described = await topic.clock.complete(topic.at(1n).topics.describe(request, {}))
+  const partitions = described.topic?.partitions ?? []
+  expect({
+    offline: partitions.filter(({ isOffline }) => isOffline).length,
+    underReplicated: partitions.filter(({ isUnderReplicated }) => isUnderReplicated).length,
+  }).toEqual(totals)
+  await topic.startAll()
+  await topic.clock.until(() => unhealthy().underReplicated + unhealthy().offline === 0)
+})
+
+test.for([
+  [1, [1n]],
+  [3, [1n, 2n]],
+] as const)(
+  'a lost partition with %i replicas fails until the loss is accepted',
+  async ([replicas, damaged]) => {
+    const topic = await SimulatedTopic.withReplicas(replicas)
+    const accept = () =>
+      topic.clock.complete(topic.at(3n).topics.acceptLoss({ name: 'orders', partition: 0 }, {}))
+    await topic.append('first')
+    await expect(accept()).rejects.toMatchObject({ code: 'partition-not-lost' })
+    await topic.clock.until(() => topic.hosts.every((id) => topic.status(id)?.endOffset === 1))
+    for (const id of damaged) {
+      topic.crash(id, false)
+      topic.disk(id).erase(partitionsDirectory)
+    }
+    await topic.startAll()
+    await topic.clock.until(() =>
+      topic.running.every(({ counts }) => counts.unhealthy().lost === 1),
+    )
+    const lost = {
+      code: 'partition-data-lost',
+      message: expect.stringMatching(
+        /\/data\/partitions.* on broker m1.*: metastore topic accept-loss orders --partition 0$/,
+      ),
+    }
+    const startedMs = topic.clock.nowMs()
+    for (const via of topic.ids) {
+      await expect(topic.append('rejected', via)).rejects.toMatchObject(lost)
+      await expect(topic.read(via)).rejects.toMatchObject(lost)
+    }
+    expect(topic.clock.nowMs() - startedMs).toBeLessThan(1000)
+    const accepted = await accept()
+    expect(accepted.lost.map(({ brokerId }) => brokerId)).toEqual(damaged)
+    expect(await topic.append('second', 2n)).toBe(accepted.endOffset)
+    const kept = replicas === 1 ? [] : ['first']
+    expect(await topic.read(1n, { earliest: true })).toEqual([...kept, 'second'])
+    await topic.clock.until(() => topic.at(2n).counts.unhealthy().underReplicated === 0)
+  },
+)
