@@ -1,8 +1,7 @@
-import { readdirSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { join } from 'node:path'
-import { defineConfig, type TestUserConfig } from 'vitest/config'
+import { defaultExclude, defineConfig, type TestUserConfig } from 'vitest/config'
 import { effort } from './test/support/effort.js'
+import { coreOnly } from './test/support/scope.js'
 
 const cores = availableParallelism()
 
@@ -42,69 +41,25 @@ const compat = {
   ...withSetup('test/compat/require-etcd.ts'),
   ...workers(Math.min(2, cores)),
 }
-const kubernetes = {
-  ...isolated,
-  ...workers(Math.max(1, cores - 1)),
-  testTimeout: 180_000,
-  hookTimeout: 180_000,
-}
-const packaged = {
-  ...withSetup('test/package/global-setup.ts'),
-  ...workers(Math.min(2, cores)),
-  // An install from a git URL fetches the build tools and runs the build.
-  testTimeout: 300_000,
-  hookTimeout: 300_000,
-}
 
-/** Folders that need other programs. Their files need no `.slow` in their names. */
+/** Folders that need other programs. Their files need no `.slow` or `.random` in their names. */
 const suites = ['test/{browser,compat,guest,kubernetes,package,power-loss,s3,upgrade/clusters}/**']
 
 /** Folders whose tests use no real time, socket or process. */
-const simulated = 'test/{sim,consensus/raft,store/mvcc,store/auth/permissions,wire}'
+const simulated = 'test/{sim,consensus/raft,store/mvcc,wire}'
 
-/** The test files with random cases, of which `npm test` runs only a tenth. */
-const random = readdirSync(join(import.meta.dirname, 'test'), { recursive: true, encoding: 'utf8' })
-  .map((path) => `test/${path.replaceAll('\\', '/')}`)
-  .filter((path) => /(?<!\.slow)\.test\.ts$/.test(path))
-  .filter((path) => readFileSync(join(import.meta.dirname, path), 'utf8').includes('/effort.js'))
+/** Fast tests with random cases, of which `npm test` runs only a tenth. */
+const random = 'test/**/*.random.test.ts'
 
-/** Tests that take long and that few changes can break. Only `.ci/extended` runs them. */
-const rare = {
-  slow: [
-    'test/**/{release-script,watch-load,certificate-fuzz,completion,sim-command}.slow.test.ts',
-    'test/api/grpc/{lock-waiters,reflection,fuzz/fuzz}.slow.test.ts',
-    'test/api/{http/slow-headers,overload/overload}.slow.test.ts',
-    'test/archive/format/cleanup/merge-limits.rare.test.ts',
-    'test/{cli/limits,cli/undo-limits,cli/watch-delivery,client/network,transfer/limits}.slow.test.ts',
-    'test/consensus/driver/proposals/distant-members.rare.test.ts',
-    'test/embed/{any-arguments,embedded-cluster}.slow.test.ts',
-    'test/embed/testing/{metastore-cluster,run-server}.slow.test.ts',
-    'test/net/http2/slow-clients.rare.test.ts',
-    'test/remedies/*.real.slow.test.ts',
-    'test/store/{backup/bolt-file,engine/space-reclaimer}.slow.test.ts',
-    'test/topics/controller/absurd-requests.rare.test.ts',
-  ],
-  cluster: ['test/cluster/{script,keyboard,damaged-table,five-members,deploy/*}.slow.test.ts'],
-  compat: [
-    'test/compat/{backup,etcd3,http2}/*.test.ts',
-    'test/compat/{client-streams,export-nginx,differential/finds-differences}.test.ts',
-  ],
-  kubernetes: ['test/kubernetes/migration.rare.test.ts'],
-  package: ['test/package/{alias,install,library}.test.ts'],
-}
+/** Tests that take long and that few changes can break. `.ci/run` leaves them out of every project. */
+const rare = 'test/**/*.rare.test.ts'
 
 type Projects = Record<string, TestUserConfig>
-
-/** A project for a folder, and one named `NAME-rare` for its rare tests. */
-const withRare = (name: keyof typeof rare, options: TestUserConfig): Projects => ({
-  [name]: { ...options, include: [`test/${name}/**/*.test.ts`], exclude: rare[name] },
-  [`${name}-rare`]: { ...options, include: rare[name] },
-})
 
 const fast = {
   ...ordinary,
   include: ['test/**/*.test.ts'],
-  exclude: ['**/*.slow.test.ts', 'test/cluster/**', ...suites],
+  exclude: ['**/*.slow.test.ts', rare, 'test/cluster/**', ...suites],
 }
 
 /** Each test file belongs to exactly one of these. */
@@ -112,22 +67,34 @@ const projects: Projects = {
   fast,
   slow: {
     ...ordinary,
-    include: ['test/**/*.slow.test.ts', ...repeated(random)],
-    exclude: ['test/{bench,cluster}/**', `${simulated}/**`, ...suites, ...rare.slow],
+    include: ['test/**/*.slow.test.ts', rare, ...repeated([random])],
+    exclude: ['test/{bench,cluster}/**', `${simulated}/**`, ...suites],
   },
-  'slow-rare': { ...ordinary, include: rare.slow },
   simulation: {
     ...ordinary,
-    include: [`${simulated}/**/*.slow.test.ts`, ...repeated([`${simulated}/**/*.test.ts`])],
+    include: [`${simulated}/**/*.{slow,rare}.test.ts`, ...repeated([`${simulated}/**/*.test.ts`])],
     // `.ci/run` runs these at low priority.
     testTimeout: Math.max(900_000, ordinary.testTimeout),
     hookTimeout: 900_000,
   },
-  bench: { ...ordinary, include: ['test/bench/**/*.slow.test.ts'] },
-  ...withRare('cluster', cluster),
-  ...withRare('compat', compat),
-  ...withRare('kubernetes', kubernetes),
-  ...withRare('package', packaged),
+  bench: { ...ordinary, include: ['test/bench/**/*.{slow,rare}.test.ts'] },
+  cluster: { ...cluster, include: ['test/cluster/**/*.test.ts'] },
+  compat: { ...compat, include: ['test/compat/**/*.test.ts'] },
+  kubernetes: {
+    ...isolated,
+    ...workers(Math.max(1, cores - 1)),
+    include: ['test/kubernetes/**/*.test.ts'],
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
+  },
+  package: {
+    ...withSetup('test/package/global-setup.ts'),
+    ...workers(Math.min(2, cores)),
+    include: ['test/package/**/*.test.ts'],
+    // An install from a git URL fetches the build tools and runs the build.
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
+  },
   browser: { ...shared, ...workers(1), expect, include: ['test/browser/**/*.test.ts'] },
   guest: {
     ...isolated,
@@ -163,7 +130,7 @@ const grpcJs = {
 /** These repeat files of other projects. Tests that iterate over `hostKinds` need no entry. */
 const repeats: Projects = {
   // The fast tests that neither `slow` nor `simulation` repeats.
-  'fast-only': { ...fast, exclude: [...fast.exclude, `${simulated}/**`, ...random] },
+  'fast-only': { ...fast, exclude: [...fast.exclude, `${simulated}/**`, random] },
   'grpc-js-member': {
     ...ordinary,
     env: grpcJs,
@@ -171,7 +138,7 @@ const repeats: Projects = {
       'test/{api/grpc,member,cli,client,embed}/**/*.test.ts',
       'test/api/http/protocols.test.ts',
     ],
-    exclude: ['test/member/{configuration,migrations,data-directory}/**'],
+    exclude: ['test/member/{configuration,migrations,data-directory}/**', '**/logger-adapter.*'],
   },
   'grpc-js-cluster': {
     ...cluster,
@@ -189,9 +156,10 @@ const repeats: Projects = {
     ...ordinary,
     env: { METASTORE_TEST_IO_THREADS: '2' },
     include: [
-      'test/{api/*,net/rpc}/*.test.ts',
-      'test/member/{audit-log,connection-limits,listeners,tls}.slow.test.ts',
+      'test/{api,net/rpc}/**/*.test.ts',
+      'test/member/**/{audit-log,connection-limits,listeners,tls}.slow.test.ts',
     ],
+    exclude: ['**/fuzz.*'],
   },
 }
 
@@ -201,7 +169,13 @@ export default defineConfig({
     // Report only tests that are slow even for a busy machine.
     slowTestThreshold: 10_000,
     projects: Object.entries({ ...projects, ...(isProjectNamed ? repeats : {}) }).map(
-      ([name, options]) => ({ test: { ...options, name } }),
+      ([name, { exclude = [], ...options }]) => ({
+        test: {
+          ...options,
+          name,
+          exclude: [...defaultExclude, ...exclude, ...(coreOnly ? [rare] : [])],
+        },
+      }),
     ),
   },
 })

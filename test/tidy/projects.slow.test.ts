@@ -15,16 +15,20 @@ function expanded(command: string): string {
   return script === undefined ? command : `${command} ${scripts[script]}`
 }
 
-const jobs = ['.ci/run', '.ci/extended']
-  .flatMap((script) => read(script).match(/^\w*job .*/gm) ?? [])
-  .map((command) => ({
+const jobsOf = (script: string) =>
+  (read(script).match(/^\w*job .*/gm) ?? []).map((command) => ({
     projects: [...expanded(command).matchAll(/--project ([\w-]+)/g)].map(([, name]) => name),
     filters: command.match(/[\w.-]+\.test\.ts/g) ?? [''],
   }))
 
+const extendedJobs = jobsOf('.ci/extended')
+const allJobs = [...jobsOf('.ci/run'), ...extendedJobs]
+const jobsFor = (file: string) => (file.endsWith('.rare.test.ts') ? extendedJobs : allJobs)
+
 test('every test file belongs to one project, and a CI job runs it there', () => {
   const words = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json']
-  const output = execFileSync(process.execPath, words, { cwd: projectRoot, encoding: 'utf8' })
+  const env = { ...process.env, METASTORE_TEST_SCOPE: 'all' }
+  const output = execFileSync(process.execPath, words, { cwd: projectRoot, encoding: 'utf8', env })
   const listed: { file: string; projectName: string }[] = JSON.parse(output)
 
   const files = listFiles('test', (path) => path.endsWith('.test.ts'))
@@ -32,7 +36,7 @@ test('every test file belongs to one project, and a CI job runs it there', () =>
 
   const neverRun = listed.filter(
     ({ file, projectName }) =>
-      !jobs.some(
+      !jobsFor(file).some(
         ({ projects, filters }) =>
           projects.includes(projectName) && filters.some((filter) => file.includes(filter)),
       ),

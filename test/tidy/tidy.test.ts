@@ -331,7 +331,7 @@ describe('the tests', () => {
 
   test('those of `npm test` name no file that only Linux has', () => {
     const otherSuites =
-      /\.slow\.test\.ts$|^test\/(?:compat|guest|browser|kubernetes|package|power-loss|s3)\//
+      /\.(?:slow|rare)\.test\.ts$|^test\/(?:compat|guest|browser|kubernetes|package|power-loss|s3)\//
     const withFakeFiles = /^test\/member\/system\/memory-limit\./
     const linuxFile = /['"`]\/(?:proc|sys|dev)\/(?!null\b)/
     const naming = suites.filter(
@@ -344,7 +344,7 @@ describe('the tests', () => {
   test('only those excluded from `npm test` measure time', () => {
     const clocks = /\bperformance\.now\(|\bprocess\.(?:cpuUsage|hrtime)\b/
     const measuring = suites.filter(
-      ({ path, text }) => !/\.slow\.test\.ts$/.test(path) && clocks.test(text),
+      ({ path, text }) => !/\.(?:slow|rare)\.test\.ts$/.test(path) && clocks.test(text),
     )
     expect(measuring.map(({ path }) => path)).toEqual([])
   })

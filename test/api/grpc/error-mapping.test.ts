@@ -22,7 +22,7 @@ describe('store errors', () => {
       const { status: name, message } = errorCatalogue[code]
       const sent = code === 'too-many-requests' ? 'Unknown' : name
       member.store.failure = new MetastoreError(code)
-      // A read, because writes never get some of these statuses: see write-retries.slow.test.ts.
+      // A read, because writes never get some of these statuses: see write-outcomes.slow.test.ts.
       expect(await member.client.unary(KvService.range, RangeRequest.create())).toEqual({
         failure: { code: status[statusNumbers[sent]], message },
       })

@@ -362,7 +362,7 @@ test.each(['0.5.0', '0.6.0'])(
 
 test('a record of version 1, and a lineage of version 2, are read', async () => {
   const archive = new Archive()
-  const fixture = (name) => readFileSync(new URL(`format/fixtures/${name}.bin`, import.meta.url))
+  const fixture = (name) => readFileSync(new URL(`../format/fixtures/${name}.bin`, import.meta.url))
   await archive.put(currentKey, fixture('current-1'))
   await archive.put('key', fixture('lineage-2'))
   expect(await readCurrent(archive)).toEqual({ timeline: id('2'), passedOver: [id('1')] })
