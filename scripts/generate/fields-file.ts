@@ -3,7 +3,7 @@ import { methodRows } from '../../src/wire/methods.js'
 import { fieldKind, messageOf, propertyName } from './field-kind.js'
 import { camelCase, enumName, fullName } from './names.js'
 import type { ProtoFile } from './proto-files.js'
-import { generatedNotice, importLines } from './text.js'
+import { fitted, generatedNotice, importLines, indented, unionType } from './text.js'
 
 /** The argument of an embedded watch stream's `create`, which is only a part of its RPC's request. */
 const watchCreateRequest = 'etcdserverpb.WatchCreateRequest'
@@ -37,8 +37,8 @@ export function fieldsFile(files: readonly ProtoFile[]): string {
     const methods = embedded.filter((method) => method.owner === owner)
     const entries = methods.map(({ entry }) => entry)
     // Written out, because the API reference is generated without a type checker.
-    const names = methods.map(({ name }) => `'${name}'`).join(' | ')
-    tables.push(`export type ${owner.charAt(0).toUpperCase()}${owner.slice(1)}Method = ${names}`)
+    const names = methods.map(({ name }) => `'${name}'`)
+    tables.push(unionType(`${owner.charAt(0).toUpperCase()}${owner.slice(1)}Method`, names))
     tables.push([`export const ${owner}Methods = {`, ...entries, '} as const'].join('\n'))
   }
   return `${generatedNotice}\n${[...imports, ...modules.flat()].join('\n')}\n\n${tables.join('\n\n')}\n`
@@ -48,7 +48,7 @@ interface EmbeddedMethod {
   /** `store`, or the property of the store that has the method. */
   readonly owner: string
   readonly name: string
-  /** Its line in the owner's table. */
+  /** Its entry in the owner's table. */
   readonly entry: string
   /** Undefined if it takes something else. */
   readonly request: protobuf.Type | undefined
@@ -70,7 +70,8 @@ function embeddedMethods(files: readonly ProtoFile[]): EmbeddedMethod[] {
           `takes: ${request === undefined ? `'${takes}'` : tableName(request)}`,
           ...(method.responseStream && !method.requestStream ? ['isStream: true'] : []),
         ]
-        return [{ owner, name, entry: `  ${name}: { ${parts.join(', ')} },`, request }]
+        const [first, ...rest] = fitted(`  ${name}: {`, parts, '},', ' ')
+        return [{ owner, name, entry: [first, ...indented(rest)].join('\n'), request }]
       }),
     )
 }

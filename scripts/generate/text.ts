@@ -47,3 +47,10 @@ function letterOrder(letter: string): number {
 function bare(name: string): string {
   return name.replace(/^type /, '')
 }
+
+/** Declares a union, wrapped as the formatter would. */
+export function unionType(name: string, members: readonly string[]): string {
+  const start = `export type ${name} =`
+  const line = `${start} ${members.join(' | ')}`
+  return line.length <= lineWidth ? line : [start, ...members].join('\n  | ')
+}
