@@ -1,7 +1,10 @@
-// Every periodic job of a member. A job is started by its name here, so search for that to find it.
+// The periodic jobs of a member. A job is started by its name here, so search for that to find it.
 //
-// Not listed are the timers of Raft (`Ticker`), of one connection, request or lease, and work that
-// follows an event, such as the sweep after a compaction or the archiving of new entries.
+// Not listed are:
+// - the timers of Raft (`Ticker`), and those of connections, requests and leases, including the
+//   HTTP/2 server's sweeps over its connections;
+// - work that follows an event and then ends: the sweep after a compaction, the archiving of new
+//   entries, the verification of LevelDB's tables, and the rotation of the activity counts.
 
 export interface JobRow {
   /**

@@ -7,7 +7,7 @@ export interface JobOptions {
   readonly clock: Clock
   /** Must return soon after its signal aborts. */
   readonly run: (closing: CancelSignal) => unknown
-  /** Called when a run fails, unless the job is closing. Without it, `run` must never fail. */
+  /** Called when a run fails, unless the job is closing. Without it, the error becomes an uncaught exception. */
   readonly onError?: (error: unknown) => void
   /** Required for a job that only the leader runs. */
   readonly isLeader?: () => boolean
@@ -46,6 +46,13 @@ export class Job {
     this.#closing.abort(new MetastoreError('server-stopped'))
   }
 
+  /** The job continues, because an embedding program may survive the exception. */
+  readonly #throwUncaught = (error: unknown): void => {
+    this.#options.clock.schedule(0, () => {
+      throw error
+    })
+  }
+
   #nextPauseMs(): number {
     const pauseMs = this.#options.pauseMs?.() ?? this.#row.everyMs
     invariant(typeof pauseMs === 'number', `a job that depends on ${pauseMs} has pauseMs`)
@@ -53,7 +60,7 @@ export class Job {
   }
 
   async #repeat(firstMs: number): Promise<void> {
-    const { clock, run, onError, isLeader } = this.#options
+    const { clock, run, onError = this.#throwUncaught, isLeader } = this.#options
     const closing = this.#closing
     for (let pauseMs = firstMs; pauseMs !== never; pauseMs = this.#nextPauseMs()) {
       if (pauseMs > 0) await pause(clock, pauseMs, closing)
@@ -65,7 +72,6 @@ export class Job {
         if (running !== undefined) await running
       } catch (error) {
         if (closing.aborted) return
-        if (onError === undefined) throw error
         onError(error)
       }
     }

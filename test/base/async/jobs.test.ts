@@ -69,9 +69,12 @@ test('reports a failure, and runs again', async () => {
   expect([runs, onError.mock.calls]).toEqual([[1000, 2000], [[error]]])
 })
 
-test('does not hide a failure that nothing handles', async () => {
-  const { job } = start('early compaction', { run: () => expect.unreachable('a bug') })
-  await expect(job.close()).rejects.toThrow('a bug')
+test('throws a failure that nothing handles from a timer, and runs again', async () => {
+  const run = vi.fn().mockImplementationOnce(() => expect.unreachable('a bug'))
+  const { clock, runs } = start('early compaction', { run })
+  await expect(clock.advance(0)).rejects.toThrow('a bug')
+  await clock.advance(1000)
+  expect(runs).toEqual([0, 1000])
 })
 
 test('closing cancels a run, waits for it, and does not report its failure', async () => {
