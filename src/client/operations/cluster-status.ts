@@ -47,7 +47,7 @@ export interface MemberStatus {
   readonly sizeBytes?: number
   /** The etcd API version. */
   readonly version?: string
-  /** The metastore release. Known only if some member of 0.5.0 or later responds. */
+  /** The metastore release. Absent if no member that responds reports it. */
   readonly metastoreVersion?: string
   /** When the first of its TLS certificates expires, as Unix time in milliseconds. */
   readonly certificateExpiryMs?: number
