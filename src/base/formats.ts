@@ -65,6 +65,10 @@ const storedFormats = {
   configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
   /** `admin/cluster.json`, which `init` writes. It is not in a data directory. */
   clusterPlan: { name: 'cluster plan', introducedIn: { 1: '0.5.0' } },
+  /** `admin/next-cas.key`, which exists during a CA rotation. It is plain PEM, so a later version needs another name. */
+  nextCas: { name: 'next CAs', introducedIn: { 1: '0.6.0' } },
+  /** What `export` writes as JSON or YAML. Its writer also runs in the web UI, and has its own `exportVersion`. */
+  exportFile: { name: 'export file', introducedIn: { 1: '0.3.0' } },
   /** The value of a leased key that a client writes. Servers do not read it. */
   instanceReport: { name: 'instance report', introducedIn: { 1: '0.7.0' } },
 } as const satisfies Record<string, StoredFormat>
