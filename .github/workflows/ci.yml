@@ -54,10 +54,10 @@ jobs:
           persist-credentials: false
       # The checkout belongs to the runner's user. Some tests clone it.
       - run: git config --system --add safe.directory '*'
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: .releases
           # Jobs build different releases, and a key is saved only once. Both scripts have a job named upgrade.

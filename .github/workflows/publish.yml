@@ -1,11 +1,15 @@
-# Publishes the image, the chart and the npm package when a maintainer publishes the draft from release.yml.
+# Stages the npm package, then pushes the image and the chart. A maintainer runs it on a tag, and afterwards takes the steps
+# that cannot be undone: approving the package on npm and publishing the draft from release.yml. See "Releasing" in CONTRIBUTING.md.
 # Everything is built first, by jobs without write permissions. The jobs that publish run no code of the project or its dependencies.
+# npm's trusted publisher refers to this file by its name.
 name: Publish
 
 on:
-  release:
-    # Unlike `published`, this leaves out a pre-release until it is promoted.
-    types: [released]
+  workflow_dispatch:
+    inputs:
+      npm-tag:
+        description: The dist-tag for a version below npm's latest, such as previous
+        type: string
 
 permissions:
   contents: read
@@ -31,15 +35,16 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
+          package-manager-cache: false
       - run: scripts/release.sh --check "${GITHUB_REF_NAME#v}"
-      # A release can also be created by hand, for a commit that never passed CI.
-      - name: Require a successful Release workflow for this commit
+      - name: Require a tag whose Release workflow succeeded
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
+          [[ $GITHUB_REF == refs/tags/v* ]] || { echo "::error::Run this workflow on a release's tag, not on $GITHUB_REF"; exit 1; }
           runs=$(gh run list --workflow release.yml --commit "$GITHUB_SHA" --status success --json databaseId --jq length)
           ((runs > 0)) || { echo "::error::The Release workflow has not succeeded for $GITHUB_REF_NAME"; exit 1; }
       - name: Derive the names
@@ -60,7 +65,7 @@ jobs:
           npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
           mkdir -p release/npm
           npm pack --pack-destination release/npm
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: release/
@@ -88,14 +93,40 @@ jobs:
           --label "org.opencontainers.image.version=${GITHUB_REF_NAME#v}" .
       - run: scripts/check-image.sh "metastore:$ARCH"
       - run: docker save --output "$ARCH.tar" "metastore:$ARCH"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-${{ matrix.arch }}
           path: ${{ matrix.arch }}.tar
           if-no-files-found: error
 
-  ghcr:
+  # A staged version is not public, and can be rejected. npm accepts each version only once, so a second run stops here
+  # and does not replace the image.
+  stage-npm:
     needs: [package, build-image]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: packages
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+          package-manager-cache: false
+      # Some releases of Node 24 come with an npm that cannot stage.
+      - run: npm install --global 'npm@^11.15.0'
+      # Without "./", npm takes the path for a GitHub repository. Any --tag, even latest, turns off its check for a higher version.
+      - name: Stage the package
+        env:
+          NPM_TAG: ${{ inputs.npm-tag }}
+        run: npm stage publish ./npm/*.tgz --provenance --access public ${NPM_TAG:+--tag "$NPM_TAG"} | tee -a "$GITHUB_STEP_SUMMARY"
+
+  # Re-running this job pushes the same files again.
+  ghcr:
+    needs: [package, stage-npm]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:
@@ -107,7 +138,7 @@ jobs:
       IMAGE: ${{ needs.package.outputs.image }}
       VERSION: ${{ needs.package.outputs.version }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - name: Log in
@@ -116,7 +147,7 @@ jobs:
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-      - name: Push the image
+      - name: Push the image under its commit
         id: image
         run: |
           for arch in amd64 arm64; do
@@ -124,14 +155,19 @@ jobs:
             docker tag "metastore:$arch" "$IMAGE:$VERSION-$arch"
             docker push "$IMAGE:$VERSION-$arch"
           done
-          docker buildx imagetools create --tag "$IMAGE:$VERSION" "$IMAGE:$VERSION"-{amd64,arm64}
-          digest=$(docker buildx imagetools inspect "$IMAGE:$VERSION" --format '{{json .Manifest}}' | jq -er .digest)
+          docker buildx imagetools create --tag "$IMAGE:sha-$GITHUB_SHA" "$IMAGE:$VERSION"-{amd64,arm64}
+          digest=$(docker buildx imagetools inspect "$IMAGE:sha-$GITHUB_SHA" --format '{{json .Manifest}}' | jq -er .digest)
           echo "digest=$digest" >>"$GITHUB_OUTPUT"
       - uses: actions/attest-build-provenance@v3
         with:
           subject-name: ${{ env.IMAGE }}
           subject-digest: ${{ steps.image.outputs.digest }}
           push-to-registry: true
+      # The first step that users can see. With one index as its source, the command copies it and keeps its digest.
+      - name: Tag the image with its version
+        env:
+          DIGEST: ${{ steps.image.outputs.digest }}
+        run: docker buildx imagetools create --tag "$IMAGE:$VERSION" "$IMAGE@$DIGEST"
       - name: Push the chart
         id: chart
         run: |
@@ -142,24 +178,3 @@ jobs:
           subject-name: ${{ env.IMAGE }}/charts/metastore
           subject-digest: ${{ steps.chart.outputs.digest }}
           push-to-registry: true
-
-  # Last, because a version on npm can never be replaced.
-  npm:
-    needs: ghcr
-    runs-on: ubuntu-24.04
-    timeout-minutes: 10
-    permissions:
-      contents: read
-      id-token: write
-    steps:
-      - uses: actions/download-artifact@v4
-        with:
-          name: packages
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
-          registry-url: https://registry.npmjs.org
-      # npm tries trusted publishing before the token. Without "./", it takes the path for a GitHub repository.
-      - run: npm publish ./npm/*.tgz --provenance --access public
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}

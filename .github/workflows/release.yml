@@ -1,4 +1,4 @@
-# Attaches the npm tarball and the archives to a draft release of the tag. Publishing that draft starts publish.yml.
+# Attaches the npm tarball and the archives to a draft release of the tag. publish.yml builds the other artifacts.
 name: Release
 
 on:
@@ -34,9 +34,10 @@ jobs:
         with:
           persist-credentials: false
       # The archives contain this runtime.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
+          package-manager-cache: false
           check-latest: true
       - run: npm ci
       - run: npm run build:archive
@@ -54,7 +55,7 @@ jobs:
           npm pack --pack-destination release
           cd release
           for file in *.tgz; do sha256sum "$file" >"$file.sha256"; done
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
           path: release/
@@ -71,7 +72,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: release
           merge-multiple: true
