@@ -30,6 +30,7 @@ test('SIGTERM to npm start shuts the server down gracefully', async () => {
   const url = `http://127.0.0.1:${await freePort()}`
   await using started = await StartedProcess.start({
     command: 'npm',
+    group: true,
     args: ['start', '--', '--data-dir', join(folder.path, 'data'), '--listen-client-urls', url],
     cwd: import.meta.dirname,
     readyText: 'ready to serve client requests',

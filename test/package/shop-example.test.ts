@@ -30,11 +30,11 @@ describe.concurrent('on a developer machine', () => {
 })
 
 test('one command runs it, and Ctrl-C stops it', async () => {
-  // In a process group of its own, as in a terminal.
-  const dev = await shop.startService('exec setsid npm run dev')
-  onTestFinished(() => void (dev.running && process.kill(-dev.pid, 'SIGKILL')))
+  const dev = await shop.startService('exec npm run dev')
+  onTestFinished(async () => void (await dev.kill()))
   expect(await dev.get('/quote')).toMatchObject({ cents: 8000, currency: 'EUR' })
   await succeeds(shop.run(/again: (.*)/.exec(dev.output)[1]))
+  // A terminal signals the whole process group.
   process.kill(-dev.pid, 'SIGINT')
   await dev.ended
   expect(dev.output).toContain('stopped leading')

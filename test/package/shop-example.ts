@@ -32,6 +32,7 @@ export async function installShop() {
   const inShell = (script: string) => ({
     command: 'bash',
     args: ['-ec', script],
+    group: true,
     cwd: project.path,
     env,
   })

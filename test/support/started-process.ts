@@ -1,8 +1,15 @@
 import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { atExit } from './at-exit.js'
 
 const keptOutputLength = 1024 * 1024
 const readyTimeoutMs = 30_000
+
+/**
+ * Runs its arguments next to a guard, which kills the process group when the test process closes
+ * descriptor 3. That works even if the test process is killed and runs no exit handler.
+ */
+const guarded = '( (read -r _ <&3; kill -9 0) >/dev/null 2>&1 & ); exec "$@" 3<&-'
 
 export interface ProcessOptions {
   readonly command: string
@@ -11,6 +18,8 @@ export interface ProcessOptions {
   readonly cwd?: string
   /** `pipe` keeps stdin open for {@link StartedProcess.write}. By default, there is no input. */
   readonly stdin?: 'pipe'
+  /** Gives the process its own group, which is killed with it. Set it for a shell or npm, whose commands outlive them. */
+  readonly group?: boolean
   /** Text on stdout or stderr that signals readiness. */
   readonly readyText: string
   /** Default: 30 s. */
@@ -23,6 +32,20 @@ export interface ProcessEnd {
   readonly signal: NodeJS.Signals | null
 }
 
+function killGroup({ pid }: ChildProcess): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, 'SIGKILL')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+  }
+}
+
+/** Waits for the end of the output too, because a shell can exit while its command still shuts down. */
+function killGroupAfterOutput(child: ChildProcess): void {
+  const closed = [child.stdout, child.stderr].map((stream) => stream && once(stream, 'close'))
+  void Promise.allSettled([once(child, 'exit'), ...closed]).then(() => killGroup(child))
+}
+
 /**
  * A child process started by a test. It never outlives the test process. Use {@link kill} or
  * {@link stop} to terminate it earlier.
@@ -31,18 +54,25 @@ export class StartedProcess implements AsyncDisposable {
   /** Resolves once the process has exited and its output is complete. */
   readonly ended: Promise<ProcessEnd>
   readonly #child: ChildProcess
+  readonly #sendKill: () => void
   readonly #outputListeners = new Set<() => void>()
   #output = ''
   #end: ProcessEnd | undefined
 
   private constructor(options: ProcessOptions) {
-    const child = spawn(options.command, options.args, {
-      stdio: [options.stdin ?? 'ignore', 'pipe', 'pipe'],
+    const { group = false } = options
+    const guard = group ? ['/bin/sh', '-c', guarded, 'sh'] : []
+    const [command = '', ...args] = [...guard, options.command, ...options.args]
+    const child = spawn(command, args, {
+      stdio: [options.stdin ?? 'ignore', 'pipe', 'pipe', ...(group ? ['pipe' as const] : [])],
+      detached: group,
       env: { ...process.env, ...options.env },
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     })
     this.#child = child
-    const cancelAtExit = atExit(() => child.kill('SIGKILL'))
+    this.#sendKill = group ? () => killGroup(child) : () => child.kill('SIGKILL')
+    if (group) killGroupAfterOutput(child)
+    const cancelAtExit = atExit(this.#sendKill)
     const keep = (chunk: string) => this.#keepOutput(chunk)
     child.stdout?.setEncoding('utf8').on('data', keep)
     child.stderr?.setEncoding('utf8').on('data', keep)
@@ -109,7 +139,7 @@ export class StartedProcess implements AsyncDisposable {
 
   /** Sends SIGKILL. Idempotent. */
   async kill(): Promise<ProcessEnd> {
-    if (this.running) this.#child.kill('SIGKILL')
+    if (this.running) this.#sendKill()
     return this.ended
   }
 

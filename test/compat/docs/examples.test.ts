@@ -42,6 +42,7 @@ async function startProject() {
   const address = `127.0.0.1:${port}`
   const server = await StartedProcess.start({
     command: 'npm',
+    group: true,
     args: ['start'],
     cwd: projectRoot,
     env: { ETCD_LISTEN_CLIENT_URLS: `http://${address}`, ETCD_DATA_DIR: join(folder.path, 'data') },
@@ -85,6 +86,7 @@ async function runCommand(project, command: string, expected: string | undefined
   const options = {
     command: 'sh',
     args: ['-c', script],
+    group: true,
     cwd: project.path,
     env: {
       ETCDCTL_API: '3',
@@ -156,6 +158,7 @@ describe('the manual', () => {
 test('npm run cluster starts three members whose topic survives the loss of one', async () => {
   await using cluster = await StartedProcess.start({
     command: 'npm',
+    group: true,
     args: ['run', 'cluster'],
     cwd: projectRoot,
     stdin: 'pipe',

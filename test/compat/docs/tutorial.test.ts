@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
-import { bash, openShell } from '../../support/shell-session.js'
+import { bash, openShell, zsh } from '../../support/shell-session.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { codeBlocks, linkPackage, shellCommands } from './manual.js'
 
@@ -11,17 +11,6 @@ const pagePorts = /\b(?:[123]23(?:79|80)|8080)\b/g
 const repeatable = /^(?:curl|metastore status)\b/
 
 const withoutTimes = (text: string) => text.replace(/\d{4}-\d\d-\d\dT\S+Z/g, 'TIME')
-
-const shells = [
-  { name: 'bash', ...bash },
-  {
-    name: 'zsh',
-    command: 'zsh',
-    // Interactive, but without the line editor and job control, which would take the developer's terminal.
-    args: ['-f', '-i', '-s', '--no-zle', '--no-monitor', '--no-bg-nice', '--no-prompt-cr'],
-    setup: `PS1= PS2=; trap exit HUP; trap 'for job in \${(k)jobstates}; do kill -9 %$job; done; wait' EXIT`,
-  },
-]
 
 async function runCommand(shell, command: string, expected = '') {
   const result = {
@@ -44,7 +33,7 @@ async function blocksOnFreePorts() {
   }))
 }
 
-test.each(shells)('the tutorial works as written in $name', async (kind) => {
+test.each([bash, zsh])('the tutorial works as written in $command', async (kind) => {
   await using folder = await temporaryFolder('tutorial')
   await using shell = await openShell(kind, folder.path)
   const project = join(folder.path, 'shop')
