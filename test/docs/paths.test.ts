@@ -15,7 +15,9 @@ const existing = [
   ...folders.flatMap((folder) => listFiles(folder, () => true)),
   // The example's own folder can have a node_modules, which links back to the project.
   'examples/shop/README.md',
-  ...['src', 'scripts'].flatMap((folder) => listFiles(`examples/shop/${folder}`, () => true)),
+  ...['src', 'scripts', 'test'].flatMap((folder) =>
+    listFiles(`examples/shop/${folder}`, () => true),
+  ),
   ...elsewhere,
 ]
   .map((path) => `/${path}/`)

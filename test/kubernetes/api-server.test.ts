@@ -40,6 +40,16 @@ test('deploy/kubernetes.yaml is valid, and meets the restricted Pod Security Sta
   }
 })
 
+test('deploy/kubernetes-app.yaml is a valid pod', async () => {
+  const path = '/api/v1/namespaces/app'
+  await server.send('/api/v1/namespaces', { metadata: { name: 'app' } })
+  // No controller runs, which would create it.
+  await server.send(`${path}/serviceaccounts`, { metadata: { name: 'default' } })
+  const [pod] = kubernetesObjects('kubernetes-app.yaml')
+  const { status, warning, body } = await server.send(`${path}/pods?fieldValidation=Strict`, pod)
+  expect({ status, warning }, body).toEqual({ status: 201, warning: undefined })
+})
+
 describe('the Helm chart', () => chartTests(() => server))
 
 test('objects and watches survive the death of the leader', () =>

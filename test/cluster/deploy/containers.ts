@@ -59,8 +59,8 @@ export function composeContainers(): Container[] {
   }))
 }
 
-export function kubernetesObjects() {
-  return parseAllDocuments(read('kubernetes.yaml')).map((document) => document.toJS())
+export function kubernetesObjects(file = 'kubernetes.yaml') {
+  return parseAllDocuments(read(file)).map((document) => document.toJS())
 }
 
 export function kubernetesContainers(objects = kubernetesObjects()): Container[] {
