@@ -4,7 +4,7 @@ import { quote } from '../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
 import { isUint8Array } from '../base/runtime/realm.js'
 import { monotonicMs, sleep } from '../base/time/timers.js'
-import type { ProgramStore } from '../store/index.js'
+import type { ProgramStore } from '../store/serving/wrap-store.js'
 import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
 
 /** Keys and values. Strings and bytes are stored as is, and anything else as JSON. */
