@@ -26,11 +26,20 @@ export function newHost(
   options: HostOptions,
   onInternalError: (error: unknown) => void,
 ): Host {
-  if (kind === 'grpc-js') return new GrpcJsHost(options)
   // A test's own web handler cannot move to another thread.
   const isMovable = options.web === undefined || 'webSettings' in options
-  if (testIoThreads > 0 && isMovable)
+  if (kind === 'own' && testIoThreads > 0 && isMovable)
     return new ThreadedHost({ ...options, onInternalError }, testIoThreads)
+  return newHostOnThisThread(kind, options, onInternalError)
+}
+
+/** For a test that spies on the host's modules or globals, of which an I/O thread has its own. */
+export function newHostOnThisThread(
+  kind: HostKind,
+  options: HostOptions,
+  onInternalError: (error: unknown) => void,
+): Host {
+  if (kind === 'grpc-js') return new GrpcJsHost(options)
   return new Http2Host({ ...options, clock: systemClock, onInternalError })
 }
 

@@ -3,7 +3,7 @@ import { connect } from 'node:http2'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import * as timers from '../../../src/base/time/timers.js'
 import { GrpcJsHost } from '../../../src/net/rpc/grpc-js-host.js'
-import { hostKinds, newHost } from '../../support/hosts.js'
+import { hostKinds, newHostOnThisThread } from '../../support/hosts.js'
 import { waitFor } from '../../support/wait-for.js'
 
 const common = {
@@ -43,7 +43,7 @@ test.each(hostKinds)('%s delays the handshake, and omits it once it closes', asy
     return schedule(callback, ms)
   })
   onTestFinished(() => spy.mockRestore())
-  const host = newHost(kind, { ...common, handshakeDelayMs }, () => {})
+  const host = newHostOnThisThread(kind, { ...common, handshakeDelayMs }, () => {})
   onTestFinished(() => host.destroy())
   const port = await host.bind('127.0.0.1', 0)
   const settled = vi.fn()

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
 import { unary } from '../../../../src/net/rpc/method.js'
 import { data, resetStream } from '../../../support/frames.js'
-import { newHost } from '../../../support/hosts.js'
+import { newHost, newHostOnThisThread } from '../../../support/hosts.js'
 import { framed, textMethod } from '../../../support/test-service.js'
 import { bodyOpener, tinyBodyBudget } from '../../../support/tiny-body-budget.js'
 import { FrameCaller } from '../frame-caller.js'
@@ -13,7 +13,7 @@ const ask = '/test.Text/Ask'
 const message = framed('x'.repeat(15_000))
 const [head, tail] = [message.subarray(0, 12_000), message.subarray(12_000)]
 
-async function setUp() {
+async function setUp(create = newHost) {
   const { budget, clock } = tinyBodyBudget(20_000)
   const limits = {
     openBody: bodyOpener(budget, 'a'),
@@ -32,7 +32,7 @@ async function setUp() {
     maxConcurrentStreams: 10,
     initialWindowBytes: 16_384,
   }
-  const host = newHost('own', options, (error) => {
+  const host = create('own', options, (error) => {
     throw error
   })
   const port = await host.bind('127.0.0.1', 0)
@@ -84,7 +84,7 @@ test('a cancelled request returns its bytes to the budget', async () => {
 })
 
 test('no buffer is allocated ahead of a request that waits for memory', async () => {
-  const { budget, second } = await setUp()
+  const { budget, second } = await setUp(newHostOnThisThread)
   const start = framed('x'.repeat(90_000)).subarray(0, 16_384)
   const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow')
   onTestFinished(() => allocate.mockRestore())
