@@ -106,21 +106,38 @@ export function injectHazard(site: Site, backup: Archived, storedBytes: number):
 async function reviveOldMember(site: Site, workload: Workload): Promise<void> {
   const { cluster } = site
   const name = site.pick(site.names)
-  const flags = [...site.flagsOf(name), ...(site.names.size > 1 ? ['--force-new-cluster'] : [])]
+  const usualFlags = site.flagsOf(name)
+  const flags = [...usualFlags, ...(site.names.size > 1 ? ['--force-new-cluster'] : [])]
   const old = cluster.addIsolatedMachine('old')
   old.disk = cluster.machine(name).disk
   await restoreBackup(site, workload, await fullyArchived(site, workload))
   await fullyArchived(site, workload)
   site.note(`the old volume of ${name} is started`)
   old.start(flags)
-  const { header } = await site.retry('the old member takes a write', async () =>
-    site.servicesOf('old').store.put({ key: bytes('abandoned') }),
+  const reports = (problem: string) =>
+    site
+      .servicesOf('old')
+      .statuses.own()
+      .problems.findings.some(({ id }) => id === problem)
+  const write = async () => site.servicesOf('old').store.put({ key: bytes('abandoned') })
+  let written = await site.retry('the old member takes a write', async () =>
+    reports('force-flag-ignored') ? undefined : write(),
   )
+  if (written === undefined) {
+    site.note('its last start was forced too, so it is started once without the flag')
+    old.kill()
+    old.start(usualFlags)
+    await site.retry('the old member starts', async () => site.servicesOf('old'))
+    old.kill()
+    old.start(flags)
+    written = await site.retry('the old member takes a write', write)
+  }
+  const { header } = written
   site.abandonedIds.add(toHexId(header.clusterId))
   await site.retry('the old member archives it and reports a problem', async () => {
-    const { archive, problems } = site.servicesOf('old').statuses.own()
+    const { archive } = site.servicesOf('old').statuses.own()
     if (archive.archivedRevision < header.revision) throw new Error('it is not archived')
-    if (!problems.findings.some(({ id }) => id === 'backup-not-current')) throw new Error('none')
+    if (!reports('backup-not-current')) throw new Error('none')
   })
   old.kill()
 }
