@@ -187,6 +187,8 @@ test('with TLS and --initial-auth, status explains the wait, and a held write ne
   const stranger = new Client(
     `${cluster.host('a')}:${cluster.port}`,
     credentials.createSsl(ca, key, cert),
+    // Node 26 rejects an IP address as the server name.
+    { 'grpc.ssl_target_name_override': 'localhost' },
   )
   onTestFinished(() => stranger.close())
   await new Promise((resolve) => stranger.waitForReady(Number.POSITIVE_INFINITY, resolve))
