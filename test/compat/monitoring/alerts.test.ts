@@ -80,15 +80,16 @@ test('promtool accepts the sample configuration and the rules that it names', as
   expect(code).toBe(0)
 })
 
-test('a lasting problem raises its alert once for the cluster, and names the members concerned', () =>
-  expectAlerts(
-    ...kinds.map(([id, { scope, title }]) => ({
-      scrape: (member: string) => ({ [id]: Number(scope === 'cluster' || member !== 'b') }),
+test.each(kinds)(
+  'a lasting %s raises its alert once for the cluster, and names the members concerned',
+  (id, { scope, title }) =>
+    expectAlerts({
+      scrape: (member) => ({ [id]: Number(scope === 'cluster' || member !== 'b') }),
       minutes: id === 'mixed-releases' ? 360 : 15,
       fires: [alertRules.find(({ labels }) => labels.problem === id)?.alert ?? `one for ${id}`],
       summary: scope === 'member' ? `${title}: a, c` : title,
-    })),
-  ))
+    }),
+)
 
 test('problems that are present in one scrape raise nothing', () =>
   expectAlerts({
