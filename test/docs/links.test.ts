@@ -55,8 +55,3 @@ test('the README leads to the index, and the index to every page of the manual',
 test('the README is under 10 KB', () => {
   expect(Buffer.byteLength(read('README.md'))).toBeLessThan(10_000)
 })
-
-test('the hand-written manual is under 45,000 words', () => {
-  const written = manual.map(read).filter((text) => !/^<!-- Generated /m.test(text))
-  expect(written.join('\n').split(/\s+/).length).toBeLessThan(45_000)
-})

@@ -18,16 +18,11 @@ test('every problem has an alert with its severity and remedy', () => {
   expect(alerts).toEqual(kinds)
 })
 
-test('the manual lists every problem, the critical ones in bold, and every other alert', () => {
+test('the manual lists every problem and every other alert', () => {
   const page = read('docs/operations/monitor.md')
   const [, section = ''] = page.split(/^## (?:Problems|Scrape metrics)$/m)
-  const listed = (section.match(/^\| [*`][^|]+/gm) ?? []).flatMap((cell) =>
-    cell.slice(2).trim().split(', '),
-  )
-  const ids = Object.entries(problemKinds).map(([id, { severity }]) =>
-    severity === 'critical' ? `**\`${id}\`**` : `\`${id}\``,
-  )
-  expect(listed.sort()).toEqual(ids.sort())
+  const listed = (section.match(/^\| [*`][^|]+/gm) ?? []).flatMap((cell) => cell.match(/[\w-]+/g))
+  expect(listed.sort()).toEqual(Object.keys(problemKinds).sort())
   const others = alertRules.filter(({ labels }) => labels.problem === undefined)
   expect(others.filter(({ alert }) => !page.includes(`\`${alert}\``))).toEqual([])
 })

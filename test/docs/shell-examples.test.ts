@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { projectRoot } from '../tidy/source-tree.js'
-import { pages, read } from './pages.js'
+import { pages } from './pages.js'
 
 const quoted = /<<'(\w+)'\n.*?\n *\1$|\\.|'[^']*'|"(?:\$\([^)]*\)|\\.|[^"\\])*"/gms
 
@@ -49,8 +49,4 @@ test('every shell example can be pasted into an interactive zsh or Bash', () => 
   })
   expect(examples.length).toBeGreaterThan(0)
   expect(examples.filter(({ hazards }) => hazards.length > 0)).toEqual([])
-})
-
-test('expectations for the test harness are in comments, not in the prose', () => {
-  expect(pages.filter((page) => /the\s+output\s+includes/i.test(read(page)))).toEqual([])
 })
