@@ -11,7 +11,7 @@ import type { NodeStorage } from '../consensus/driver/index.js'
 import type { ClusterDescriber, PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
 import type { NameResolver } from '../net/dns/index.js'
 import type { CallStarter } from '../net/rpc/host.js'
-import type { ListenerSource } from '../net/rpc/listeners.js'
+import type { ListenerSource, Suspendable } from '../net/rpc/listeners.js'
 import type { TlsServerOptions } from '../net/tls/index.js'
 import type { ReplicatedStore, SetupStore } from '../store/index.js'
 import type { Release } from '../store/mvcc/index.js'
@@ -160,11 +160,14 @@ export interface PeerConnections
 }
 
 export interface WaitingListenerOptions extends Omit<ListenerOptions, 'work'> {
+  /** Whether the client ports start closed. */
+  readonly isSuspended: boolean
   readonly state: () => WaitingState
   readonly audit: AuditLog | undefined
 }
 
-export interface WaitingListener extends ListenerSource {
+/** Suspending it leaves the metrics ports open. */
+export interface WaitingListener extends ListenerSource, Suspendable {
   /** Passes the requests that it holds to `successor`, and closes each connection after its last one. */
   retire(successor: CallStarter): void
   /** Drops all connections, and closes the ports that it still has. Idempotent. */
@@ -172,6 +175,8 @@ export interface WaitingListener extends ListenerSource {
 }
 
 export interface ClientListenerOptions extends ListenerOptions {
+  /** Whether the client ports start closed. */
+  readonly isSuspended: boolean
   /** Holds the ports, if the member has had to wait. */
   readonly predecessor?: WaitingListener | undefined
   readonly store: ReplicatedStore
@@ -180,7 +185,8 @@ export interface ClientListenerOptions extends ListenerOptions {
   readonly audit?: AuditLog | undefined
 }
 
-export interface ClientListener {
+/** Suspending it leaves the metrics ports open. */
+export interface ClientListener extends Suspendable {
   /** Bound URLs, in configuration order. */
   readonly urls: readonly string[]
   readonly advertisedUrls: readonly string[]

@@ -3,6 +3,7 @@ import { backupFiles } from '../archive/writer/index.js'
 import { hasCode } from '../base/errors/errors.js'
 import { ProblemSources } from '../base/problems/problem-sources.js'
 import type { ProgramStore, ReplicatedStore } from '../store/index.js'
+import { ClientPorts } from './client-ports.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { Markers } from './data-directory/markers.js'
 import { decideStart } from './decide/decide-start.js'
@@ -112,6 +113,7 @@ export class Member {
         ...context,
         cleanup,
         fatalErrors,
+        clientPorts: new ClientPorts({ ...environment, onError: fatalErrors.report }),
         backupTarget,
         problems: new ProblemSources(),
       }

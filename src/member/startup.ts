@@ -2,6 +2,7 @@ import type { AuditLog } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { Target } from '../archive/target/index.js'
 import type { ProblemSources } from '../base/problems/problem-sources.js'
+import type { ClientPorts } from './client-ports.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { DataDirectory } from './data-directory/data-directory.js'
 import type { Markers } from './data-directory/markers.js'
@@ -14,6 +15,7 @@ export interface Startup {
   readonly environment: MemberEnvironment
   readonly cleanup: CleanupStack
   readonly fatalErrors: FatalErrorReporter
+  readonly clientPorts: ClientPorts
   readonly markers: Markers
   readonly problems: ProblemSources
   /** Undefined without `--backup-directory`. */

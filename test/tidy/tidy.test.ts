@@ -127,6 +127,7 @@ const memberLayers = [
   'etcd',
   'admission',
   'errors.ts',
+  'client-ports.ts',
   'startup.ts',
   'peers',
   'report',

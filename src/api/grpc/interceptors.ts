@@ -93,7 +93,7 @@ function requireNonLearner(store: Store): void {
 }
 
 /** Whether the method belongs to an etcd service. Learner and leader checks apply only to those. */
-export function isEtcdMethod(path: string): boolean {
+function isEtcdMethod(path: string): boolean {
   return !/^\/(?:metastore\.v1|grpc\.reflection)\./.test(path)
 }
 

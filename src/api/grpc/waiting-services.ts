@@ -16,7 +16,7 @@ import {
   StatusResponse,
 } from '../../wire/index.js'
 import { methodRows } from '../../wire/methods.js'
-import { isEtcdMethod, isSentOn } from './interceptors.js'
+import { isSentOn } from './interceptors.js'
 import { withRequestLimits } from './request-limits.js'
 import { healthRoutes } from './services/health.js'
 import type { Versions } from './services/maintenance.js'
@@ -24,8 +24,8 @@ import type { Versions } from './services/maintenance.js'
 export interface WaitingState {
   /** Why the member waits. Anyone may read it. */
   readonly problem: Problem
-  /** Whether a peer has data, and so may serve the clients that this member turns away. */
-  readonly hasServingPeer: boolean
+  /** Whether a peer has data, and so may serve the reads that this member turns away. */
+  readonly othersHaveData: boolean
 }
 
 export interface WaitingServicesOptions {
@@ -76,10 +76,6 @@ function unserved(method: Method, { state, held }: WaitingServicesOptions): Rout
     return unary(method, () => Promise.reject(new MetastoreError('no-leader')))
   const row = methodRows.get(method.path)
   return held.route(method, (context: CallContext) => {
-    const { hasServingPeer } = state()
-    if (isSentOn(row, context, hasServingPeer)) throw new MetastoreError('no-leader')
-    if (isEtcdMethod(method.path) && hasServingPeer) {
-      throw new MetastoreError('learner-refuses')
-    }
+    if (isSentOn(row, context, state().othersHaveData)) throw new MetastoreError('no-leader')
   })
 }

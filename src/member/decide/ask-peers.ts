@@ -35,6 +35,7 @@ export async function askPeer(
       aliasId: await findAlias(startup, cluster),
       restoredRevision,
       appliedIndex,
+      isServing: cluster.isServing,
     }
   } catch (error) {
     const problem = messageOf(error)

@@ -66,6 +66,7 @@ export async function decideStart(
   } finally {
     // Deferred after the directory, whose next owner must find the ports free.
     given.cleanup.defer(async () => (await waiting.settle())?.destroy())
+    given.cleanup.defer(() => given.clientPorts.stop())
   }
 }
 
@@ -100,7 +101,9 @@ async function decideAndInstall(
   attempt.defer(() => etcd?.close())
   const startup: ConnectedStartup = { ...given, configuration, tls: await openTls() }
   const lostIds = await markers.list('data-lost')
-  const inquiry = new Inquiry(startup, disk, lostIds, pollIntervalMs)
+  const inquiry = new Inquiry(startup, disk, lostIds, pollIntervalMs, (facts) =>
+    waiting.observe(facts),
+  )
   attempt.defer(inquiry.close)
   environment.signal?.addEventListener('abort', inquiry.close)
   attempt.defer(() => environment.signal?.removeEventListener('abort', inquiry.close))

@@ -58,6 +58,12 @@ export interface PeerWithData {
   /** The revision of the data that the cluster started from, or 0. */
   readonly restoredRevision: number
   readonly appliedIndex: number
+  /** Whether it has caught up and has a leader. Undefined if its release does not report that. */
+  readonly isServing?: boolean | undefined
+}
+
+export function canServe(peer: PeerFacts): boolean {
+  return peer.kind === 'data' && peer.isServing !== false
 }
 
 export type ArchiveFacts = { readonly members: readonly ArchivedMember[] } & (

@@ -23,6 +23,7 @@ export class Inquiry {
   readonly #startup: ConnectedStartup
   readonly #local: Pick<StartFacts, 'disk' | 'lostIds'>
   readonly #intervalMs: number
+  readonly #onResponse: ((facts: StartFacts) => void) | undefined
   readonly #startMs: number
   readonly #peers = new Map<string, PeerFacts>()
   /** How many requests have timed out, for each URL that is being asked. */
@@ -40,7 +41,9 @@ export class Inquiry {
     disk: DiskFacts,
     lostIds: readonly bigint[],
     intervalMs: number,
+    onResponse?: (facts: StartFacts) => void,
   ) {
+    this.#onResponse = onResponse
     this.#startup = startup
     this.#local = { disk, lostIds }
     this.#intervalMs = intervalMs
@@ -107,6 +110,7 @@ export class Inquiry {
       this.#peers.set(url, await askPeer(this.#startup, url, describer, limits))
       // Timers can fire up to a millisecond early.
       if (clock.nowMs() - startMs >= limits.timeoutMs - 1) this.#timeouts.set(url, ++timeouts)
+      if (!signal.aborted) this.#onResponse?.(this.facts)
       this.#changed.abort(undefined)
     }
     describer.close()

@@ -1,10 +1,11 @@
 import type { WaitingState } from '../../api/grpc/index.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import type { Timer } from '../../base/time/clock.js'
+import type { ClientPorts } from '../client-ports.js'
 import type { MemberTls, WaitingListener } from '../environment.js'
 import type { Startup } from '../startup.js'
 import { hasOnlyCopy, type Start } from '../startup.js'
-import type { StartFacts } from './facts.js'
+import { canServe, type StartFacts } from './facts.js'
 import { peersWithData } from './find-members.js'
 import { awaitResponses, type Wait } from './start-plan.js'
 
@@ -16,23 +17,28 @@ const restoreCommand = /run: metastore .*--from .*/
 /** Answers probes and `status` once a member has taken long to decide how to start. */
 export class Waiting {
   readonly #timer: Timer | undefined
+  /** Undefined in a simulation, which has no ports. */
+  readonly #clientPorts: ClientPorts | undefined
   #listening: Promise<WaitingListener | undefined> | undefined
   #state: () => WaitingState
 
   constructor(startup: Startup, openTls: () => Promise<MemberTls>) {
-    const { configuration, audit } = startup
+    const { configuration, audit, clientPorts } = startup
     const { clock, logger, network } = startup.environment
     const { listenWhileWaiting } = network
     this.#state = () => ({
       problem: waitProblem(awaitResponses, { flags: configuration }),
-      hasServingPeer: false,
+      othersHaveData: false,
     })
     if (listenWhileWaiting === undefined) return
+    this.#clientPorts = clientPorts
     const listen = async () => {
       const { clients: tls } = await openTls()
       const state = () => this.#state()
-      const listener = await listenWhileWaiting({ configuration, tls, logger, audit, state })
-      logger.info('still starting; serving only probes and status')
+      const listener = await clientPorts.listen((isSuspended) =>
+        listenWhileWaiting({ configuration, tls, logger, audit, state, isSuspended }),
+      )
+      logger.info(`still starting; ${clientPorts.description}`)
       return listener
     }
     this.#timer = clock.schedule(listenAfterMs, () => {
@@ -44,10 +50,14 @@ export class Waiting {
     })
   }
 
+  observe(facts: StartFacts): void {
+    this.#clientPorts?.observe(peersWithData(facts).some(canServe))
+  }
+
   report(wait: Wait, facts: StartFacts): void {
     this.#state = () => ({
       problem: waitProblem(wait, facts),
-      hasServingPeer: peersWithData(facts).length > 0,
+      othersHaveData: peersWithData(facts).length > 0,
     })
   }
 
@@ -56,7 +66,7 @@ export class Waiting {
     const isLoading = hasOnlyCopy(start)
     const reason = isLoading ? "loading the cluster's data" : 'opening its data directory'
     const problem = waitProblem({ kind: 'wait', reason, missing: [] }, { flags })
-    this.#state = () => ({ problem, hasServingPeer: false })
+    this.#state = () => ({ problem, othersHaveData: false })
     if (!isLoading) this.#timer?.cancel()
   }
 

@@ -292,11 +292,13 @@ class KnownMembers {
             ?.id
     const wire = ({ id: memberId, name, peerUrls }: ClusterMember) =>
       PeerClusterMember.create({ memberId, name, peerUrls: [...peerUrls] })
+    const { applied, leaderId } = history.getRaftStatus()
     return PeerCluster.create({
       clusterId,
       founders: initialMembers.map(wire),
       members: this.all.map((member) => ({ ...wire(member), hasRun: hasRun(member.id) })),
-      appliedIndex: history.getRaftStatus().applied,
+      appliedIndex: applied,
+      isServing: history.gate.isOpen && leaderId !== 0n,
       joiningId: joiningId ?? 0n,
     })
   }

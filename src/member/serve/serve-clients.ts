@@ -9,6 +9,7 @@ import type { ClientListener } from '../environment.js'
 import type { OpenedData } from '../open/open-data.js'
 import { spaceHint } from '../report/cluster-log.js'
 import { ClusterWait } from './cluster-wait.js'
+import { observePeers, openPortsWhenServing } from './hold-ports.js'
 import { enableInitialAuth } from './initial-auth.js'
 import { openTopics } from './open-topics.js'
 
@@ -29,7 +30,7 @@ export async function serveClients(
   backups: Backups | undefined,
 ): Promise<Listening> {
   const { clock, logger, signal, prepare } = data.environment
-  const { configuration, store, identity } = data
+  const { configuration, store, identity, clientPorts } = data
   const { initialAuth, waitClusterReadyTimeoutMs } = configuration
   const { gate } = store
   const waitFor = (timeoutMs?: number) =>
@@ -41,6 +42,7 @@ export async function serveClients(
     })
   const listenOnce = lazy(() => listen(data, backups))
   gate.awaitData(data.peers.directory.standing)
+  observePeers(data)
   let isNew: boolean | undefined
   const describe = () => {
     const { standing } = data.peers.directory
@@ -66,7 +68,7 @@ export async function serveClients(
   if (!(await waitFor(waitClusterReadyTimeoutMs).untilDone(setup))) {
     gate.awaitSetup()
     await listenOnce()
-    logger.info('waiting for a quorum to finish the setup; serving only probes and status')
+    logger.info(`waiting for a quorum to finish the setup; ${clientPorts.description}`)
     await setup
   }
   const clusterWait = waitFor(waitClusterReadyTimeoutMs)
@@ -74,6 +76,7 @@ export async function serveClients(
   await prepare?.(setupStoreOf(data))
   gate.finishSetup()
   const { host, topics } = await listenOnce()
+  const portsOpened = openPortsWhenServing(data)
   store.resumeLeaseExpiry()
   const self = {
     id: identity.memberId,
@@ -86,9 +89,10 @@ export async function serveClients(
     logger.warn(
       gate.isOpen
         ? 'timed out waiting for the cluster; serving clients without a leader'
-        : 'timed out waiting for the cluster; serving only probes and status until this member has caught up',
+        : `timed out waiting for the cluster; ${clientPorts.description} until this member has caught up`,
     )
   }
+  if (gate.isOpen) await waitFor().untilDone(portsOpened)
   const { quotaBytes, quotaUsedBytes } = store.storageStatus()
   if (quotaBytes > 0 && quotaUsedBytes >= quotaBytes) {
     const fields = { quotaBytes, quotaUsedBytes, hint: spaceHint }
@@ -99,23 +103,27 @@ export async function serveClients(
 
 async function listen(data: OpenedData, backups: Backups | undefined): Promise<Listening> {
   const { network, logger } = data.environment
-  const { configuration, cleanup, store, tls, work, statuses } = data
+  const { configuration, cleanup, store, tls, work, statuses, clientPorts } = data
   const topics = openTopics(data)
   cleanup.defer(() => topics.close())
   // Runs after the clients are drained, so that their last writes are backed up.
   cleanup.defer(async () => backups?.close())
-  const host = await network.listenForClients({
-    configuration,
-    store,
-    topics,
-    statuses,
-    audit: data.audit,
-    predecessor: data.waitingListener,
-    tls: tls.clients,
-    work,
-    logger,
-  })
+  const host = await clientPorts.listen((isSuspended) =>
+    network.listenForClients({
+      isSuspended,
+      configuration,
+      store,
+      topics,
+      statuses,
+      audit: data.audit,
+      predecessor: data.waitingListener,
+      tls: tls.clients,
+      work,
+      logger,
+    }),
+  )
   cleanup.defer(() => host.close(closeGraceMs))
+  cleanup.defer(() => clientPorts.stop())
   return { host, topics }
 }
 

@@ -19,7 +19,7 @@ import { systemClock } from '../../base/time/clock.js'
 import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import type { Http2Settings } from '../../net/rpc/http2-server.js'
-import { canReusePorts } from '../../net/rpc/listeners.js'
+import { canReusePorts, type Suspendable } from '../../net/rpc/listeners.js'
 import type { IoThreadOptions } from '../../net/threads/main/io-thread.js'
 import type { IoThreads } from '../../net/threads/main/io-threads.js'
 import type { ListenUrl, MemberConfiguration } from '../configuration/index.js'
@@ -63,6 +63,7 @@ export async function listenForClients(
   const threads = await createThreads(configuration)
   const wideWindowBytes = store.budget.requests.capacity / Math.max(configuration.ioThreads ?? 0, 1)
   const hosts: Host[] = []
+  const clientHosts = new ClientHosts(options.isSuspended)
   const addHost = async (served: Served) => {
     const host = await makeHost(configuration, {
       ...served,
@@ -100,6 +101,7 @@ export async function listenForClients(
       web: isSplit ? undefined : (calls) => webServer('all', calls),
       offload: threads?.offload({ grpc: true, web: !isSplit }),
     })
+    clientHosts.add(host)
     const { callStarter } = host
     await threads?.start(configuration.ioThreads ?? 0, {
       ...reporting,
@@ -114,7 +116,9 @@ export async function listenForClients(
     // The other listeners run the calls of the client listener and report its request metrics.
     const openWeb = async (pages: Pages, urls: readonly ListenUrl[], served: Partial<Served>) => {
       const web = () => webServer(pages, callStarter)
-      return bindClientUrls(await addHost({ ...served, routes: [], web }), urls, options)
+      const added = await addHost({ ...served, routes: [], web })
+      if (pages === 'all') clientHosts.add(added)
+      return bindClientUrls(added, urls, options)
     }
     if (isSplit) {
       const offload = threads?.offload({ grpc: false, web: true })
@@ -132,10 +136,45 @@ export async function listenForClients(
     const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
     predecessor?.retire(callStarter)
     const accept = host.accept.bind(host)
-    return { urls, advertisedUrls, metricsUrls, callStarter, accept, close, destroy }
+    const { suspend, resume } = clientHosts
+    return {
+      urls,
+      advertisedUrls,
+      metricsUrls,
+      callStarter,
+      accept,
+      suspend,
+      resume,
+      close,
+      destroy,
+    }
   } catch (error) {
     await close(0)
     throw error
+  }
+}
+
+/** The hosts of the client ports, which are suspended together. */
+export class ClientHosts implements Suspendable {
+  readonly #hosts: Host[] = []
+  readonly #startSuspended: boolean
+
+  constructor(startSuspended: boolean) {
+    this.#startSuspended = startSuspended
+  }
+
+  /** Call before the host is bound. */
+  add(host: Host): void {
+    this.#hosts.push(host)
+    if (this.#startSuspended) host.suspend()
+  }
+
+  readonly suspend = (): void => {
+    for (const host of this.#hosts) host.suspend()
+  }
+
+  readonly resume = async (): Promise<void> => {
+    for (const host of this.#hosts) await host.resume()
   }
 }
 
@@ -240,7 +279,7 @@ export async function makeHost(
   configuration: MemberConfiguration,
   served: Served &
     ErrorReporting &
-    Pick<HostOptions, 'predecessor' | 'handsOverPorts' | 'handshakeDelayMs'> &
+    Pick<HostOptions, 'predecessor' | 'handsOverPorts'> &
     Pick<Http2Settings, 'wideWindowBytes'>,
 ): Promise<Host> {
   const { grpcServer, timesCalls, reusesPorts } = configuration

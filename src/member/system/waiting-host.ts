@@ -12,16 +12,17 @@ import type { ListenUrl } from '../configuration/index.js'
 import type { WaitingListener, WaitingListenerOptions } from '../environment.js'
 import { versions } from '../report/process-statuses.js'
 import { bindClientUrls } from './addresses.js'
-import { errorReporting, makeHost, monitoringSettings, siteSettings } from './client-host.js'
+import {
+  ClientHosts,
+  errorReporting,
+  makeHost,
+  monitoringSettings,
+  siteSettings,
+} from './client-host.js'
 import { limitConnections } from './connection-limits.js'
 
 /** How long the requests that were held may take once the member has a store. */
 const handoverGraceMs = 60_000
-/**
- * etcd's clients use every endpoint that has completed the handshake, and do not resend a watch or,
- * in 3.4, a write. Well below the timeout of `status`.
- */
-const handshakeDelayMs = 500
 /** Stands in for the store's request budget. */
 const wideWindowBytes = 16 * 2 ** 20
 
@@ -47,6 +48,7 @@ export async function listenWhileWaiting(given: WaitingListenerOptions): Promise
     wideWindowBytes,
   })
   const hosts = [gateway]
+  const clientHosts = new ClientHosts(options.isSuspended)
   const open = async (
     urls: readonly ListenUrl[],
     site: SiteSettings | undefined,
@@ -58,10 +60,10 @@ export async function listenWhileWaiting(given: WaitingListenerOptions): Promise
       errorToStatus,
       wideWindowBytes,
       handsOverPorts: true,
-      handshakeDelayMs,
       web: site && (() => new WebServer({ ...site, member, logger }, gateway.callStarter)),
     })
     hosts.push(host)
+    if (urls !== listenMetricsUrls) clientHosts.add(host)
     await bindClientUrls(host, urls, options)
   }
   const destroy = async () => {
@@ -93,6 +95,8 @@ export async function listenWhileWaiting(given: WaitingListenerOptions): Promise
       held.release(successor)
       for (const host of hosts) void host.close({ graceMs: handoverGraceMs })
     },
+    suspend: clientHosts.suspend,
+    resume: clientHosts.resume,
     destroy,
   }
 }

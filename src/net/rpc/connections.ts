@@ -32,6 +32,8 @@ export interface ConnectionsOptions {
 
 /** Takes a thread's accepted connections through TLS to the server of their protocol. */
 export class Connections {
+  /** While set, a connection that completes its handshake is closed. */
+  isSuspended = false
   readonly #options: ConnectionsOptions
   readonly #tlsServers: TlsServer[] = []
   readonly #sockets = new Set<Socket>()
@@ -73,7 +75,7 @@ export class Connections {
   /** Serves a connection that has not been read from, apart from its TLS handshake. */
   accept(socket: Socket): void {
     const { web, serveHttp2, onInternalError } = this.#options
-    if (this.#isStopped || (web === undefined && !mayBeHttp2(socket))) {
+    if (this.#isStopped || this.isSuspended || (web === undefined && !mayBeHttp2(socket))) {
       socket.destroy()
       return
     }

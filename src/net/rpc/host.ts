@@ -8,7 +8,7 @@ import { CallCounts } from './call-counts.js'
 import type { CallSink, CallTransport } from './call-transport.js'
 import { Connections, type ListenerTls, type WebHandler } from './connections.js'
 import type { InterceptedRoute, Interceptor } from './interceptor.js'
-import { type ListenerSource, Listeners } from './listeners.js'
+import { type ListenerSource, Listeners, type Suspendable } from './listeners.js'
 import type { MethodDescriptor, Route } from './method.js'
 import { RouteTable } from './route-table.js'
 import type { CallRegistry, ServerCall } from './server-call.js'
@@ -44,11 +44,6 @@ export interface HostOptions {
   readonly predecessor?: ListenerSource | undefined
   /** Whether this host may become another's {@link predecessor}. Default: false. */
   readonly handsOverPorts?: boolean
-  /**
-   * Delays HTTP/2 on each connection, so that a gRPC client with several endpoints gets through to
-   * the others first. Default: 0.
-   */
-  readonly handshakeDelayMs?: number
   /** Decides whether to serve or close a new connection. By default, all are served. */
   readonly admit?: ((socket: Socket) => boolean) | undefined
   /** Receives unexpected errors that closed a connection. Must not throw. */
@@ -86,8 +81,9 @@ export interface CloseOptions {
 
 /**
  * A gRPC server that dispatches calls to route handlers. Its sockets do not keep the process alive.
+ * Suspending it also drops its connections.
  */
-export interface Host extends ListenerSource {
+export interface Host extends ListenerSource, Suspendable {
   /** Runs this host's handlers for requests that arrive elsewhere. */
   readonly callStarter: CallStarter
   /**
@@ -158,10 +154,8 @@ export abstract class BaseHost implements Host {
     }
     this.web = options.web?.(this.callStarter)
     this.#offload = options.offload
-    const { handshakeDelayMs = 0 } = options
     this.#connections = new Connections({
-      serveHttp2: (socket) =>
-        handshakeDelayMs > 0 ? this.#serveAfter(handshakeDelayMs, socket) : this.serve(socket),
+      serveHttp2: (socket) => this.serve(socket),
       web: this.web,
       onClose: () => this.#checkIdle(),
       onInternalError: this.onInternalError,
@@ -186,6 +180,17 @@ export abstract class BaseHost implements Host {
     return this.#listeners.takeListener(address)
   }
 
+  suspend(): void {
+    this.#listeners.suspend()
+    this.#connections.isSuspended = true
+    this.#connections.destroy()
+  }
+
+  resume(): Promise<void> {
+    this.#connections.isSuspended = false
+    return this.#listeners.resume()
+  }
+
   close(options: CloseOptions): Promise<void> {
     this.#closing ??= this.#close(options.graceMs)
     return this.#closing
@@ -202,15 +207,6 @@ export abstract class BaseHost implements Host {
   protected abstract drain(): void
   /** Releases remaining resources. Called after all connections have been destroyed. */
   protected abstract release(): void
-
-  #serveAfter(delayMs: number, socket: Socket): void {
-    const timeout = setTimeout(() => {
-      if (this.#closing !== undefined || socket.destroyed) socket.destroy()
-      else this.serve(socket)
-    }, delayMs)
-    socket.pause().on('error', () => {})
-    socket.once('close', () => clearTimeout(timeout))
-  }
 
   #acceptor(tls: ListenerTls | undefined): (socket: Socket) => void {
     const accept = this.#connections.acceptor(tls)

@@ -54,6 +54,17 @@ export interface ListenerSource {
   takeListener(address: string): Server | undefined
 }
 
+/** A listener that can look down for a while. Both methods are idempotent. */
+export interface Suspendable {
+  /** Stops listening. Addresses that are added afterwards are not listened on either. */
+  suspend(): void
+  /**
+   * Listens again at the same addresses.
+   * @throws MetastoreError `address-unusable`
+   */
+  resume(): Promise<void>
+}
+
 export interface ListenerOptions {
   /** Its listening sockets are used instead of new ones at the same addresses. */
   readonly predecessor?: ListenerSource | undefined
@@ -70,10 +81,13 @@ export interface ListenerOptions {
 }
 
 /** A host's listening sockets. */
-export class Listeners implements ListenerSource {
+export class Listeners implements ListenerSource, Suspendable {
   readonly #options: ListenerOptions
   /** Each with the address that was asked for. */
   readonly #servers = new Map<Server, string>()
+  /** Each listens again at one address. */
+  readonly #rebinds: (() => Promise<unknown>)[] = []
+  #isSuspended = false
 
   constructor(options: ListenerOptions) {
     this.#options = options
@@ -86,8 +100,44 @@ export class Listeners implements ListenerSource {
    * @throws MetastoreError `address-unusable`
    */
   async listen(host: string, port: number, accept = this.#options.accept): Promise<number> {
-    const reusePort = this.#options.reusesPorts === true && canReusePorts()
     const asked = endpointOf({ host, port })
+    const bind = (port: number) => this.#bindPort(asked, host, port, accept)
+    const bound = this.#isSuspended && port !== 0 ? port : await bind(port)
+    this.#rebinds.push(() => bind(bound))
+    if (this.#isSuspended) this.suspend()
+    return bound
+  }
+
+  /**
+   * Listens on a Unix socket, whose permissions follow the umask. Replaces a stale socket file left
+   * by a killed process. {@link close} removes the file.
+   * @throws MetastoreError `address-unusable`
+   */
+  async listenOnSocket(path: string, accept = this.#options.accept): Promise<void> {
+    const bind = () => this.#bindSocket(path, accept)
+    if (!this.#isSuspended) await bind()
+    this.#rebinds.push(bind)
+  }
+
+  suspend(): void {
+    this.#isSuspended = true
+    for (const server of this.#servers.keys()) server.close()
+    this.#servers.clear()
+  }
+
+  async resume(): Promise<void> {
+    if (!this.#isSuspended) return
+    this.#isSuspended = false
+    for (const bind of this.#rebinds) await bind()
+  }
+
+  async #bindPort(
+    asked: string,
+    host: string,
+    port: number,
+    accept: (socket: Socket) => void,
+  ): Promise<number> {
+    const reusePort = this.#options.reusesPorts === true && canReusePorts()
     const listenOn = async (host: string) =>
       this.#inherit(asked, accept) ??
       this.#listen(asked, { host, port, ...(reusePort && { reusePort }) }, accept)
@@ -98,12 +148,7 @@ export class Listeners implements ListenerSource {
     return typeof address === 'object' && address !== null ? address.port : port
   }
 
-  /**
-   * Listens on a Unix socket, whose permissions follow the umask. Replaces a stale socket file left
-   * by a killed process. {@link close} removes the file.
-   * @throws MetastoreError `address-unusable`
-   */
-  async listenOnSocket(path: string, accept = this.#options.accept): Promise<void> {
+  async #bindSocket(path: string, accept: (socket: Socket) => void): Promise<void> {
     if (this.#inherit(path, accept) !== undefined) return
     try {
       const problem = socketPathProblem(path, process.platform)
@@ -123,6 +168,7 @@ export class Listeners implements ListenerSource {
 
   /** Stops listening. Resolves when the last accepted connection has closed. */
   async close(): Promise<void> {
+    this.#rebinds.length = 0
     const closed = [...this.#servers.keys()].map((server) => {
       return new Promise<void>((resolve) => {
         server.close(() => resolve())

@@ -149,6 +149,7 @@ export interface PeerCluster {
   restoredRevision?: number | undefined
   isEmpty?: boolean | undefined
   appliedIndex?: number | undefined
+  isServing: boolean | undefined
 }
 
 export const PeerCluster: MessageCodec<PeerCluster> = {
@@ -162,6 +163,7 @@ export const PeerCluster: MessageCodec<PeerCluster> = {
     restoredRevision: init.restoredRevision,
     isEmpty: init.isEmpty,
     appliedIndex: init.appliedIndex,
+    isServing: init.isServing,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -182,6 +184,7 @@ function readPeerCluster(reader: Reader): PeerCluster {
   let restoredRevision: number | undefined
   let isEmpty: boolean | undefined
   let appliedIndex: number | undefined
+  let isServing: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -219,6 +222,9 @@ function readPeerCluster(reader: Reader): PeerCluster {
       case 64:
         appliedIndex = reader.uint64()
         break
+      case 72:
+        isServing = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -232,10 +238,12 @@ function readPeerCluster(reader: Reader): PeerCluster {
     restoredRevision,
     isEmpty,
     appliedIndex,
+    isServing,
   }
 }
 
 function writePeerCluster(message: PeerCluster, writer: Writer): void {
+  if (message.isServing !== undefined) writer.bool(72, message.isServing)
   if (message.appliedIndex !== undefined) writer.uint64(64, message.appliedIndex)
   if (message.isEmpty !== undefined) writer.bool(56, message.isEmpty)
   if (message.restoredRevision !== undefined) writer.uint64(48, message.restoredRevision)

@@ -43,10 +43,10 @@ async function untilWaiting(lines, start: () => Promise<unknown>) {
   return { started }
 }
 
-/** Two members that wait for each other, because they may have to restore. */
-async function pair() {
+/** Members that wait for each other, because they may have to restore. */
+async function waitingMembers(count = 2) {
   const folder = await temporaryFolder('waiting')
-  const specs = (await allocateMemberSpecs(folder.path)).slice(0, 2)
+  const specs = (await allocateMemberSpecs(folder.path)).slice(0, count)
   const [lines, running, closing] = [[], [], new AbortController()]
   onTestFinished(async () => {
     closing.abort()
@@ -94,7 +94,7 @@ test.each([
 ])(
   'a waiting member serves only probes and status, and keeps its ports (%s %s)',
   async (...flags) => {
-    const { endpoint, lines, start } = await pair()
+    const { endpoint, lines, start } = await waitingMembers()
     const metrics = `127.0.0.1:${await freePort()}`
     const { started } = await untilWaiting(lines, () =>
       start(0, `--listen-metrics-urls=http://${metrics}`, ...flags),
@@ -155,7 +155,7 @@ test.each([
 )
 
 test('status names no path, and an aborted start frees the ports', async () => {
-  const { path, endpoint, lines, start, closing } = await pair()
+  const { path, endpoint, lines, start, closing } = await waitingMembers()
   const socket = `${path}/client.sock`
   const { started } = await untilWaiting(lines, () =>
     start(
@@ -200,28 +200,51 @@ test('with TLS and --initial-auth, status explains the wait, and a held write ne
   )
   await Promise.all([started, cluster.start('b'), cluster.start('c')])
   expect(await write).toContain('permission denied')
-
-  await cluster.stop('c')
-  cluster.wipe('c')
-  await untilWaiting(cluster.lines, () => cluster.start('c', '--auto-replace-after=1h'))
-  await waitFor('the reason', async () => (await status()).includes('cannot join a cluster'))
-  expect(await status()).toMatch(/\(member-waiting\)\n {2}member c is starting: cannot join/)
-  expect(await status()).not.toContain('member-unreachable')
 }, 60_000)
 
-test("while a peer has data, etcd's clients are sent on with their reads and writes", async () => {
-  const { path, endpoint, lines, start } = await pair()
-  const [first] = await Promise.all([start(0), start(1)])
-  await first.close()
+test('a member without data takes clients only while no peer can serve, and always takes probes', async () => {
+  const { path, endpoint, lines, start } = await waitingMembers(3)
+  for (const member of await Promise.all([0, 1, 2].map((at) => start(at)))) await member.close()
+  const metrics = `127.0.0.1:${await freePort()}`
+  const isOpen = () => codeOf(endpoint, 'livez').then(Boolean, () => false)
   await untilWaiting(lines, () =>
-    start(0, `--data-dir=${path}/empty`, '--auto-replace', '--auto-replace-after=1h'),
+    start(
+      0,
+      `--data-dir=${path}/empty`,
+      '--auto-replace',
+      '--auto-replace-after=1h',
+      `--listen-metrics-urls=http://${metrics}`,
+    ),
   )
+  // A peer with data but without a quorum.
+  await start(1, '--wait-cluster-ready-timeout=1ms')
   await waitFor('the reason', async () =>
     (await post(endpoint, 'metastore/cluster/status')).includes('cannot join a cluster'),
   )
   const client = new RawClient(endpoint)
   onTestFinished(() => client.close())
-  const { failure } = await client.unary(KvService.put, putRequest('key'))
-  expect(failure.message).toContain('not supported for learner')
+  const held = client.unary(KvService.put, putRequest('key'), 50_000)
   expect((await client.unary(KvService.range, rangeRequest)).failure.message).toBe(noLeader)
+
+  const third = await start(2)
+  expect((await held).failure.code).toBe('UNAVAILABLE')
+  expect(await isOpen()).toBe(false)
+  expect([await codeOf(metrics, 'livez'), await codeOf(metrics, 'readyz')]).toEqual([200, 503])
+
+  await third.close()
+  await waitFor('the port', isOpen)
+}, 90_000)
+
+test('the first request that a replacement accepts is served', async () => {
+  const { path, endpoint, start } = await waitingMembers(3)
+  const [first] = await Promise.all([0, 1, 2].map((at) => start(at)))
+  await first.close()
+  const started = start(0, `--data-dir=${path}/empty`, '--auto-replace', '--auto-replace-after=1s')
+  let response: string | undefined
+  await waitFor('the port', async () => {
+    response = await post(endpoint, 'kv/put', { key: btoa('key') }).catch(() => undefined)
+    return response !== undefined
+  })
+  expect(JSON.parse(response)).toMatchObject({ header: { revision: '2' } })
+  await started
 }, 60_000)

@@ -107,7 +107,7 @@ test.each([
   60_000,
 )
 
-test('clients move on from a joiner, and status explains its wait', async () => {
+test('a joiner looks down until it has its data, and status explains its wait', async () => {
   await using folder = await temporaryFolder('joiner')
   const [first, joiner] = await allocateMemberSpecs(folder.path)
   await using full = await startAlone([first], ['--wait-cluster-ready-timeout=20s'])
@@ -121,6 +121,7 @@ test('clients move on from a joiner, and status explains its wait', async () => 
       `--listen-client-urls=http://${joiner.endpoint}`,
       `--advertise-client-urls=http://${joiner.endpoint}`,
       '--initial-cluster-state=existing',
+      '--listen-metrics-urls=http://127.0.0.1:0',
       '--wait-cluster-ready-timeout=1ms',
       '--io-threads=0',
     ]),
@@ -132,34 +133,26 @@ test('clients move on from a joiner, and status explains its wait', async () => 
     },
   )
   onTestFinished(() => member.close())
-  const untilOpen = vi.spyOn(member.store.gate, 'untilOpen')
   const endpoints = [joiner.endpoint, full.endpoint]
   await using client = connect(endpoints)
   await client.put('key', 'value')
   const save = (from) => snapshotCommand('save', `${folder.path}/backup.db`, `--endpoints=${from}`)
-  expect(await save(joiner.endpoint)).toEqual([1, expect.stringContaining(noLeader)])
   expect(await save(endpoints)).toEqual([0, expect.stringContaining('revision 2')])
-  expect(await post(joiner, 'cluster/member/list')).toContain(noLeader)
-  expect(await post(joiner, 'kv/range', { key: btoa('key') })).toContain(noLeader)
-  expect(untilOpen).not.toHaveBeenCalled()
-  for (const asked of [joiner.endpoint, endpoints]) {
-    expect(JSON.stringify(await runLine(`status --endpoints ${asked}`, {}))).toContain(
-      'member-waiting',
-    )
-  }
+  const read = () => post(joiner, 'kv/range', { key: btoa('key'), serializable: true })
+  await expect(read()).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } })
+  expect((await fetch(`${member.metricsUrls[0]}/livez`)).status).toBe(200)
+  expect(JSON.stringify(await runLine(`status --endpoints ${endpoints}`, {}))).toContain(
+    'member-waiting',
+  )
 
-  // A write that has waited is checked against the permissions that arrive.
-  await post(full, 'auth/user/add', { name: 'root', password: 'secret' })
-  await post(full, 'auth/user/grant', { user: 'root', role: 'root' })
-  await post(full, 'auth/enable')
-  const held = post(joiner, 'metastore/brokers/unregister')
-  await waitFor('the request', () => untilOpen.mock.calls.length > 0)
+  // A learner with data takes clients.
   isConnected = true
-  expect(await held).toContain('user name is empty')
+  await waitFor('the port', () => read().then(Boolean, () => false))
+  expect(await read()).toContain(btoa('value'))
 }, 60_000)
 
 test.each([false, true])(
-  "reads on a new cluster's first member wait for the leader (authentication: %s)",
+  "requests to a new cluster's first member wait for the leader (authentication: %s)",
   async (hasAuth) => {
     await using folder = await temporaryFolder('first')
     const specs = (await allocateMemberSpecs(folder.path)).slice(0, 2)
@@ -199,14 +192,15 @@ test.each([false, true])(
     expect(untilOpen).not.toHaveBeenCalled()
 
     gate.awaitSetup()
-    const reads = Promise.all([
+    const held = Promise.all([
       post(first, 'kv/range', { key: btoa('key') }),
       post(first, 'cluster/member/list', { linearizable: true }),
+      post(first, 'kv/put', { key: btoa('other') }),
       client
         .unary(KvService.range, RangeRequest.create({ key: Buffer.from('key') }), 50_000)
         .then(({ response, failure }) => failure?.message ?? Object.keys(response).join()),
     ])
-    await waitFor('the reads', () => untilOpen.mock.calls.length === 3)
+    await waitFor('the requests', () => untilOpen.mock.calls.length === 4)
     await using second = await start(specs[1])
     await waitFor('the data', () => second.store.gate.isOpen)
     if (hasAuth) {
@@ -216,8 +210,7 @@ test.each([false, true])(
       await member.store.health.read()
     }
     gate.finishSetup()
-    for (const body of await reads)
-      expect(body).toContain(hasAuth ? 'user name is empty' : 'header')
+    for (const body of await held) expect(body).toContain(hasAuth ? 'user name is empty' : 'header')
   },
   60_000,
 )

@@ -1,10 +1,10 @@
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { connect } from 'node:http2'
-import { expect, onTestFinished, test, vi } from 'vitest'
-import * as timers from '../../../src/base/time/timers.js'
+import { expect, onTestFinished, test } from 'vitest'
 import { GrpcJsHost } from '../../../src/net/rpc/grpc-js-host.js'
 import { hostKinds, newHostOnThisThread } from '../../support/hosts.js'
-import { waitFor } from '../../support/wait-for.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const common = {
   routes: [],
@@ -35,30 +35,34 @@ test('grpc-js without a web handler reads from a port that is handed over', asyn
   await roundTrip(sessionAt(port))
 })
 
-test.each(hostKinds)('%s delays the handshake, and omits it once it closes', async (kind) => {
-  const [handshakeDelayMs, delayed] = [54_321, []]
-  const schedule = timers.setTimeout
-  const spy = vi.spyOn(timers, 'setTimeout').mockImplementation((callback, ms) => {
-    if (ms === handshakeDelayMs) delayed.push(callback)
-    return schedule(callback, ms)
-  })
-  onTestFinished(() => spy.mockRestore())
-  const host = newHostOnThisThread(kind, { ...common, handshakeDelayMs }, () => {})
-  onTestFinished(() => host.destroy())
-  const port = await host.bind('127.0.0.1', 0)
-  const settled = vi.fn()
-  const open = async (count: number) => {
-    const session = sessionAt(port).on('remoteSettings', settled)
-    await waitFor('the connection', () => delayed.length === count)
-    return session
-  }
-  const [served, dropped] = [await open(1), await open(2)]
-  expect(settled).not.toHaveBeenCalled()
-  delayed[0]()
-  await roundTrip(served)
+test.each(hostKinds)(
+  'a suspended %s host looks down, and resumes at the same addresses',
+  async (kind) => {
+    await using folder = await temporaryFolder('suspend')
+    const host = newHostOnThisThread(kind, common, () => {})
+    onTestFinished(() => host.destroy())
+    const isRefused = (port) =>
+      expect(once(sessionAt(port), 'connect')).rejects.toThrow('ECONNREFUSED')
+    const early = await host.bind('127.0.0.1', 0)
+    const session = sessionAt(early)
+    await roundTrip(session)
 
-  void host.close({ graceMs: 60_000 })
-  delayed[1]()
-  await new Promise((resolve) => dropped.once('close', resolve))
-  expect(settled).toHaveBeenCalledOnce()
-})
+    host.suspend()
+    await new Promise((resolve) => session.once('close', resolve))
+    const late = await host.bind('127.0.0.1', 0)
+    const socket = `${folder.path}/s`
+    await host.bindSocket(socket)
+    for (const port of [early, late]) await isRefused(port)
+    expect(existsSync(socket)).toBe(false)
+
+    await host.resume()
+    await host.resume()
+    for (const port of [early, late]) await roundTrip(sessionAt(port))
+    expect(existsSync(socket)).toBe(true)
+
+    host.suspend()
+    await host.destroy()
+    await host.resume()
+    await isRefused(early)
+  },
+)

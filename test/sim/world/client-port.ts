@@ -89,6 +89,10 @@ export class ClientPort implements ClientListener {
     })
   }
 
+  /** A simulated member does not ask whether its peers can serve, so its port never closes. */
+  suspend(): void {}
+  async resume(): Promise<void> {}
+
   destroy(): Promise<void> {
     return this.close(0)
   }
