@@ -1,9 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 
-const pollIntervalMs = 5
+const minPauseMs = 5
+const maxPauseMs = 100
 
 /**
- * Polls an external condition until it holds.
+ * Polls an external condition until it holds. Each pause is a tenth of the time waited so far, so
+ * that a long wait leaves the CPU to what it waits for.
  * @throws Error containing `description` after `timeoutMs`
  */
 export async function waitFor(
@@ -11,11 +13,12 @@ export async function waitFor(
   condition: () => boolean | Promise<boolean>,
   timeoutMs = 20_000,
 ): Promise<void> {
-  const deadline = performance.now() + timeoutMs
+  const start = performance.now()
   while (!(await condition())) {
-    if (performance.now() > deadline) {
+    const waitedMs = performance.now() - start
+    if (waitedMs > timeoutMs) {
       throw new Error(`timed out after ${timeoutMs} ms waiting for: ${description}`)
     }
-    await pause(pollIntervalMs)
+    await pause(Math.min(Math.max(waitedMs / 10, minPauseMs), maxPauseMs))
   }
 }

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { relative } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { connect } from '../../../../src/client/connect.js'
 import { createCluster, sourced } from '../../../support/init-cluster.js'
@@ -182,6 +183,8 @@ test.each(['kept', 'lost'])(
         await using client = connect(`https://${cluster.host(name)}:${cluster.port}`, { tls })
         for (const value of '123')
           await client.put(`shop/${name}`, value).catch((error) => failures.push(error))
+        // Limits the rate of TLS handshakes, which would otherwise occupy a core.
+        await pause(100)
       }
     })
     const moreRequests = () => {
@@ -196,7 +199,7 @@ test.each(['kept', 'lost'])(
         }
         tls = readFiles()
         await expect
-          .poll(() => cluster.as('admin', 'status --check'), { timeout: 30_000 })
+          .poll(() => cluster.as('admin', 'status --check'), { timeout: 30_000, interval: 250 })
           .toContain('no problems')
         await moreRequests()
       }
