@@ -3,10 +3,11 @@ import { delimiter, join } from 'node:path'
 import { expect, inject, test } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { s3Variables } from '../support/s3-variables.js'
+import { commitWorkingTree, installTools } from './artifacts.js'
 import { emptyProject, expectServesOnEveryNode } from './project.js'
 import { projectRoot, userEnvironment } from './user.js'
 
-const tools = inject('tools')
+const tools = installTools(inject('scratch'))
 const pnpm = join(tools, '.bin', 'pnpm')
 const yarn1 = join(tools, 'yarn', 'bin', 'yarn.js')
 const yarn4 = join(tools, '@yarnpkg', 'cli-dist', 'bin', 'yarn.js')
@@ -46,10 +47,9 @@ async function expectGlobalInstall([command, ...args]: string[]): Promise<void> 
   await expectServesOnEveryNode(project, join(project.path, 'global', 'bin', 'metastore'))
 }
 
-const sources = ['tarball', 'gitUrl'] as const
+const sources = { tarball: inject('tarball'), gitUrl: commitWorkingTree(inject('scratch')) }
 
-const installs = sources.flatMap((kind) => {
-  const source = inject(kind)
+const installs = Object.entries(sources).flatMap(([kind, source]) => {
   const isGit = kind === 'gitUrl'
   const builds = ['classic-level', 'protobufjs', ...(isGit ? [`metastore-server@${source}`] : [])]
   const allow = builds.map((name) => `--allow-build=${name}`)

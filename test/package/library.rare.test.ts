@@ -3,9 +3,11 @@ import { join } from 'node:path'
 import { getLibFiles, ts } from '@ts-morph/common'
 import { build } from 'esbuild'
 import { afterAll, beforeAll, expect, inject, test } from 'vitest'
+import { installTools } from './artifacts.js'
 import { emptyProject, type Project, startCommand } from './project.js'
 import { nodeVersions, runtimeBin } from './user.js'
 
+const tools = installTools(inject('scratch'))
 let project: Project
 
 beforeAll(async () => {
@@ -19,12 +21,12 @@ beforeAll(async () => {
 afterAll(() => project.remove())
 
 test('publint reports nothing', async () => {
-  const publint = join(inject('tools'), '.bin', 'publint')
+  const publint = join(tools, '.bin', 'publint')
   expect(await project.run(publint, '--strict', inject('tarball'))).toContain('All good!')
 })
 
 test('arethetypeswrong reports nothing', async () => {
-  const attw = join(inject('tools'), '.bin', 'attw')
+  const attw = join(tools, '.bin', 'attw')
   // `main` is the command, which programs resolve in order to spawn it. It has no types.
   const args = [inject('tarball'), '--exclude-entrypoints', 'main']
   expect(await project.run(attw, ...args)).toContain('No problems found')
