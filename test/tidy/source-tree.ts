@@ -33,8 +33,10 @@ export function listFiles(folder: string, matches: (name: string) => boolean): s
     .sort()
 }
 
-export function readSources(folder: string): SourceFile[] {
-  return listFiles(folder, (name) => /\.tsx?$/.test(name)).map(readSource)
+export function readSources(folder: string, names = /\.tsx?$/): SourceFile[] {
+  return listFiles(folder, (name) => names.test(name)).map((path) =>
+    parseSource(path, readFileSync(join(projectRoot, path), 'utf8')),
+  )
 }
 
 /**
@@ -78,8 +80,7 @@ export function visit(tree: object, see: (node: SyntaxNode, parent: SyntaxNode) 
   enter(tree, tree as SyntaxNode)
 }
 
-function readSource(path: string): SourceFile {
-  const text = readFileSync(join(projectRoot, path), 'utf8')
+export function parseSource(path: string, text: string): SourceFile {
   const { module, errors } = parseSync(path, text)
   if (errors[0] !== undefined) throw new Error(`${path}: ${errors[0].message}`)
   const declared = module.staticExports

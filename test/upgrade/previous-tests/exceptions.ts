@@ -11,21 +11,16 @@ export interface Exception {
 
 /** The tests of each release that must fail against the current build. */
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
-  '5ce3919': [
+  b60abb0: [
     {
-      file: 'cli/command-line.test.ts',
-      test: 'rejects serve',
-      reason: '`serve` was an unknown command, and has been added.',
+      file: 'cli/commands/transfer/transfer-commands.slow.test.ts',
+      test: 'applies nothing after a concurrent write',
+      reason: 'It imports the private `readAtomicLimits` through a re-export that is gone.',
     },
     {
-      file: 'cli/dry-run.slow.test.ts',
-      test: 'every other command only reads',
-      reason: 'It lists all commands, and some have been added.',
-    },
-    {
-      file: 'cli/setup-commands.test.ts',
-      test: 'a rotation rejects steps out of order',
-      reason: '`cert client` was rejected during a rotation, and now succeeds.',
+      file: 'cli/commands/transfer/transfer-commands.slow.test.ts',
+      test: '(bulk: true)',
+      reason: 'It imports the private `readAtomicLimits` through a re-export that is gone.',
     },
   ],
 }

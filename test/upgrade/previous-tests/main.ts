@@ -1,12 +1,23 @@
 // Runs the previous release's own tests of the client, embedding API and command line against this checkout.
-import { appendFileSync, cpSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { startVitest, type TestModule } from 'vitest/node'
+import { coreOnly } from '../../support/scope.js'
+import { readSources } from '../../tidy/source-tree.js'
 import { builtRelease } from '../released-builds.js'
 import { releases } from '../releases.js'
 import { exceptions, fixtureSources } from './exceptions.js'
 import { forwardMovedSources } from './moved-sources.js'
+import { repeatedTests } from './repeated-tests.js'
 import { type Failure, problemsOf } from './verdict.js'
 
 const publicSuites = ['test/client/', 'test/embed/', 'test/cli/']
@@ -23,17 +34,23 @@ async function mixedCheckout(released: string): Promise<string> {
   copy(projectRoot, 'src', 'proto', 'scripts', 'docs', 'package.json', 'tsconfig.json')
   await forwardMovedSources(projectRoot, commit, folder)
   copy(released, ...(fixtureSources[commit] ?? []))
-  if (version === '0.6.0') {
-    copy(projectRoot, 'test/upgrade/previous-tests/omitted-callers.ts')
-    appendFileSync(
-      join(folder, 'test/runner/process-setup.ts'),
-      "import '../upgrade/previous-tests/omitted-callers.js'\n",
-    )
-  }
   // `dist` comes last, because `npm start` would replace a build that is older than its source.
   copy(projectRoot, 'dist')
   symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
   return folder
+}
+
+/** Removes the tests that other jobs run from the mixed checkout. Returns how many files it removed. */
+function omitRepeatedTests(checkout: string): number {
+  const code = /\.([cm]?js|tsx?)$/
+  const released = readdirSync(join(checkout, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => code.test(name))
+    .map((name) => [`test/${name}`, readFileSync(join(checkout, 'test', name), 'utf8')] as const)
+  const repeated = repeatedTests(new Map(released), readSources('test', code)).filter((path) =>
+    publicSuites.some((suite) => path.startsWith(suite)),
+  )
+  for (const path of repeated) rmSync(join(checkout, path))
+  return repeated.length
 }
 
 function failuresOf(module: TestModule): Failure[] {
@@ -49,11 +66,16 @@ function failuresOf(module: TestModule): Failure[] {
 }
 
 const [{ commit, version }] = releases.slice(-1)
-process.chdir(await mixedCheckout(await builtRelease(commit)))
+const checkout = await mixedCheckout(await builtRelease(commit))
+const omitted = coreOnly ? omitRepeatedTests(checkout) : 0
+process.chdir(checkout)
+// A rare test that has changed must run too.
+process.env.METASTORE_TEST_SCOPE = 'all'
 // The random cases of `npm test`, with its fixed seed.
 process.env.METASTORE_TEST_EFFORT = '0.1'
 const { state } = await startVitest('test', publicSuites, {
   watch: false,
+  passWithNoTests: true,
   reporters: [{}],
   // These tests often wait for a timer or a process.
   maxWorkers: availableParallelism() + 1,
@@ -68,5 +90,5 @@ const problems = [
 ]
 for (const problem of problems) console.error(problem)
 console.log(`The tests of ${version}, with ${expected.length} exceptions:`)
-console.log(`${passed} passed, ${problems.length} failed`)
-process.exit(passed > 0 && problems.length === 0 ? 0 : 1)
+console.log(`${passed} passed, ${problems.length} failed, ${omitted} unchanged files omitted`)
+process.exit(passed + omitted > 0 && problems.length === 0 ? 0 : 1)

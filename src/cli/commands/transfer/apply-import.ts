@@ -9,9 +9,6 @@ import {
 import { describeKey } from '../../output/diff-printing.js'
 import { type ImportStore, transferStoreOf } from '../stored-entries.js'
 
-// The previous release's tests, which run against this source, import it from here.
-export { readAtomicLimits } from '../stored-entries.js'
-
 /**
  * Applies a plan and returns the last revision.
  * @throws an error that says how much was applied

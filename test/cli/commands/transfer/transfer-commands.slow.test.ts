@@ -4,11 +4,8 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
-import { readPrefix } from '../../../../src/cli/commands/stored-entries.js'
-import {
-  applyImport,
-  readAtomicLimits,
-} from '../../../../src/cli/commands/transfer/apply-import.js'
+import { readAtomicLimits, readPrefix } from '../../../../src/cli/commands/stored-entries.js'
+import { applyImport } from '../../../../src/cli/commands/transfer/apply-import.js'
 import { describeChange } from '../../../../src/cli/output/diff-printing.js'
 import { connectStore } from '../../../../src/client/index.js'
 import {
