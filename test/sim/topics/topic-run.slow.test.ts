@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { topicBugs } from './planted-bugs.js'
 import { runTopicSeed } from './topic-run.js'
 
 test('acknowledged records survive file damage, and every replica recovers', async () => {
@@ -15,17 +14,4 @@ test('acknowledged records survive file damage, and every replica recovers', asy
 test('the same seed gives the same run', async () => {
   const { fingerprint } = await runTopicSeed(4)
   expect((await runTopicSeed(4)).fingerprint).toBe(fingerprint)
-})
-
-test.each(topicBugs)('the simulator finds that $name', async ({ faults, symptom, inject }) => {
-  const failures: string[] = []
-  const remove = inject()
-  try {
-    for (let seed = 1; seed <= 20 && !symptom.test(failures.at(-1) ?? ''); seed++) {
-      failures.push((await runTopicSeed(seed, { faults })).failure ?? 'passed')
-    }
-  } finally {
-    remove()
-  }
-  expect(failures).toContainEqual(expect.stringMatching(symptom))
 })

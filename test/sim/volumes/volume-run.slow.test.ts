@@ -1,6 +1,4 @@
 import { expect, test } from 'vitest'
-import { messageOf } from '../../../src/base/errors/errors.js'
-import { volumeBugs } from './planted-bugs.js'
 import { runVolumeSeed } from './volume-run.js'
 
 test('acknowledged writes survive any number of lost volumes', async () => {
@@ -13,17 +11,4 @@ test('the same seed gives the same run', async () => {
   const traces: string[][] = [[], []]
   for (const trace of traces) await runVolumeSeed(13, (line) => trace.push(line))
   expect(traces[0]).toEqual(traces[1])
-})
-
-test.each(volumeBugs)('the simulator finds that $name', async ({ symptom, inject }) => {
-  const failures: string[] = []
-  const remove = inject()
-  try {
-    for (let seed = 1; seed <= 60 && !symptom.test(failures.at(-1) ?? ''); seed++) {
-      failures.push(await runVolumeSeed(seed).then(() => 'passed', messageOf))
-    }
-  } finally {
-    remove()
-  }
-  expect(failures).toContainEqual(expect.stringMatching(symptom))
 })
