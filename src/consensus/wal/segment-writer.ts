@@ -168,7 +168,8 @@ export class SegmentWriter {
     try {
       await this.#writeFrame(frame)
     } catch (error) {
-      // Any segment may have a sparse part. Rewriting the whole frame also makes up for a failed sync.
+      // A sparse segment or a copy-on-write file system allocates here.
+      // Rewriting the whole frame also makes up for a failed sync.
       await this.#retry(error, () => this.#writeFrame(frame)).catch((cause: unknown) => {
         throw creationFailed(`writing ${this.path}`, cause)
       })

@@ -145,10 +145,11 @@ const zeroingBytes = 64 * 1024
 const syncedBytes = 256 * 1024
 /**
  * Those small steps take seconds for a whole segment on a busy member. Once a write waits for the
- * file, it is cut short, though not below this size, and the rest stays sparse. A log that
- * grows so fast would otherwise write every byte twice.
+ * file, it is cut short, though not below this size, and finished in large writes with one sync.
+ * No part stays sparse, because deletes and lease expiry use the allocated space on a full disk.
  */
 const hurriedSegmentBytes = 8 * 1024 * 1024
+const hurriedZeroingBytes = 2 * 1024 * 1024
 
 /** A segment takes at most this share of the free space, unless it is already small. */
 const maxFreeShare = 1 / 8
@@ -161,11 +162,6 @@ interface ZeroedFile {
 
 function wholeBlocks(bytes: number): number {
   return Math.ceil(bytes / headerUnitBytes) * headerUnitBytes
-}
-
-/** The added part reads as zeros, but takes no space until it is written. */
-function extendSparsely(handle: FileHandle, sizeBytes: number): Promise<void> {
-  return handle.write(Buffer.alloc(1), sizeBytes - 1)
 }
 
 /**
@@ -269,7 +265,7 @@ export class SegmentAllocator {
       await this.#fileSystem.remove(this.#temporaryPath)
       handle = await this.#fileSystem.open(this.#temporaryPath, 'create')
       if (this.#isSparse) {
-        await extendSparsely(handle, sizeBytes)
+        await handle.write(Buffer.alloc(1), sizeBytes - 1)
         await handle.sync()
         return { handle, sizeBytes }
       }
@@ -294,7 +290,8 @@ export class SegmentAllocator {
     for (let at = 0; at < sizeBytes && !this.#isDiscarding; at += zeros.length) {
       if (this.#awaitedBytes !== undefined && sizeBytes >= hurriedSegmentBytes) {
         const end = Math.min(sizeBytes, Math.max(at, hurriedSegmentBytes, this.#awaitedBytes))
-        await extendSparsely(handle, end)
+        const large = Buffer.alloc(hurriedZeroingBytes)
+        for (; at < end; at += large.length) await handle.write(large.subarray(0, end - at), at)
         return end
       }
       await handle.write(zeros.subarray(0, sizeBytes - at), at)

@@ -6,7 +6,7 @@ import { directory, entries, openLog, segmentName, write } from './wal-fixture.j
 
 const mebibyte = 1024 * 1024
 const segmentBytes = 64 * mebibyte
-const sparsePath = segmentName(2)
+const hurriedPath = segmentName(2)
 const framesStart = 4096
 const noSpace = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' })
 
@@ -38,24 +38,24 @@ async function recoveredIndexes(files: MemoryFiles): Promise<number[]> {
 async function tornLog(keptBytes: number) {
   const { files, log } = await hurriedLog()
   await log.append(entryOf(3, 8000))
-  const last = files.trace.findLast((step) => step.startsWith(`write ${sparsePath}`))
+  const last = files.trace.findLast((step) => step.startsWith(`write ${hurriedPath}`))
   const offset = Number(last?.split(' ')[2])
   const image = files.copy()
   await log.close()
-  image.bytes(sparsePath).fill(0, offset + keptBytes)
+  image.bytes(hurriedPath).fill(0, offset + keptBytes)
   return { image, offset }
 }
 
-test('a segment that a write waits for has 8 MiB, and is synced but not zero-filled', async () => {
+test('a segment that a write waits for has 8 MiB, and is zero-filled in large writes', async () => {
   const { files, log } = await hurriedLog()
   const next = `${directory}/next.tmp`
-  expect(files.trace.slice(0, 7)).toEqual([
+  expect(files.trace.slice(0, 10)).toEqual([
     `open ${next} create`,
-    `write ${next} ${8 * mebibyte - 1} 1`,
+    ...[0, 2, 4, 6].map((at) => `write ${next} ${at * mebibyte} ${2 * mebibyte}`),
     `sync ${next}`,
     `write ${next} 0 ${framesStart}`,
     `sync ${next}`,
-    `rename ${next} ${sparsePath}`,
+    `rename ${next} ${hurriedPath}`,
     `sync-directory ${directory}`,
   ])
   await log.close()
@@ -65,8 +65,8 @@ test('a segment that a write waits for has 8 MiB, and is synced but not zero-fil
 test('a torn write is discarded without zeroing more than it wrote', async () => {
   const { image, offset } = await tornLog(1000)
   const { log, recovered } = await openLog(image, { segmentBytes })
-  expect(recovered.tornTail).toEqual({ file: sparsePath, offset })
-  expect(image.trace).toContain(`write ${sparsePath} ${offset} 1000`)
+  expect(recovered.tornTail).toEqual({ file: hurriedPath, offset })
+  expect(image.trace).toContain(`write ${hurriedPath} ${offset} 1000`)
   await log.append(entryOf(3, 10))
   await log.close()
   const reopened = await openLog(image, { segmentBytes })
@@ -76,15 +76,15 @@ test('a torn write is discarded without zeroing more than it wrote', async () =>
 
 test('a flipped bit in the last frame is corruption', async () => {
   const { image, offset } = await tornLog(mebibyte)
-  image.bytes(sparsePath)[offset + 1000] = 'y'.charCodeAt(0)
+  image.bytes(hurriedPath)[offset + 1000] = 'y'.charCodeAt(0)
   await expect(recoveredIndexes(image)).rejects.toThrow(
-    `${sparsePath} at offset ${offset}: frame checksum mismatch`,
+    `${hurriedPath} at offset ${offset}: frame checksum mismatch`,
   )
 })
 
 test('a hole before the last frame is corruption', async () => {
   const { image } = await tornLog(mebibyte)
-  image.bytes(sparsePath).fill(0, mebibyte, mebibyte + 4096)
+  image.bytes(hurriedPath).fill(0, mebibyte, mebibyte + 4096)
   await expect(recoveredIndexes(image)).rejects.toThrow('followed by a valid frame')
 })
 
@@ -101,9 +101,9 @@ test.each(['write', 'sync'])('a frame whose %s finds the disk full is repeated',
   files.trace.length = 0
   await clock.advance(1000)
   await appended
-  expect(files.trace.filter((step) => step.includes(sparsePath))).toEqual([
+  expect(files.trace.filter((step) => step.includes(hurriedPath))).toEqual([
     expect.stringMatching(/^write \S+ \d+ 8056$/),
-    `sync ${sparsePath}`,
+    `sync ${hurriedPath}`,
   ])
   expect(listener.resumed).toHaveBeenCalledOnce()
   await log.close()
