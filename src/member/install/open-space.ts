@@ -1,6 +1,5 @@
 import { DiskGuard, type SpaceGuard, unguarded } from '../../base/disk/disk-guard.js'
 import { spaceHint as hint } from '../report/cluster-log.js'
-import { diskProblems } from '../report/local-problems.js'
 import type { Startup } from '../startup.js'
 
 const mebibyte = 1024 * 1024
@@ -28,7 +27,6 @@ export async function openSpace(startup: Startup): Promise<MemberSpace> {
   const data = isOnDisk ? await openGuard(startup, dataDirectory) : undefined
   const log = isOnDisk && walDirectory !== undefined ? await openGuard(startup, walDirectory) : data
   const disks = [...new Set([data, log])].filter((guard) => guard !== undefined)
-  startup.problems.register(() => diskProblems(startup.configuration.name, disks))
   return {
     log: log ?? unguarded,
     data: data ?? unguarded,

@@ -15,7 +15,7 @@ import { migrateData } from '../migrations/index.js'
 import { LostWrites } from '../peers/lost-writes.js'
 import { PeerHost } from '../peers/peer-host.js'
 import { PeerRejections } from '../peers/peer-rejections.js'
-import { storeProblems } from '../report/local-problems.js'
+import { diskProblems, storeProblems } from '../report/local-problems.js'
 import { ProcessStatuses } from '../report/process-statuses.js'
 import { tlsProblems } from '../report/tls-status.js'
 import type { IdentifiedStartup, Startup } from '../startup.js'
@@ -48,6 +48,7 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   const lostWrites = await LostWrites.open(startup, peers)
   problems.register(() => lostWrites.problems)
   const space = await openSpace(startup)
+  problems.register(() => diskProblems(configuration.name, space.disks))
   const { log, snapshotThresholdBytes } = space
   const storage = location && {
     snapshotThresholdBytes,

@@ -63,7 +63,7 @@ test('an idle cluster notices a wrong clock and another release', async () => {
   expect((await findingsOf(cluster)).at(-1).detail).toContain('b runs 0.8.3')
 })
 
-test('a disk is reported before it rejects data', async () => {
+test('a disk is reported before it rejects data, and until it has space again', async () => {
   const cluster = await SimulatedCluster.start({ names: ['a'] })
   const { disk } = cluster.machine('a')
   await cluster.stop('a')
@@ -80,6 +80,13 @@ test('a disk is reported before it rejects data', async () => {
   expect(await kindsWith(0.22)).toEqual(['disk-low'])
   expect(await kindsWith(0.05)).toEqual(['disk-full'])
   expect(await kindsWith(0.5)).toEqual([])
+  for (const freeShare of [0.22, 0.1]) {
+    const kinds = await kindsWith(freeShare)
+    await cluster.stop('a')
+    await cluster.start('a')
+    expect(await kindsWith(freeShare)).toEqual(kinds)
+    expect(await kindsWith(0.5)).toEqual([])
+  }
 })
 
 describe.each([
