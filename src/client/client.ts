@@ -179,31 +179,41 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   }
 
   /** Returns the value of a key, or undefined if the key does not exist. */
-  async get(key: string, options?: ReadOptions): Promise<Value | undefined> {
-    return (await this.getEntry(key, options))?.value
+  get(key: string, options?: ReadOptions): Promise<Value | undefined> {
+    return this.#context.run(async () => (await this.getEntry(key, options))?.value)
   }
 
   /**
    * Returns a key with its revision, which {@link put} and {@link delete} accept as `ifRevision`.
    */
-  async getEntry(key: string, options: ReadOptions = {}): Promise<Entry<Value> | undefined> {
-    checkOptions(options, 'revision', 'at', 'signal')
-    const range = { key: this.#context.keys.encode(key) }
-    return (await readRange(this.#context, range, options)).entries[0]
+  getEntry(key: string, options: ReadOptions = {}): Promise<Entry<Value> | undefined> {
+    return this.#context.run(async () => {
+      checkOptions(options, 'revision', 'at', 'signal')
+      const range = { key: this.#context.keys.encode(key) }
+      return (await readRange(this.#context, range, options)).entries[0]
+    })
   }
 
   /**
    * Returns all keys that start with `prefix`, in byte order. An empty prefix matches every key.
    */
-  async list(prefix: string, options: ReadOptions = {}): Promise<Entry<Value>[]> {
-    checkOptions(options, 'revision', 'at', 'signal')
-    return (await readRange(this.#context, this.#context.keys.range(prefix), options)).entries
+  list(prefix: string, options: ReadOptions = {}): Promise<Entry<Value>[]> {
+    return this.#context.run(async () => {
+      checkOptions(options, 'revision', 'at', 'signal')
+      return (await readRange(this.#context, this.#context.keys.range(prefix), options)).entries
+    })
   }
 
   /** Like {@link list}, for one page, with the revision that was read and the number of keys. */
-  async range(prefix: string, options: RangeOptions = {}): Promise<RangeResult<Value>> {
-    checkOptions(options, 'limit', 'after', 'revision', 'at', 'signal')
-    return readRange(this.#context, rangeAfter(this.#context.keys, prefix, options.after), options)
+  range(prefix: string, options: RangeOptions = {}): Promise<RangeResult<Value>> {
+    return this.#context.run(async () => {
+      checkOptions(options, 'limit', 'after', 'revision', 'at', 'signal')
+      return readRange(
+        this.#context,
+        rangeAfter(this.#context.keys, prefix, options.after),
+        options,
+      )
+    })
   }
 
   /**
@@ -223,7 +233,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   /** Returns the new revision. */
   put<_Erased>(key: string, value: Input, options?: PutOptions): Promise<number>
   put(key: string, value: Input, options: PutOptions = {}): Promise<number | PutResult<Value>> {
-    return putKey(this.#context, key, value, options)
+    return this.#context.run(() => putKey(this.#context, key, value, options))
   }
 
   /** Returns whether the key existed, and the deleted entry. */
@@ -234,7 +244,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   /** Returns whether the key existed. */
   delete<_Erased>(key: string, options?: WriteOptions): Promise<boolean>
   delete(key: string, options: WriteOptions = {}): Promise<boolean | DeleteResult<Value>> {
-    return deleteKey(this.#context, key, options)
+    return this.#context.run(() => deleteKey(this.#context, key, options))
   }
 
   /** Atomically deletes all keys that start with `prefix`, and returns their entries. */
@@ -251,7 +261,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     prefix: string,
     options: FenceOptions = {},
   ): Promise<number | DeletePrefixResult<Value>> {
-    return deletePrefix(this.#context, prefix, options)
+    return this.#context.run(() => deletePrefix(this.#context, prefix, options))
   }
 
   /**
@@ -264,7 +274,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     work: (transaction: Transaction<Value, Input>) => Result | PromiseLike<Result>,
     options: TransactOptions = {},
   ): Promise<Result> {
-    return transact(this.#context, work, options)
+    return this.#context.run(() => transact(this.#context, work, options))
   }
 
   /**
@@ -280,7 +290,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
 
   /** Returns when a key was last changed and by whom, or undefined if it does not exist. */
   lastChange(key: string, options: ClientCallOptions = {}): Promise<RevisionInfo | undefined> {
-    return lastChange(this.#context, key, options)
+    return this.#context.run(() => lastChange(this.#context, key, options))
   }
 
   /**
@@ -288,12 +298,12 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * @throws MetastoreError `compacted` if the history does not reach back that far, `future-revision`
    */
   revisionAt(time: PointInTime, options: ClientCallOptions = {}): Promise<number> {
-    return revisionAt(this.#context, time, options)
+    return this.#context.run(() => revisionAt(this.#context, time, options))
   }
 
   /** Returns the keys under a prefix that were added, changed or deleted since an earlier point. */
   diff(prefix: string, options: DiffOptions): Promise<DiffResult<Value>> {
-    return diff(this.#context, prefix, options)
+    return this.#context.run(() => diff(this.#context, prefix, options))
   }
 
   /**
@@ -301,7 +311,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * attached to a lease. The earlier values are not validated against a schema.
    */
   rollback(prefix: string, options: RollbackOptions): Promise<RollbackResult> {
-    return rollback(this.#context, prefix, options)
+    return this.#context.run(() => rollback(this.#context, prefix, options))
   }
 
   /**
@@ -322,7 +332,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
 
   /** Grants a lease and keeps it alive until it is revoked or lost. */
   lease(options?: LeaseOptions): Promise<Lease> {
-    return grantLease(this.#context.connection, options)
+    return this.#context.run(() => grantLease(this.#context.connection, options))
   }
 
   /**
@@ -330,7 +340,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * deleted. The key disappears when the registration or the client is closed, or `ttlSeconds` after a crash.
    */
   register(key: string, value: Input, options?: LeaseOptions): Promise<Registration<Input>> {
-    return Registration.open(this.#context, key, value, options)
+    return this.#context.run(() => Registration.open(this.#context, key, value, options))
   }
 
   /**
@@ -338,7 +348,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * reconnects, leader changes, compactions and restores until it is closed.
    */
   live(prefix: string, options?: LiveOptions): Promise<LiveMap<Value>> {
-    return LiveMap.open(this.#context, prefix, options)
+    return this.#context.run(() => LiveMap.open(this.#context, prefix, options))
   }
 
   /**
@@ -351,7 +361,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     schema: StandardSchema<unknown, Output>,
     options?: ConfigOptions,
   ): Promise<Config<Output>> {
-    return Config.open(this.#context, prefix, schema, options)
+    return this.#context.run(() => Config.open(this.#context, prefix, schema, options))
   }
 
   /**
@@ -360,30 +370,36 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * and the Lock service. The wait outlasts outages, once the client has reached a server, and
    * emits a process warning when one lasts longer than `timeoutMs`.
    */
-  async lock(name: string, options?: LockOptions): Promise<Lock> {
-    const ownership = await this.#acquire(Ownership.acquire, name, Buffer.alloc(0), options)
-    return new Lock(ownership, this.#context.keys)
+  lock(name: string, options?: LockOptions): Promise<Lock> {
+    return this.#context.run(async () => {
+      const ownership = await this.#acquire(Ownership.acquire, name, Buffer.alloc(0), options)
+      return new Lock(ownership, this.#context.keys)
+    })
   }
 
   /**
    * Like {@link lock}, but returns undefined instead of waiting if the lock is held, even by this
    * client. In an outage, it throws like any other request.
    */
-  async tryLock(name: string, options?: LockOptions): Promise<Lock | undefined> {
-    const ownership = await this.#acquire(Ownership.tryAcquire, name, Buffer.alloc(0), options)
-    return ownership && new Lock(ownership, this.#context.keys)
+  tryLock(name: string, options?: LockOptions): Promise<Lock | undefined> {
+    return this.#context.run(async () => {
+      const ownership = await this.#acquire(Ownership.tryAcquire, name, Buffer.alloc(0), options)
+      return ownership && new Lock(ownership, this.#context.keys)
+    })
   }
 
   /**
    * Waits until this client wins the election `name`. Other clients read `value` with
    * {@link leader}.
    */
-  async elect(name: string, value: Input, options?: LockOptions): Promise<Leadership<Input>> {
-    const bytes = encodeChecked(this.#context.values, value)
-    const ownership = await andThen(bytes, (checked) =>
-      this.#acquire(Ownership.acquire, name, checked, options),
-    )
-    return new Leadership(ownership, this.#context.values)
+  elect(name: string, value: Input, options?: LockOptions): Promise<Leadership<Input>> {
+    return this.#context.run(async () => {
+      const bytes = encodeChecked(this.#context.values, value)
+      const ownership = await andThen(bytes, (checked) =>
+        this.#acquire(Ownership.acquire, name, checked, options),
+      )
+      return new Leadership(ownership, this.#context)
+    })
   }
 
   /**
@@ -393,39 +409,43 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * else while it leads, the client resigns and the call settles in the same way. Closing the
    * client aborts `work`, resigns if it stops within 2 s, and rejects the call.
    */
-  async campaign<Result>(
+  campaign<Result>(
     name: string,
     value: Input,
     work: CampaignWork<Result, Input>,
     options: CampaignOptions = {},
   ): Promise<Result> {
-    checkOptions(options, 'ttlSeconds', 'onError', 'signal')
-    if (typeof work !== 'function') throw new TypeError('work must be a function')
-    const { values, connection } = this.#context
-    const { onError, ...lockOptions } = options
-    const bytes = await encodeChecked(values, value)
-    const elect = async (): Promise<Leadership<Input>> => {
-      const ownership = await this.#acquire(Ownership.acquire, name, bytes, lockOptions, {
-        onRetry: onError && ((error) => callListener(onError, error)),
-      })
-      return new Leadership(ownership, values)
-    }
-    const { clock, closed, closing, processRef } = connection
-    const { signal } = options
-    const running = campaign({ signal, onError, clock, closed, elect, work })
-    closing?.waitFor(running)
-    return processRef.during(running)
+    return this.#context.run(async () => {
+      checkOptions(options, 'ttlSeconds', 'onError', 'signal')
+      if (typeof work !== 'function') throw new TypeError('work must be a function')
+      const { values, connection } = this.#context
+      const { onError, ...lockOptions } = options
+      const bytes = await encodeChecked(values, value)
+      const elect = async (): Promise<Leadership<Input>> => {
+        const ownership = await this.#acquire(Ownership.acquire, name, bytes, lockOptions, {
+          onRetry: onError && ((error) => callListener(onError, error)),
+        })
+        return new Leadership(ownership, this.#context)
+      }
+      const { clock, closed, closing, processRef } = connection
+      const { signal } = options
+      const running = campaign({ signal, onError, clock, closed, closing, elect, work })
+      closing?.waitFor(running)
+      return processRef.during(running)
+    })
   }
 
   /** Returns the leader's value, or undefined if the election has no leader. */
-  async leader(name: string, options: ClientCallOptions = {}): Promise<Value | undefined> {
-    checkOptions(options, 'signal')
-    const { first } = await readFirst(
-      this.#calls,
-      this.#context.keys.encode(name, 'the name'),
-      options,
-    )
-    return first === undefined ? undefined : (await this.#context.entryOf(first)).value
+  leader(name: string, options: ClientCallOptions = {}): Promise<Value | undefined> {
+    return this.#context.run(async () => {
+      checkOptions(options, 'signal')
+      const { first } = await readFirst(
+        this.#calls,
+        this.#context.keys.encode(name, 'the name'),
+        options,
+      )
+      return first === undefined ? undefined : (await this.#context.entryOf(first)).value
+    })
   }
 
   /**
@@ -451,7 +471,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * reports unreachable members. It fails only if no endpoint returns the member list.
    */
   status(options?: StatusOptions): Promise<ClusterStatus> {
-    return readStatus(this.#context.connection, options)
+    return this.#context.run(() => readStatus(this.#context.connection, options))
   }
 
   /**

@@ -1,5 +1,6 @@
 import { type CancelSignal, CancelSource, withLinkedSource } from '../base/async/cancel-signal.js'
-import type { Clock } from '../base/time/clock.js'
+import { hasCode } from '../base/errors/errors.js'
+import { type Clock, pause } from '../base/time/clock.js'
 import { awaitCleanup } from './concurrency/index.js'
 
 /**
@@ -10,6 +11,7 @@ export class Closing {
   readonly #clock: Clock
   readonly #source = new CancelSource()
   readonly #pending = new Set<Promise<unknown>>()
+  readonly #callbacks = new Set<Promise<unknown>>()
   #finished: Promise<void> | undefined
 
   constructor(clock: Clock) {
@@ -23,10 +25,32 @@ export class Closing {
 
   /** Makes {@link close} wait for `work`, which must settle soon after {@link signal} aborts. */
   waitFor<T>(work: Promise<T>): Promise<T> {
-    const forget = () => this.#pending.delete(work)
-    this.#pending.add(work)
-    work.then(forget, forget)
+    keepUntilSettled(this.#pending, work)
     return work
+  }
+
+  /** Declares that pending work is running the program's code, which may await any call. */
+  trackCallback(callback: Promise<unknown>): void {
+    keepUntilSettled(this.#callbacks, callback)
+  }
+
+  /**
+   * Settles like `call`, but if {@link close} cancels it, rejects only when that has finished. An
+   * earlier rejection would be unhandled in a program that awaits `close()` first and the call next.
+   */
+  deferCancellation<T>(call: Promise<T>): Promise<T> {
+    const outcome: Promise<T> = call.catch(async (error: unknown) => {
+      if (this.#finished === undefined || !hasCode(error, 'client-closed', 'server-stopped')) {
+        throw error
+      }
+      const finished = this.#finished.catch(() => {})
+      if (this.#callbacks.size > 0) await Promise.race([finished, pause(this.#clock, 0, undefined)])
+      // A callback that its signal has not stopped may be awaiting this call, and close() awaits it.
+      if (this.#callbacks.size > 0) outcome.catch(() => {})
+      else await finished
+      throw error
+    })
+    return outcome
   }
 
   /** Aborts {@link signal} and waits for nothing, as in a crash. */
@@ -50,6 +74,12 @@ export class Closing {
   async #untilIdle(): Promise<void> {
     while (this.#pending.size > 0) await Promise.allSettled(this.#pending)
   }
+}
+
+function keepUntilSettled(promises: Set<Promise<unknown>>, promise: Promise<unknown>): void {
+  const forget = () => promises.delete(promise)
+  promises.add(promise)
+  promise.then(forget, forget)
 }
 
 /**

@@ -79,6 +79,12 @@ export class ClientContext<Value> {
     return new ClientContext(this.connection, this.values, this.keys.within(prefix))
   }
 
+  /** Runs a call whose promise goes to the program. See {@link Closing.deferCancellation}. */
+  run<T>(call: () => Promise<T>): Promise<T> {
+    const { closing } = this.connection
+    return closing === undefined ? call() : closing.deferCancellation(call())
+  }
+
   /** @throws MetastoreError `value-unreadable`, which names the key */
   entryOf({ key: stored, value, modRevision }: Version): Entry<Value> | Promise<Entry<Value>> {
     const key = this.keys.decode(stored)

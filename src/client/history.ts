@@ -163,7 +163,9 @@ async function* readHistory<Value>(
   let cursor = { before: 0, resumeAt: 0, limit: 100 }
   do {
     const request = { ...filter, ...cursor }
-    const page = await callHistory(context.connection, HistoryService.list, request, { signal })
+    const page = await context.run(() =>
+      callHistory(context.connection, HistoryService.list, request, { signal }),
+    )
     const infos = new Map(page.infos.map((info) => [info.revision, info]))
     for (const { type, kv } of page.events) {
       const turn = turnIfDue(context.connection.clock)

@@ -86,8 +86,9 @@ async function* scanRange<Value>(
   point: ParsedPoint,
   { signal, pageSize }: ScanOptions,
 ): AsyncGenerator<Entry<Value>, void> {
-  const revision = await revisionOf(context.connection, point, { signal })
-  const read = (request: Partial<RangeRequest>) => context.calls.range(request, { signal })
+  const revision = await context.run(async () => revisionOf(context.connection, point, { signal }))
+  const read = (request: Partial<RangeRequest>) =>
+    context.run(() => context.calls.range(request, { signal }))
   for await (const { kvs } of readPages(read, range, { revision, pageSize })) {
     for (const keyValue of kvs) {
       const turn = turnIfDue(context.connection.clock)

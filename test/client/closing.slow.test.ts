@@ -51,13 +51,13 @@ describe.each(ways)('closing a client (%s)', (way) => {
       client.lock('busy', long),
       client.elect('busy', 'waiter', long),
       client.campaign('busy', 'candidate', () => {}, long),
-    ].map(outcome)
+    ]
     await expect.poll(() => values('busy/')).toHaveLength(4)
-    calls.push(outcome(client.register('web/3', 'opening', long)))
+    calls.push(client.register('web/3', 'opening', long))
     void released.resign()
     await close()
+    expect(await Promise.all(calls.map(outcome))).toEqual(Array(4).fill(closedCode))
     expect(await values()).toEqual(['other', 'elected', '', 'leased', 'foreign'])
-    expect(await Promise.all(calls)).toEqual(Array(4).fill(closedCode))
     expect(registration.error).toMatchObject({ code: closedCode })
     expect(await outcome(client.tryLock('late'))).toBe(closedCode)
   })
@@ -121,6 +121,62 @@ describe.each(ways)('closing a client (%s)', (way) => {
   })
 })
 
+describe('a program that awaits close() before its pending calls', () => {
+  /** Returns a client that leads with `work`. Vitest fails the run on an unhandled rejection. */
+  async function leading(work) {
+    const server = await createMetastore()
+    onTestFinished(() => server.close())
+    const client = connect(server.endpoints)
+    const registration = await client.register('web/1', 'up', long)
+    await server.client.lock('busy', long)
+    const started = gate()
+    const lead = (signal, leadership) => {
+      started.open(leadership)
+      return work(signal, client)
+    }
+    const campaign = client.campaign('boss', 'first', lead, long)
+    const leadership = await started.opened
+    const producer = client.topics.producer('events')
+    const calls = [
+      campaign,
+      ...['get', 'getEntry', 'list', 'range', 'delete', 'deletePrefix', 'lastChange', 'live'].map(
+        (method) => client[method]('key'),
+      ),
+      ...['lock', 'tryLock', 'leader'].map((method) => client[method]('busy')),
+      ...['put', 'elect', 'register'].map((method) => client[method]('busy', 'value')),
+      ...['create', 'describe', 'delete'].map((method) => client.topics[method]('events')),
+      client.topics.list(),
+      client.lease(),
+      client.revisionAt(new Date()),
+      client.transact((transaction) => transaction.get('key')),
+      client.config('settings/', v.object({}), { report: 'instances/' }),
+      registration.update('down'),
+      leadership.proclaim('second'),
+      producer.send('record'),
+      producer.flush(),
+    ]
+    return { server, client, calls }
+  }
+
+  test('gets their errors afterward, also through its own functions', async () => {
+    const { client, calls } = await leading((signal) => once(signal, 'abort'))
+    calls.push(client.scan('').next(), client.history('key').next())
+    const onError = vi.fn()
+    const wrapped = calls.map((call) => outcome(call).then(onError))
+    await client.close()
+    expect(onError).not.toHaveBeenCalled()
+    await Promise.all(wrapped)
+    expect(onError.mock.calls).toEqual(calls.map(() => ['client-closed']))
+  })
+
+  test('resigns although the work awaits a call, and has no unhandled rejection', async () => {
+    const { server, client, calls } = await leading((_signal, own) => own.lock('busy', long))
+    await client.close()
+    expect(await Promise.all(calls.map(outcome))).toEqual(calls.map(() => 'client-closed'))
+    expect(await server.client.leader('boss')).toBeUndefined()
+  })
+})
+
 test('a killed server gives up nothing', async () => {
   await using cluster = await MetastoreCluster.create()
   const leader = await cluster.leader()
@@ -140,13 +196,20 @@ test('a client with a password gives up its registration, and sends nothing else
   expect(await server.client.list('')).toEqual([])
 })
 
-test('close() resolves in an outage', async () => {
+test('every step of a shutdown resolves in an outage', async () => {
   const server = await createMetastore()
   const client = connect(server.endpoints, { timeoutMs: 600_000 })
   const registration = await client.register('web/1', 'up', long)
+  const held = [
+    await client.register('web/2', 'up', long),
+    await client.lease(long),
+    await client.lock('job', long),
+    await client.elect('boss', 'first', long),
+  ]
   await server.kill()
+  await Promise.all(held.map((each) => each[Symbol.asyncDispose]()))
   await client.close()
-  await registration.close()
+  await expect(registration.close()).resolves.toBeUndefined()
 })
 
 test('the wait for pending work is limited to 2 s, and happens once', async () => {

@@ -1,5 +1,6 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { MetastoreError } from '../../src/base/errors/errors.js'
+import { pause } from '../../src/base/time/clock.js'
 import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { textClient } from '../../src/client/index.js'
 import { FakeClock } from '../support/fake-clock.js'
@@ -47,6 +48,35 @@ test('invalid lease arguments are rejected', async () => {
   await expect(client.put('a', '1', { lease: lease.id })).rejects.toThrow('client.lease()')
   await expect(client.put('a', '1', { lease, ttlSeconds: 5 })).rejects.toThrow('not both')
   expect(await client.list('')).toEqual([])
+})
+
+describe('revoking a lease', () => {
+  async function leaseWith(leaseRevoke) {
+    const clock = new FakeClock()
+    const calls = { leaseGrant: async ({ ttl }) => ({ id: 1n, ttl }), leaseRevoke }
+    return { clock, lease: await textClient({ calls, clock }).lease() }
+  }
+
+  test('waits for 2 s, and continues in the background', async () => {
+    const leaseRevoke = vi.fn().mockImplementationOnce(async () => {
+      await pause(clock, 5000, undefined)
+      throw new MetastoreError('no-leader')
+    })
+    const { clock, lease } = await leaseWith(leaseRevoke)
+    const resolved = vi.fn()
+    void lease.revoke().then(resolved)
+    await clock.advance(1999)
+    expect(resolved).not.toHaveBeenCalled()
+    await clock.advance(1)
+    expect(resolved).toHaveBeenCalled()
+    await clock.advance(5000)
+    expect(leaseRevoke).toHaveBeenCalledTimes(2)
+  })
+
+  test('reports a permanent error', async () => {
+    const { lease } = await leaseWith(() => Promise.reject(new MetastoreError('permission-denied')))
+    await expect(lease.revoke()).rejects.toMatchObject({ code: 'permission-denied' })
+  })
 })
 
 describe('lease renewal', () => {

@@ -34,8 +34,16 @@ const maxCleanupMs = 2000
  * delay the call. The revocation continues in the background. If it fails, the lease expires.
  */
 export function awaitCleanup(clock: Clock, cleanup: Promise<void>): Promise<void> {
-  const deadline = { clock, timeoutMs: maxCleanupMs }
-  return withDeadline(deadline, (signal) => abortable(cleanup, signal)).catch(() => {})
+  return awaitBriefly(clock, cleanup).catch(() => {})
+}
+
+/** Settles like `cleanup`, or resolves after {@link maxCleanupMs}. */
+function awaitBriefly(clock: Clock, cleanup: Promise<void>): Promise<void> {
+  return withDeadline({ clock, timeoutMs: maxCleanupMs }, (signal) =>
+    abortable(cleanup, signal).catch((error: unknown) => {
+      if (!signal.aborted) throw error
+    }),
+  )
 }
 
 /**
@@ -121,13 +129,18 @@ export class Session {
   }
 
   /**
-   * Revokes the lease, which deletes its keys. After a temporary error it resolves and retries in
-   * the background, because a server that restarts gives every lease a new TTL. Idempotent.
+   * Revokes the lease, which deletes its keys. After 2 s or a temporary error it resolves and
+   * continues in the background, because a server that restarts gives every lease a new TTL.
+   * Idempotent.
    */
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#stop()
+    await awaitBriefly(this.#clock, this.#revoke())
+  }
+
+  async #revoke(): Promise<void> {
     const revoke = () => this.#calls.leaseRevoke({ id: this.lease })
     try {
       await revoke()

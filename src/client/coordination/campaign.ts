@@ -2,7 +2,8 @@ import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
-import { awaitCleanup, checkOnAccess, Retries } from '../concurrency/index.js'
+import type { Closing } from '../closing.js'
+import { checkOnAccess, Retries } from '../concurrency/index.js'
 import { callListener } from '../listeners.js'
 import type { Leadership } from './lock.js'
 
@@ -25,19 +26,22 @@ interface Campaign<Result, Value> extends Pick<CampaignOptions, 'signal' | 'onEr
   readonly clock: Clock
   /** Aborts when the client or its embedded server closes. */
   readonly closed: CancelSignal | undefined
+  readonly closing: Closing | undefined
   readonly elect: () => Promise<Leadership<Value>>
   readonly work: CampaignWork<Result, Value>
 }
 
 /** Wins the election and runs the work, until the work finishes within one term. */
 export async function campaign<Result, Value>(options: Campaign<Result, Value>): Promise<Result> {
-  const { clock, elect, signal, closed, onError } = options
+  const { clock, elect, signal, closed, closing, onError } = options
   const retries = new Retries({ clock }, signal)
   for (;;) {
     let leadership: Leadership<Value> | undefined
     try {
       leadership = await elect()
-      return await runTerm(leadership, options)
+      const term = runTerm(leadership, options)
+      closing?.trackCallback(term)
+      return await term
     } catch (error) {
       // From `elect`, `server-stopped` means that the embedded server is closed.
       const isClosed = leadership === undefined && hasCode(error, 'server-stopped')
@@ -47,8 +51,7 @@ export async function campaign<Result, Value>(options: Campaign<Result, Value>):
       if (onError !== undefined && error instanceof MetastoreError) callListener(onError, error)
     } finally {
       // If this fails, the lease expires. The outcome of the work matters more.
-      const resigned = leadership?.resign().catch(() => {})
-      await (resigned && signal?.aborted ? awaitCleanup(clock, resigned) : resigned)
+      await leadership?.resign().catch(() => {})
     }
     await retries.wait()
   }

@@ -1,7 +1,8 @@
 import type { TxnRequest, TxnResponse } from '../../wire/index.js'
 import type { CallOptions, Ownership, StoreCalls } from '../concurrency/index.js'
+import type { ClientContext } from '../context.js'
 import type { KeyCodec } from '../keys.js'
-import { encodeChecked, type ValueCodec } from '../values.js'
+import { encodeChecked } from '../values.js'
 
 const ownerships = new WeakMap<object, Ownership>()
 
@@ -31,7 +32,7 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Passes the lock to the next waiter immediately, or after `ttlSeconds` if no server is
-   * reachable. Idempotent.
+   * reachable. Waits at most 2 s. Idempotent.
    */
   release(): Promise<void> {
     return this.#ownership.release()
@@ -45,11 +46,11 @@ export class Lock implements AsyncDisposable {
 /** This client's leadership of an election. */
 export class Leadership<Value> implements AsyncDisposable {
   readonly #ownership: Ownership
-  readonly #values: ValueCodec<unknown>
+  readonly #context: ClientContext<unknown>
 
-  constructor(ownership: Ownership, values: ValueCodec<unknown>) {
+  constructor(ownership: Ownership, context: ClientContext<unknown>) {
     this.#ownership = ownership
-    this.#values = values
+    this.#context = context
     ownerships.set(this, ownership)
   }
 
@@ -62,8 +63,10 @@ export class Leadership<Value> implements AsyncDisposable {
    * Updates the leader's value.
    * @throws MetastoreError `not-elected` if leadership was lost
    */
-  async proclaim(value: Value): Promise<void> {
-    await this.#ownership.proclaim(await encodeChecked(this.#values, value))
+  proclaim(value: Value): Promise<void> {
+    return this.#context.run(async () => {
+      await this.#ownership.proclaim(await encodeChecked(this.#context.values, value))
+    })
   }
 
   /** Passes leadership to the next candidate, like {@link Lock.release}. Idempotent. */

@@ -12,13 +12,13 @@ import { awaitCleanup, Retries, SingleStreamWatch } from '../concurrency/index.j
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
 import { type LeaseOptions, readTtlSeconds } from '../lease.js'
-import { encodeChecked, type ValueCodec } from '../values.js'
+import { encodeChecked } from '../values.js'
 import { type Claim, RegisteredKey, type RegisteredKeyOptions } from './registered-key.js'
 
 interface RegistrationOptions extends RegisteredKeyOptions {
   /** The key as the caller wrote it, without the namespace. */
   readonly name: string
-  readonly values: ValueCodec<unknown>
+  readonly context: ClientContext<unknown>
 }
 
 const backoff = { firstMs: 50, maxMs: 2000 }
@@ -48,15 +48,16 @@ export class Registration<Value> implements AsyncDisposable {
 
   /** Overwrites an existing key, which a crashed predecessor may have left behind. */
   static async open<Value>(
-    { connection, keys, values }: ClientContext<unknown>,
+    context: ClientContext<unknown>,
     key: string,
     value: Value,
     options: LeaseOptions = {},
   ): Promise<Registration<Value>> {
+    const { connection, keys, values } = context
     const { calls, clock, closed, closing } = connection
     const ttlSeconds = readTtlSeconds(options)
     const bytes = await encodeChecked(values, value)
-    const settings = { calls, clock, key: keys.encode(key), name: key, ttlSeconds, values }
+    const settings = { calls, clock, key: keys.encode(key), name: key, ttlSeconds, context }
     const registration = new Registration<Value>(settings, bytes)
     return untilClosed(closing, options.signal, async (signal) => {
       try {
@@ -88,19 +89,21 @@ export class Registration<Value> implements AsyncDisposable {
    * previous value.
    * @throws MetastoreError `revision-mismatch` while another client owns the key
    */
-  async update(value: Value): Promise<void> {
-    const bytes = await encodeChecked(this.#options.values, value)
-    await this.#enqueue(async () => {
-      const { session } = await this.#key.claim(bytes, false, this.#closed)
-      if (session === undefined) throw this.#displacedError()
-      this.#value = bytes
-      this.#error = undefined
+  update(value: Value): Promise<void> {
+    return this.#options.context.run(async () => {
+      const bytes = await encodeChecked(this.#options.context.values, value)
+      await this.#enqueue(async () => {
+        const { session } = await this.#key.claim(bytes, false, this.#closed)
+        if (session === undefined) throw this.#displacedError()
+        this.#value = bytes
+        this.#error = undefined
+      })
     })
   }
 
   /**
    * Deletes the key immediately, or after `ttlSeconds` if no server is reachable. A key that another
-   * client has overwritten is kept. Idempotent.
+   * client has overwritten is kept. Waits at most 2 s. Idempotent.
    */
   close(): Promise<void> {
     this.#closed.abort(

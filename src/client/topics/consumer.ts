@@ -110,28 +110,31 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
    * Stores the offsets now, counting the record that the loop is handling as processed. Waits out
    * an outage, unless the consumer is closed, and warns if that outlasts the client's `timeoutMs`.
    */
-  async commit(): Promise<void> {
-    if (this.#stored === undefined) throw new TypeError('commit() requires a consumer with a name')
-    this.#finishCurrent()
-    const { connection } = this.#context
-    this.#outage ??= new OutageWarning(
-      connection,
-      `to commit the offsets of topic ${excerpt(this.#topic)}`,
-      'close the consumer to stop waiting',
-    )
-    const outage = this.#outage
-    const mayRetry = (error: unknown): boolean => {
-      outage.start(error)
-      return isWorthRetrying(error)
-    }
-    outage.start()
-    try {
-      const saving = this.#retried({ clock: connection.clock, mayRetry }, () => this.#save())
-      await connection.processRef.during(saving)
-    } finally {
-      outage.stop()
-      this.#outage = undefined
-    }
+  commit(): Promise<void> {
+    return this.#context.run(async () => {
+      if (this.#stored === undefined)
+        throw new TypeError('commit() requires a consumer with a name')
+      this.#finishCurrent()
+      const { connection } = this.#context
+      this.#outage ??= new OutageWarning(
+        connection,
+        `to commit the offsets of topic ${excerpt(this.#topic)}`,
+        'close the consumer to stop waiting',
+      )
+      const outage = this.#outage
+      const mayRetry = (error: unknown): boolean => {
+        outage.start(error)
+        return isWorthRetrying(error)
+      }
+      outage.start()
+      try {
+        const saving = this.#retried({ clock: connection.clock, mayRetry }, () => this.#save())
+        await connection.processRef.during(saving)
+      } finally {
+        outage.stop()
+        this.#outage = undefined
+      }
+    })
   }
 
   /** Stops reading and stores the offsets of the processed records. Idempotent. */

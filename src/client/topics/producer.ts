@@ -108,10 +108,12 @@ export class Producer<Value> implements AsyncDisposable {
   }
 
   /** Waits for the records that are pending now, and throws the first error among them. */
-  async flush(): Promise<void> {
-    for (const outcome of await Promise.allSettled(this.#pending)) {
-      if (outcome.status === 'rejected') throw outcome.reason
-    }
+  flush(): Promise<void> {
+    return this.#context.run(async () => {
+      for (const outcome of await Promise.allSettled(this.#pending)) {
+        if (outcome.status === 'rejected') throw outcome.reason
+      }
+    })
   }
 
   /** Rejects further sends, and flushes. Idempotent. */
@@ -141,7 +143,7 @@ export class Producer<Value> implements AsyncDisposable {
     const sizeBytes = bytes.length + recordOverheadBytes
     const { processRef } = this.#context.connection
     this.#lookUpIfDue()
-    const sent = new Promise<RecordPosition>((resolve, reject) => {
+    const route = (resolve: (at: RecordPosition) => void, reject: (error: unknown) => void) => {
       const releasing =
         <T>(settle: (outcome: T) => void) =>
         (outcome: T): void => {
@@ -156,7 +158,8 @@ export class Producer<Value> implements AsyncDisposable {
         resolve: releasing(resolve),
         reject: releasing(reject),
       })
-    })
+    }
+    const sent: Promise<RecordPosition> = this.#context.run(() => new Promise(route))
     processRef.ref()
     this.#pending.add(sent)
     this.#pendingBytes += sizeBytes

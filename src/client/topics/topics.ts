@@ -74,54 +74,64 @@ export class Topics<Value, Input = Value> {
    * Creates a topic and waits for its partitions to elect leaders. Succeeds if it already exists
    * with the same partition and replica counts, and fails with `topic-exists` if they differ.
    */
-  async create(name: string, options: CreateTopicOptions = {}): Promise<TopicDescription> {
-    checkOptions(options, ...alterOptions, 'replicas')
-    checkChange(name, options)
-    checkInteger('replicas', options.replicas, 1, 2 ** 31 - 1)
-    const { partitions = 1, replicas: replicationFactor = 1, signal } = options
-    await this.#calls.create({ name, partitions, replicationFactor }, signal)
-    return this.#configure(name, options)
+  create(name: string, options: CreateTopicOptions = {}): Promise<TopicDescription> {
+    return this.#context.run(async () => {
+      checkOptions(options, ...alterOptions, 'replicas')
+      checkChange(name, options)
+      checkInteger('replicas', options.replicas, 1, 2 ** 31 - 1)
+      const { partitions = 1, replicas: replicationFactor = 1, signal } = options
+      await this.#calls.create({ name, partitions, replicationFactor }, signal)
+      return this.#configure(name, options)
+    })
   }
 
   /** Adds partitions or changes retention. Settings that are not given are unchanged. */
-  async alter(name: string, options: AlterTopicOptions): Promise<TopicDescription> {
-    checkOptions(options, ...alterOptions)
-    checkChange(name, options)
-    const { partitions, signal } = options
-    if (partitions !== undefined) await this.#calls.grow({ name, partitions }, signal)
-    return this.#configure(name, options)
+  alter(name: string, options: AlterTopicOptions): Promise<TopicDescription> {
+    return this.#context.run(async () => {
+      checkOptions(options, ...alterOptions)
+      checkChange(name, options)
+      const { partitions, signal } = options
+      if (partitions !== undefined) await this.#calls.grow({ name, partitions }, signal)
+      return this.#configure(name, options)
+    })
   }
 
   /** Fails with `topic-not-found` if there is no such topic. */
-  async describe(name: string, options: TopicCallOptions = {}): Promise<TopicDescription> {
-    checkOptions(options, 'signal')
-    checkName(name)
-    return descriptionOf(await this.#calls.describe(name, options.signal))
+  describe(name: string, options: TopicCallOptions = {}): Promise<TopicDescription> {
+    return this.#context.run(async () => {
+      checkOptions(options, 'signal')
+      checkName(name)
+      return descriptionOf(await this.#calls.describe(name, options.signal))
+    })
   }
 
   /** Returns all topics, ordered by name. */
-  async list(options: TopicCallOptions = {}): Promise<TopicSummary[]> {
-    checkOptions(options, 'signal')
-    const found: TopicSummary[] = []
-    for (;;) {
-      const request = { after: found.at(-1)?.name ?? '', limit: 1000, linearizable: true }
-      const { topics, more } = await this.#calls.list(request, options.signal)
-      found.push(...topics.map(summaryOf))
-      if (!more) return found
-    }
+  list(options: TopicCallOptions = {}): Promise<TopicSummary[]> {
+    return this.#context.run(async () => {
+      checkOptions(options, 'signal')
+      const found: TopicSummary[] = []
+      for (;;) {
+        const request = { after: found.at(-1)?.name ?? '', limit: 1000, linearizable: true }
+        const { topics, more } = await this.#calls.list(request, options.signal)
+        found.push(...topics.map(summaryOf))
+        if (!more) return found
+      }
+    })
   }
 
   /** Deletes a topic with its records. Returns whether it existed. */
-  async delete(name: string, options: TopicCallOptions = {}): Promise<boolean> {
-    checkOptions(options, 'signal')
-    checkName(name)
-    try {
-      await this.#calls.delete({ name }, options.signal)
-      return true
-    } catch (error) {
-      if (hasCode(error, 'topic-not-found')) return false
-      throw error
-    }
+  delete(name: string, options: TopicCallOptions = {}): Promise<boolean> {
+    return this.#context.run(async () => {
+      checkOptions(options, 'signal')
+      checkName(name)
+      try {
+        await this.#calls.delete({ name }, options.signal)
+        return true
+      } catch (error) {
+        if (hasCode(error, 'topic-not-found')) return false
+        throw error
+      }
+    })
   }
 
   /** Returns a producer, which looks up the topic when it first sends. */
