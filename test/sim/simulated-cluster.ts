@@ -1,6 +1,7 @@
 import type { MemberTuning } from '../../src/member/environment.js'
 import type { ReplicatedStore } from '../../src/store/index.js'
 import type { Topics } from '../../src/topics/controller/index.js'
+import type { Bound } from '../support/bound-store.js'
 import { seededRandom } from '../support/seeded-random.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { SimulatedBucket } from './world/bucket.js'
@@ -132,7 +133,7 @@ export class SimulatedCluster {
     this.network.restoreLinks()
   }
 
-  store(name: string): ReplicatedStore {
+  store(name: string): Bound<ReplicatedStore> {
     return this.#services(name).store
   }
 

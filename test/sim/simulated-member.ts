@@ -1,6 +1,6 @@
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { type OpenStoreOptions, openStore, type ReplicatedStore } from '../../src/store/index.js'
-import { boundStore } from '../support/bound-store.js'
+import { type Bound, boundStore } from '../support/bound-store.js'
 import { seededRandom } from '../support/seeded-random.js'
 import type { SimulatedClock } from './simulated-clock.js'
 
@@ -14,7 +14,7 @@ export async function openSimulatedMember(
   clock: SimulatedClock,
   changes: Changes = {},
   node: Partial<OpenStoreOptions['node']> = {},
-): Promise<ReplicatedStore> {
+): Promise<Bound<ReplicatedStore>> {
   const opening = openStore({
     engine: new MemoryEngine(),
     clusterId: 1n,

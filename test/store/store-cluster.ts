@@ -2,7 +2,7 @@ import { expect } from 'vitest'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { type OpenStoreOptions, openStore } from '../../src/store/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
-import { boundStore } from '../support/bound-store.js'
+import { type Bound, boundStore } from '../support/bound-store.js'
 import { InMemoryNetwork } from '../support/in-memory-network.js'
 import { backgroundErrorLogger } from '../support/listening-logger.js'
 import { seededRandom } from '../support/seeded-random.js'
@@ -11,7 +11,7 @@ import { Stall } from './stall.js'
 export const electionTimeoutMs = 1000
 export const requestTimeoutMs = 7000
 
-export type Store = Awaited<ReturnType<typeof openStore>>
+export type Store = Bound<Awaited<ReturnType<typeof openStore>>>
 export type ClusterOptions = Partial<Omit<OpenStoreOptions, 'node'>> & {
   readonly node?: Partial<OpenStoreOptions['node']>
 }

@@ -1,7 +1,7 @@
 // The internal store requires a caller. In these views of it, a request that names none is made as `program`.
 import { program } from '../../src/base/caller.js'
 import type { Member } from '../../src/member/member.js'
-import type { Store } from '../../src/store/index.js'
+import type { CallerOptions, Store } from '../../src/store/store.js'
 import type { Topics } from '../../src/topics/controller/index.js'
 
 /** For a method, the index of its options among its arguments. For a part, that part's methods. */
@@ -32,19 +32,30 @@ const topicsMethods: Methods = {
   brokers: { ...optionsAt(1, 'list register unregister'), registerAll: 0 },
 }
 
-export const boundStore = <T extends Store>(store: T): T => viewOf(store, storeMethods)
-export const boundTopics = (topics: Topics): Topics => viewOf(topics, topicsMethods)
-export const withBoundStore = (member: Member): Member => viewOf(member, { store: storeMethods })
+type CallerOptional<F> = F extends (...args: [...infer Leading, infer Options]) => infer Result
+  ? Options extends CallerOptions
+    ? (...args: [...Leading, options?: Partial<Options>]) => Result
+    : F
+  : F
+
+type Part = 'store' | 'auth' | 'cluster' | 'history' | 'imports' | 'catalog' | 'brokers'
+
+/** Gives each method that requires a caller an overload that does not. */
+export type Bound<T> = T & { [K in keyof T]: K extends Part ? Bound<T[K]> : CallerOptional<T[K]> }
+
+export const boundStore = <T extends Store>(store: T) => viewOf(store, storeMethods)
+export const boundTopics = (topics: Topics) => viewOf(topics, topicsMethods)
+export const withBoundStore = (member: Member) => viewOf(member, { store: storeMethods })
 
 const originals = new WeakMap<object, object>()
 
 /** Returns what is behind a view. Give this to the server's code, so that its omissions fail. */
 export function unbound<T extends object>(view: T): T {
-  return originals.get(view) ?? view
+  return (originals.get(view) ?? view) as T
 }
 
 /** Assignments and spies reach `original`, and so affect the server too. */
-function viewOf<T extends object>(original: T, methods: Methods): T {
+function viewOf<T extends object>(original: T, methods: Methods): Bound<T> {
   const view = new Proxy(original, {
     get(_original, name) {
       const value = original[name]
@@ -58,5 +69,5 @@ function viewOf<T extends object>(original: T, methods: Methods): T {
     },
   })
   originals.set(view, original)
-  return view
+  return view as Bound<T>
 }

@@ -6,7 +6,7 @@ import {
   openStore,
   type ReplicatedStore,
 } from '../../src/store/index.js'
-import { boundStore } from './bound-store.js'
+import { type Bound, boundStore } from './bound-store.js'
 import { seededRandom } from './seeded-random.js'
 
 export const testLimits = { maxTxnOperations: 128, maxRequestBytes: 1.5 * 1024 * 1024 }
@@ -20,7 +20,7 @@ type Changes = Partial<Omit<OpenStoreOptions, 'node'>>
 export async function openMemberStore(
   changes: Changes = {},
   node: Partial<OpenStoreOptions['node']> = {},
-): Promise<ReplicatedStore> {
+): Promise<Bound<ReplicatedStore>> {
   const store = await openStore({
     engine: new MemoryEngine(),
     clusterId: 5n,

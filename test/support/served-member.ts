@@ -1,12 +1,12 @@
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
-import { withBoundStore } from './bound-store.js'
+import { type Bound, withBoundStore } from './bound-store.js'
 import { hostFlags } from './hosts.js'
 import { type Line, recordingLogger } from './recording-logger.js'
 
 export interface ServedMember extends AsyncDisposable {
-  readonly member: Member
+  readonly member: Bound<Member>
   readonly url: string
   /** Everything the member has logged. */
   readonly lines: readonly Line[]

@@ -9,6 +9,7 @@ import type {
 } from '../../src/store/index.js'
 import type { WatchStream } from '../../src/store/watch/index.js'
 import { EventType, type WatchResponse } from '../../src/wire/index.js'
+import type { Bound } from './bound-store.js'
 import { backgroundErrorLogger } from './listening-logger.js'
 import { openMemberStore, testLimits } from './member-store.js'
 import { temporaryFolder } from './temporary-folder.js'
@@ -29,7 +30,7 @@ export class StoreFixture {
     return fixture
   }
 
-  #store: ReplicatedStore | undefined
+  #store: Bound<ReplicatedStore> | undefined
   /** Background errors. There should be none. */
   readonly backgroundErrors: unknown[] = []
   /** The number of open engine views. */
@@ -41,7 +42,7 @@ export class StoreFixture {
     private limits: FixtureLimits,
   ) {}
 
-  get store(): Store {
+  get store(): Bound<Store> {
     if (this.#store === undefined) throw new Error('the store is not open')
     return this.#store
   }

@@ -1,10 +1,11 @@
 import type { Caller } from '../../src/base/caller.js'
 import type { Store } from '../../src/store/index.js'
 import { PermissionType } from '../../src/wire/index.js'
+import type { Bound } from './bound-store.js'
 import { bytes } from './requests.js'
 
 /** Enables authentication with two users: root, and ann, who can read and write the prefix `a`. */
-export async function turnOnAuth(store: Store): Promise<void> {
+export async function turnOnAuth(store: Bound<Store>): Promise<void> {
   const { auth } = store
   const noPassword = { password: '', hashedPassword: '' }
   await auth.change({
@@ -22,7 +23,7 @@ export async function turnOnAuth(store: Store): Promise<void> {
 
 /** Grants a role read and write permission for a key, or for the range up to `rangeEnd`. */
 export async function grant(
-  { auth }: Store,
+  { auth }: Bound<Store>,
   name: string,
   key: string,
   rangeEnd = '',
@@ -31,7 +32,11 @@ export async function grant(
   await auth.change({ roleGrantPermission: { name, perm } })
 }
 
-export async function logIn({ auth }: Store, name: string, password: string): Promise<Caller> {
+export async function logIn(
+  { auth }: Bound<Store>,
+  name: string,
+  password: string,
+): Promise<Caller> {
   const { token } = await auth.authenticate({ name, password })
   return auth.identify(() => ({ token }))
 }

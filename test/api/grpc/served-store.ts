@@ -4,14 +4,14 @@ import { type Clock, systemClock } from '../../../src/base/time/clock.js'
 import type { Host } from '../../../src/net/rpc/host.js'
 import type { ReplaceableEngine } from '../../../src/store/engine/index.js'
 import type { OpenStoreOptions, ReplicatedStore, Store } from '../../../src/store/index.js'
-import { unbound } from '../../support/bound-store.js'
+import { type Bound, unbound } from '../../support/bound-store.js'
 import { type HostKind, newHost } from '../../support/hosts.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { RawClient } from '../../support/raw-client.js'
 
 /** A real store served on a socket, with a connected client. */
 export interface ServedStore extends AsyncDisposable {
-  readonly store: ReplicatedStore
+  readonly store: Bound<ReplicatedStore>
   readonly client: RawClient
   readonly endpoint: string
 }
@@ -53,7 +53,7 @@ export async function serveStore(options: ServeStoreOptions): Promise<ServedStor
   }
 }
 
-function makeHost(kind: HostKind, store: Store): Host {
+function makeHost(kind: HostKind, store: Bound<Store>): Host {
   const options = {
     ...memberServices({
       store,

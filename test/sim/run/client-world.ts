@@ -1,6 +1,7 @@
 import { type Caller, program } from '../../../src/base/caller.js'
 import type { Random } from '../../../src/base/random.js'
 import type { ReplicatedStore, Store } from '../../../src/store/index.js'
+import type { Bound } from '../../support/bound-store.js'
 import type { AppliedLog } from '../check/applied-log.js'
 import type { History } from '../check/history.js'
 import type { LeaseChecker } from '../check/lease-checker.js'
@@ -18,7 +19,7 @@ export interface CallResult<T> {
  * Returns the caller as if identified by a certificate. Without a user, the caller is the embedding
  * program.
  */
-export function callerOf({ auth }: Store, user: string | undefined): Caller {
+export function callerOf({ auth }: Bound<Store>, user: string | undefined): Caller {
   return user === undefined
     ? program
     : auth.identify(() => ({ token: undefined, commonName: user }))
@@ -56,7 +57,7 @@ export class ClientWorld {
   call<T>(
     member: SimulatedMember,
     { process, store }: Serving,
-    ask: (store: ReplicatedStore) => Promise<T>,
+    ask: (store: Bound<ReplicatedStore>) => Promise<T>,
   ): Promise<CallResult<T>> {
     return new Promise((resolve) => {
       const forget = member.onEnd(() => resolve({ outcome: undefined, error: undefined }))

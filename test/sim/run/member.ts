@@ -4,6 +4,7 @@ import type { RaftNode } from '../../../src/consensus/driver/index.js'
 import type { MemberTuning } from '../../../src/member/environment.js'
 import type { ReplicatedStore } from '../../../src/store/index.js'
 import type { Release } from '../../../src/store/mvcc/index.js'
+import type { Bound } from '../../support/bound-store.js'
 import { newRelease, oldRelease } from '../../support/releases.js'
 import { Violation } from '../check/violation.js'
 import type { ClientPort } from '../world/client-port.js'
@@ -35,7 +36,7 @@ export interface MemberContext extends World {
 
 /** One incarnation of a member, once it serves clients. */
 export interface Serving {
-  readonly store: ReplicatedStore
+  readonly store: Bound<ReplicatedStore>
   readonly node: RaftNode
   readonly process: SimulatedProcess
   readonly port: ClientPort

@@ -1,4 +1,5 @@
 import type { ReplicatedStore } from '../../../src/store/index.js'
+import type { Bound } from '../../support/bound-store.js'
 import { peerUrlOf } from '../world/machine.js'
 import type { ClientWorld } from './client-world.js'
 import type { Roster } from './roster.js'
@@ -7,7 +8,7 @@ import type { Roster } from './roster.js'
 const restMs = 1500
 const mostVoters = 5
 
-type Change = (store: ReplicatedStore) => Promise<unknown>
+type Change = (store: Bound<ReplicatedStore>) => Promise<unknown>
 
 /** Adds, promotes, updates and removes members while clients are running. */
 export class Operator {

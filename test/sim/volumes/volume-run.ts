@@ -1,6 +1,7 @@
 import { hasCode, messageOf } from '../../../src/base/errors/errors.js'
 import type { Random } from '../../../src/base/random.js'
 import type { ReplicatedStore } from '../../../src/store/index.js'
+import type { Bound } from '../../support/bound-store.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { Violation } from '../check/violation.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
@@ -214,7 +215,7 @@ class VolumeRun {
     return response?.kvs.map(({ key }) => key.toString())
   }
 
-  #storeOf(name: string): ReplicatedStore | undefined {
+  #storeOf(name: string): Bound<ReplicatedStore> | undefined {
     return this.#cluster.machine(name).member?.store
   }
 

@@ -6,7 +6,7 @@ import type { MemberConfiguration } from '../../../src/member/configuration/inde
 import type { MemberTuning } from '../../../src/member/environment.js'
 import { Member } from '../../../src/member/member.js'
 import * as partitions from '../../../src/topics/partitions/index.js'
-import { withBoundStore } from '../../support/bound-store.js'
+import { type Bound, withBoundStore } from '../../support/bound-store.js'
 import { checkEtcdCannotStart } from '../check/etcd-guard.js'
 import type { ClientPort } from './client-port.js'
 import { simulatedEnvironment, type World } from './environment.js'
@@ -76,7 +76,7 @@ export class SimulatedMachine {
   process: SimulatedProcess | undefined
   peers: SimulatedPeers | undefined
   port: ClientPort | undefined
-  member: Member | undefined
+  member: Bound<Member> | undefined
   /** The number of processes started. */
   lives = 0
   /** The first failure of the latest process. */

@@ -3,6 +3,7 @@ import { systemFileSystem } from '../../../src/base/disk/file-system.js'
 import type { OpenStoreOptions, ReplicatedStore } from '../../../src/store/index.js'
 import { type Release, thisRelease } from '../../../src/store/mvcc/index.js'
 import { PutRequest, RequestOp } from '../../../src/wire/index.js'
+import type { Bound } from '../../support/bound-store.js'
 import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { newRelease, oldRelease } from '../../support/releases.js'
@@ -13,7 +14,7 @@ const key = Buffer.from('k')
 const requestPut = PutRequest.create({ key, value: Buffer.from('by txn') })
 const txn = { success: [RequestOp.create({ requestPut })] }
 
-function publish(cluster: StoreCluster, store: Store): Promise<void> {
+function publish(cluster: StoreCluster, store: Bound<Store>): Promise<void> {
   const id = idOf(store)
   const self = { id, name: `m${id}`, peerUrls: [], clientUrls: [] }
   return cluster.wait(store.publish(self))
@@ -82,7 +83,7 @@ describe('a restarted member', () => {
   function open(
     release: Release,
     node: Partial<OpenStoreOptions['node']> = {},
-  ): Promise<ReplicatedStore> {
+  ): Promise<Bound<ReplicatedStore>> {
     return openMemberStore(
       { release, logger: backgroundErrorLogger((_what, error) => fatal.push(error as Error)) },
       {

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { systemFileSystem } from '../../../src/base/disk/file-system.js'
 import { ReplaceableLevelEngine } from '../../../src/store/engine/index.js'
 import type { OpenStoreOptions, ReplicatedStore } from '../../../src/store/index.js'
+import type { Bound } from '../../support/bound-store.js'
 import { backgroundErrorLogger } from '../../support/listening-logger.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -24,7 +25,7 @@ afterEach(async () => {
 async function open(
   options: Partial<OpenStoreOptions>,
   node: Partial<OpenStoreOptions['node']> = {},
-): Promise<ReplicatedStore> {
+): Promise<Bound<ReplicatedStore>> {
   return openMemberStore(
     {
       engine: await ReplaceableLevelEngine.open({ folder: `${folder.path}/level` }),

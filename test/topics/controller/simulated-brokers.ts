@@ -17,6 +17,7 @@ import { simulatedEnvironment } from '../../sim/world/environment.js'
 import { MachineDisk } from '../../sim/world/machine-disk.js'
 import { SimulatedNetwork } from '../../sim/world/network.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
+import type { Bound } from '../../support/bound-store.js'
 import { InMemoryNetwork } from '../../support/in-memory-network.js'
 import { seededRandom } from '../../support/seeded-random.js'
 
@@ -28,7 +29,7 @@ export const partitionsDirectory = `${dataDirectory}/partitions`
 export interface RunningBroker {
   readonly id: bigint
   readonly process: SimulatedProcess
-  readonly store: ReplicatedStore
+  readonly store: Bound<ReplicatedStore>
   readonly topics: Topics
   readonly counts: TopicCounts
   /** Undefined until there are topics. */

@@ -10,7 +10,7 @@ import type { Passwords } from '../../../../src/store/auth/passwords.js'
 import type { ReplicatedStore } from '../../../../src/store/index.js'
 import { SimulatedClock } from '../../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../../sim/simulated-member.js'
-import { unbound } from '../../../support/bound-store.js'
+import { type Bound, unbound } from '../../../support/bound-store.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 import { newHost, runningCalls } from '../../../support/hosts.js'
 import { backgroundErrorLogger } from '../../../support/listening-logger.js'
@@ -42,7 +42,7 @@ export class FuzzedMember implements AsyncDisposable {
   /** The last result of {@link hash}. */
   lastHash = ''
   readonly #clock = new SimulatedClock()
-  #store: ReplicatedStore | undefined
+  #store: Bound<ReplicatedStore> | undefined
   #host: Host | undefined
   #calls: CallStarter | undefined
 
@@ -81,7 +81,7 @@ export class FuzzedMember implements AsyncDisposable {
     if (this.#store !== undefined) await this.#clock.complete(this.#store.close())
   }
 
-  get #opened(): ReplicatedStore {
+  get #opened(): Bound<ReplicatedStore> {
     if (this.#store === undefined) throw new Error('the member is not open')
     return this.#store
   }
