@@ -38,7 +38,7 @@ type CallerOptional<F> = F extends (...args: [...infer Leading, infer Options]) 
     : F
   : F
 
-type Part = 'store' | 'auth' | 'cluster' | 'history' | 'imports' | 'catalog' | 'brokers'
+type Part = 'store' | 'topics' | 'auth' | 'cluster' | 'history' | 'imports' | 'catalog' | 'brokers'
 
 /** Gives each method that requires a caller an overload that does not. */
 export type Bound<T> = T & { [K in keyof T]: K extends Part ? Bound<T[K]> : CallerOptional<T[K]> }

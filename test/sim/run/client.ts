@@ -11,6 +11,7 @@ import {
   RequestOp,
   type ResponseHeader,
 } from '../../../src/wire/index.js'
+import type { Bound } from '../../support/bound-store.js'
 import { deleteAnswer, putAnswer, rangeAnswer, txnAnswer } from '../check/describe.js'
 import type { Operation } from '../check/history.js'
 import { taggedEnd, taggedValue } from '../check/tags.js'
@@ -103,7 +104,7 @@ export class Client {
       prevKv: this.world.random.below(2) === 0,
     }
     const operation = this.write(tag, `delete of ${key}`)
-    const ask = (store: Store, options: CallOptions) => store.deleteRange(request, options)
+    const ask = (store: Bound<Store>, options: CallOptions) => store.deleteRange(request, options)
     await this.finish(serving, operation, ask, deleteAnswer)
   }
 
@@ -180,7 +181,7 @@ export class Client {
       asked: { key, rangeEnd },
       revision,
     })
-    const ask = (store: Store, options: CallOptions) => store.range(request, options)
+    const ask = (store: Bound<Store>, options: CallOptions) => store.range(request, options)
     const header = await this.finish(serving, operation, ask, rangeAnswer)
     if (header === undefined) return
     const back = `the revision of member ${this.member.name} regressed from ${shownRevision} to ${header.revision}`
@@ -197,7 +198,7 @@ export class Client {
       what: `compaction to ${revision}`,
       member: this.member.id,
     })
-    const ask = (store: Store, options: CallOptions) => store.compact(request, options)
+    const ask = (store: Bound<Store>, options: CallOptions) => store.compact(request, options)
     await this.finish(serving, operation, ask, () => 'compacted')
   }
 
@@ -220,10 +221,10 @@ export class Client {
   private async finish<Response extends Answered>(
     serving: Serving,
     operation: Operation,
-    ask: (store: Store, options: CallOptions) => Promise<Response>,
+    ask: (store: Bound<Store>, options: CallOptions) => Promise<Response>,
     describe: (response: Response) => string,
   ): Promise<ResponseHeader | undefined> {
-    const send = (store: Store, signal: CancelSignal) =>
+    const send = (store: Bound<Store>, signal: CancelSignal) =>
       ask(store, { signal, caller: callerOf(store, this.user) })
     const retries = operation.kind === 'write' && this.world.scenario.shutdownGraceMs !== undefined
     const { outcome, error } = await (retries
@@ -240,7 +241,7 @@ export class Client {
 
   private async sendOnce<Response>(
     serving: Serving,
-    send: (store: Store, signal: CancelSignal) => Promise<Response>,
+    send: (store: Bound<Store>, signal: CancelSignal) => Promise<Response>,
   ): Promise<CallResult<Response>> {
     const signal = new CancelSource()
     const timeout = serving.process.schedule(this.world.scenario.clientTimeoutMs, () => {

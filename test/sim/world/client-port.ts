@@ -13,7 +13,7 @@ import { type UnaryRoute, unary } from '../../../src/net/rpc/method.js'
 import { gateStep, wrapStore } from '../../../src/store/index.js'
 import { KvService } from '../../../src/wire/generated/services.js'
 import { PutResponse } from '../../../src/wire/index.js'
-import { boundStore, boundTopics, unbound } from '../../support/bound-store.js'
+import { type Bound, boundStore, boundTopics, unbound } from '../../support/bound-store.js'
 
 /** A write's response, or the status seen by its client and the underlying error. */
 export type WriteResult<T> =
@@ -29,7 +29,7 @@ export class ClientPort implements ClientListener {
   readonly advertisedUrls: readonly string[]
   readonly metricsUrls = []
   /** The services behind the port, bound to a caller. Requests to the store wait for its gate. */
-  readonly services: ClientListenerOptions
+  readonly services: Bound<ClientListenerOptions>
   isOpen = true
   /** Shortens the grace period at shutdown, so that more requests outlast it. */
   maxGraceMs: number | undefined
