@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { relative } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { connect } from '../../../../src/client/connect.js'
 import { createCluster, sourced } from '../../../support/init-cluster.js'
@@ -178,14 +177,16 @@ test.each(['kept', 'lost'])(
     let isDone = false
     const failures: unknown[] = []
     const rounds = names.map(() => 0)
-    const load = names.map(async (name, index) => {
-      for (; !isDone; rounds[index]++) {
+    const load = names.map((name, index) => {
+      const round = async () => {
         await using client = connect(`https://${cluster.host(name)}:${cluster.port}`, { tls })
         for (const value of '123')
           await client.put(`shop/${name}`, value).catch((error) => failures.push(error))
-        // Limits the rate of TLS handshakes, which would otherwise occupy a core.
-        await pause(100)
+        rounds[index]++
+        return isDone
       }
+      // Without the pauses of `waitFor`, the TLS handshakes would occupy a core.
+      return waitFor('the end of the rotation', round, 180_000)
     })
     const moreRequests = () => {
       const start = [...rounds]
