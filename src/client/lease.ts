@@ -40,7 +40,7 @@ export class Lease implements AsyncDisposable {
 
   /**
    * Deletes the lease and its keys immediately, or after `ttlSeconds` if no server is reachable.
-   * Waits at most 2 s. Idempotent.
+   * Idempotent.
    */
   revoke(): Promise<void> {
     return this.#session.close()

@@ -196,18 +196,13 @@ test('a client with a password gives up its registration, and sends nothing else
   expect(await server.client.list('')).toEqual([])
 })
 
-test('every step of a shutdown resolves in an outage', async () => {
+test('a registration closes in an outage, before or after its client', async () => {
   const server = await createMetastore()
   const client = connect(server.endpoints, { timeoutMs: 600_000 })
   const registration = await client.register('web/1', 'up', long)
-  const held = [
-    await client.register('web/2', 'up', long),
-    await client.lease(long),
-    await client.lock('job', long),
-    await client.elect('boss', 'first', long),
-  ]
+  const first = await client.register('web/2', 'up', long)
   await server.kill()
-  await Promise.all(held.map((each) => each[Symbol.asyncDispose]()))
+  await first.close()
   await client.close()
   await expect(registration.close()).resolves.toBeUndefined()
 })

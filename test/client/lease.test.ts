@@ -57,7 +57,7 @@ describe('revoking a lease', () => {
     return { clock, lease: await textClient({ calls, clock }).lease() }
   }
 
-  test('waits for 2 s, and continues in the background', async () => {
+  test('waits for a slow request, and continues in the background', async () => {
     const leaseRevoke = vi.fn().mockImplementationOnce(async () => {
       await pause(clock, 5000, undefined)
       throw new MetastoreError('no-leader')
@@ -65,7 +65,7 @@ describe('revoking a lease', () => {
     const { clock, lease } = await leaseWith(leaseRevoke)
     const resolved = vi.fn()
     void lease.revoke().then(resolved)
-    await clock.advance(1999)
+    await clock.advance(4999)
     expect(resolved).not.toHaveBeenCalled()
     await clock.advance(1)
     expect(resolved).toHaveBeenCalled()

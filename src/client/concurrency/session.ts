@@ -38,7 +38,7 @@ export function awaitCleanup(clock: Clock, cleanup: Promise<void>): Promise<void
 }
 
 /** Settles like `cleanup`, or resolves after {@link maxCleanupMs}. */
-function awaitBriefly(clock: Clock, cleanup: Promise<void>): Promise<void> {
+export function awaitBriefly(clock: Clock, cleanup: Promise<void>): Promise<void> {
   return withDeadline({ clock, timeoutMs: maxCleanupMs }, (signal) =>
     abortable(cleanup, signal).catch((error: unknown) => {
       if (!signal.aborted) throw error
@@ -129,18 +129,13 @@ export class Session {
   }
 
   /**
-   * Revokes the lease, which deletes its keys. After 2 s or a temporary error it resolves and
-   * continues in the background, because a server that restarts gives every lease a new TTL.
-   * Idempotent.
+   * Revokes the lease, which deletes its keys. After a temporary error it resolves and retries in
+   * the background, because a server that restarts gives every lease a new TTL. Idempotent.
    */
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#stop()
-    await awaitBriefly(this.#clock, this.#revoke())
-  }
-
-  async #revoke(): Promise<void> {
     const revoke = () => this.#calls.leaseRevoke({ id: this.lease })
     try {
       await revoke()

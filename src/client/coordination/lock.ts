@@ -32,7 +32,7 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Passes the lock to the next waiter immediately, or after `ttlSeconds` if no server is
-   * reachable. Waits at most 2 s. Idempotent.
+   * reachable. Idempotent.
    */
   release(): Promise<void> {
     return this.#ownership.release()

@@ -8,7 +8,7 @@ import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { EventType, FilterType } from '../../wire/index.js'
 import { untilClosed } from '../closing.js'
-import { awaitCleanup, Retries, SingleStreamWatch } from '../concurrency/index.js'
+import { awaitBriefly, Retries, SingleStreamWatch } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
 import { type LeaseOptions, readTtlSeconds } from '../lease.js'
@@ -68,7 +68,7 @@ export class Registration<Value> implements AsyncDisposable {
         closing?.waitFor(maintained)
         return registration
       } catch (error) {
-        await awaitCleanup(clock, registration.close())
+        await registration.close().catch(() => {})
         throw error
       }
     })
@@ -109,7 +109,10 @@ export class Registration<Value> implements AsyncDisposable {
     this.#closed.abort(
       this.#named(new MetastoreError('client-closed', 'the registration is closed')),
     )
-    this.#closing ??= this.#queue.idle.then(() => this.#key.release())
+    this.#closing ??= awaitBriefly(
+      this.#options.clock,
+      this.#queue.idle.then(() => this.#key.release()),
+    )
     return this.#closing
   }
 
