@@ -177,16 +177,12 @@ test.each(['kept', 'lost'])(
     let isDone = false
     const failures: unknown[] = []
     const rounds = names.map(() => 0)
-    const load = names.map((name, index) => {
-      const round = async () => {
+    const load = names.map(async (name, index) => {
+      for (; !isDone; rounds[index]++) {
         await using client = connect(`https://${cluster.host(name)}:${cluster.port}`, { tls })
         for (const value of '123')
           await client.put(`shop/${name}`, value).catch((error) => failures.push(error))
-        rounds[index]++
-        return isDone
       }
-      // Without the pauses of `waitFor`, the TLS handshakes would occupy a core.
-      return waitFor('the end of the rotation', round, 180_000)
     })
     const moreRequests = () => {
       const start = [...rounds]
@@ -200,7 +196,7 @@ test.each(['kept', 'lost'])(
         }
         tls = readFiles()
         await expect
-          .poll(() => cluster.as('admin', 'status --check'), { timeout: 30_000, interval: 250 })
+          .poll(() => cluster.as('admin', 'status --check'), { timeout: 30_000 })
           .toContain('no problems')
         await moreRequests()
       }
