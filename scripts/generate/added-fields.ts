@@ -35,7 +35,7 @@ const addedFields: Record<string, readonly string[]> = {
   MemberStatus: ['archive', 'hasMemoryAlarm', 'historySeconds', 'links', 'problems', 'version'],
   Partition: ['impaired', 'isOffline', 'isUnderReplicated'],
   PeerAcknowledgement: ['protocolVersion'],
-  PeerCluster: ['appliedIndex', 'isEmpty', 'restoredRevision', 'seedOffer'],
+  PeerCluster: ['appliedIndex', 'isEmpty', 'isServing', 'restoredRevision', 'seedOffer'],
   PeerClusterMember: ['hasRun'],
   PeerClusterRequest: ['membershipId', 'wantsSeedOffer'],
   PeerMessage: ['processHeartbeat'],

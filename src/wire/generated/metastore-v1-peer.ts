@@ -149,7 +149,7 @@ export interface PeerCluster {
   restoredRevision?: number | undefined
   isEmpty?: boolean | undefined
   appliedIndex?: number | undefined
-  isServing: boolean | undefined
+  isServing?: boolean | undefined
 }
 
 export const PeerCluster: MessageCodec<PeerCluster> = {
