@@ -404,7 +404,11 @@ const contentType: OutgoingField = { name: 'content-type', value: 'application/g
 
 const responseHeaders = new PreparedHeaders([httpOk, contentType])
 
-const successTrailers = new PreparedHeaders([{ name: 'grpc-status', value: '0' }])
+/** The same two as etcd's, because Erlang's eetcd recognizes no others. */
+const successTrailers = new PreparedHeaders([
+  { name: 'grpc-status', value: '0' },
+  { name: 'grpc-message', value: '' },
+])
 
 function failureTrailers(status: CallStatus): OutgoingField[] {
   const fields: OutgoingField[] = [

@@ -8,6 +8,7 @@ import { hostKinds } from '../../support/hosts.js'
 import {
   collect,
   deferred,
+  framed,
   makeHost,
   openRaw,
   type Running,
@@ -22,6 +23,18 @@ describe.each(hostKinds)('the %s host', (kind) => {
   let running: Running
 
   afterEach(() => running.close())
+
+  test('a successful call ends with the same two trailers as in etcd', async () => {
+    running = await serve(kind, [ask])
+    const session = connectHttp2(`http://127.0.0.1:${running.port}`)
+    const call = openRaw(session, '/test.Text/Ask').end(framed('hello')).resume()
+    const [trailers] = await once(call, 'trailers')
+    session.close()
+    expect(Object.entries(trailers)).toEqual([
+      ['grpc-status', '0'],
+      ['grpc-message', ''],
+    ])
+  })
 
   describe('a call without a route', () => {
     test.each([
