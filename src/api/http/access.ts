@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import { excerpt, shellWord } from '../../base/encoding/quoting.js'
 import { statusNumbers } from '../grpc/error-mapping.js'
+import { errorBody } from './json-errors.js'
 import type { Exchange, Fields } from './transport/exchange.js'
 
 export interface AccessRules {
@@ -56,7 +57,7 @@ export function rejectIfForbidden(
       ? `--host-whitelist ${shellWord(`*,${excerpt(host)}`)}`
       : `--cors ${shellWord(excerpt(origin))}`
     const message = `requests from origin ${excerpt(origin)} are not allowed; use ${remedy} to allow them`
-    exchange.respondJson(403, { code: statusNumbers.PermissionDenied, message })
+    exchange.respondJson(403, errorBody({ code: statusNumbers.PermissionDenied, message }))
     return true
   }
   return false

@@ -3,6 +3,7 @@ import type { Logger } from '../../base/logging/logger.js'
 import type { CallSink } from '../../net/rpc/call-transport.js'
 import { statusNumbers } from '../grpc/error-mapping.js'
 import { type AccessRules, rejectIfForbidden } from './access.js'
+import { errorBody } from './json-errors.js'
 import type { Exchange, Responder } from './transport/exchange.js'
 
 export interface SiteSettings {
@@ -50,10 +51,8 @@ export class Site {
     } catch (error) {
       this.#options.logger.error('failed to handle HTTP request', { error })
       try {
-        exchange.respondJson(500, {
-          code: statusNumbers.Internal,
-          message: 'internal error; see the server log for details',
-        })
+        const message = 'internal error; see the server log for details'
+        exchange.respondJson(500, errorBody({ code: statusNumbers.Internal, message }))
       } catch {
         // The response has already started.
         exchange.abort()

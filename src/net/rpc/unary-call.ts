@@ -145,9 +145,11 @@ export class UnaryCall extends ServerCall {
     if (memory === undefined || transport.sendChunk === undefined || this.isLost) return false
     const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0)
     const { method } = this.#route
-    const savesMemory = memory.isScarce && method.segment !== undefined
+    // Some JSON clients need a response in one piece, which takes the whole message to measure.
+    const isConverted = !transport.prefixBytes
+    const savesMemory = memory.isScarce && method.segment !== undefined && !isConverted
     if (sizeBytes <= (savesMemory ? minChunkedBytes : mediumResponseBytes)) return false
-    if (method.segment === undefined && !transport.prefixBytes) return false
+    if (method.segment === undefined && isConverted) return false
     const message = method.segment?.(this.#request, response, parts) ?? {
       segments: parts.map((bytes) => ({ sizeBytes: bytes.length, bytes })),
     }

@@ -236,7 +236,9 @@ describe.for(hostKinds)('an applied put on the %s host', (kind) => {
     )
     await waitFor('the put', () => member.applied.length === 1)
     await cause?.(member.host)
-    expect(await pending).toEqual(message && [503, { code: statusNumbers.Unavailable, message }])
+    expect(await pending).toEqual(
+      message && [503, { code: statusNumbers.Unavailable, message, error: message }],
+    )
   })
 })
 

@@ -122,10 +122,19 @@ function content(
 
 function parsed(line: string): JsonObject | undefined {
   try {
-    return JSON.parse(line)
+    return withoutOlderFields(JSON.parse(line))
   } catch {
     return undefined
   }
+}
+
+/** Removes the error fields that metastore adds for clients of etcd 3.4 and 3.5. */
+function withoutOlderFields(body: JsonObject): JsonObject {
+  const { error, ...rest } = body
+  if (typeof error === 'string' && error === body.message) return rest
+  if (typeof error !== 'object') return body
+  const { grpc_code: _grpcCode, http_code: _httpCode, ...status } = error as JsonObject
+  return { ...rest, error: status }
 }
 
 function isStreamed(message: JsonObject | undefined): message is JsonObject {

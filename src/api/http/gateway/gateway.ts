@@ -9,6 +9,7 @@ import type { RequestLimits, Sender } from '../../../net/rpc/requests/request-li
 import { methodRows } from '../../../wire/methods.js'
 import { methodDescriptor } from '../../../wire/registry.js'
 import { statusNumbers } from '../../grpc/error-mapping.js'
+import { errorBody, httpStatusOf, streamErrorBody } from '../json-errors.js'
 import type { Exchange } from '../transport/exchange.js'
 import { BodyError, JsonBody } from './json-body.js'
 import { JsonEncoder } from './json-encoder.js'
@@ -20,11 +21,6 @@ export interface GatewayOptions {
   /** Maximum size of an encoded message. */
   readonly maxReceiveBytes: number
 }
-
-/** HTTP status by gRPC code, as in etcd's gateway. */
-const httpStatuses: readonly number[] = [
-  200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
-]
 
 /** Timeout for reading the body of a non-streaming request. */
 const bodyTimeoutMs = 30_000
@@ -60,14 +56,11 @@ export class Gateway {
   async serve(exchange: Exchange, path: string, query: URLSearchParams): Promise<void> {
     const found = this.#methods.get(path)
     if (found === undefined) {
-      exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
+      respondStatus(exchange, { code: statusNumbers.NotFound, message: 'Not Found' })
       return
     }
     if (exchange.method !== 'POST' && exchange.handshake === undefined) {
-      exchange.respondJson(501, {
-        code: statusNumbers.Unimplemented,
-        message: 'Method Not Allowed',
-      })
+      respondStatus(exchange, { code: statusNumbers.Unimplemented, message: 'Method Not Allowed' })
       return
     }
     const form = query.get('utf8') === '1' ? 'text' : 'base64'
@@ -124,7 +117,7 @@ export class Gateway {
     const call = calls.add(`/${method.parent.typeName}/${method.name}`, transport)
     if (call === undefined) {
       requests.close()
-      exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
+      respondStatus(exchange, { code: statusNumbers.NotFound, message: 'Not Found' })
       return
     }
     call.onEnd(() => requests.close())
@@ -304,7 +297,7 @@ class GatewayCall implements CallTransport {
     const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0)
     const createEncoder = () => new JsonEncoder(this.#output, parts, this.#form)
     if (this.#isStream) this.#response.sendResult(createEncoder, sizeBytes)
-    else this.#response.sendOnly(createEncoder(), sizeBytes)
+    else this.#response.sendOnly(createEncoder, sizeBytes)
     return sizeBytes
   }
 
@@ -313,20 +306,19 @@ class GatewayCall implements CallTransport {
     else {
       const missingBytes = messageBytes - chunk.length
       const encoder = new JsonEncoder(this.#output, [chunk], this.#form, missingBytes)
-      this.#response.sendOnly(encoder, messageBytes)
+      this.#response.sendFirstPart(encoder, messageBytes)
     }
     return chunk.length
   }
 
   sendStatus(status: CallStatus): void {
     const response = this.#response
-    const error = { code: status.code, message: status.message }
     if (status.code === 0) response.end()
     else if (response.hasBegun) {
-      if (this.#isStream) response.sendError(error)
+      if (this.#isStream) response.sendError(streamErrorBody(status))
       response.end()
     } else if (this.#isStream)
-      this.#exchange.respondJson(httpStatuses[status.code] ?? 500, { error })
+      this.#exchange.respondJson(httpStatusOf(status), streamErrorBody(status))
     else respondStatus(this.#exchange, status)
   }
 
@@ -335,10 +327,11 @@ class GatewayCall implements CallTransport {
   }
 }
 
-function respondStatus(exchange: Exchange, { code, message }: CallStatus): void {
+function respondStatus(exchange: Exchange, status: CallStatus): void {
+  const { code, message } = status
   const fields =
     code === statusNumbers.Unauthenticated ? { 'www-authenticate': message } : undefined
-  exchange.respondJson(httpStatuses[code] ?? 500, { code, message }, fields)
+  exchange.respondJson(httpStatusOf(status), errorBody(status), fields)
 }
 
 function statusOf(error: unknown): CallStatus {

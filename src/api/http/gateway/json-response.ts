@@ -5,6 +5,12 @@ import { chunkLength, type JsonEncoder } from './json-encoder.js'
 /** Encoding pauses while this much JSON is unsent. */
 export const highWaterMarkBytes = 2 * chunkLength
 
+/**
+ * As in etcd, a longer HTTP/1.1 response is one chunk and has no content length. Perl's Net::Etcd
+ * waits for a whole chunk, but otherwise parses only what its first read of the socket returns.
+ */
+const maxUnchunkedBytes = 2048
+
 const successFields = {
   'content-type': 'application/json',
   // etcd's gateway forwards this gRPC response header.
@@ -67,13 +73,19 @@ export class JsonResponse implements ExchangeListener {
   }
 
   /** Sends the only message of a unary call, and ends the response. */
-  sendOnly(encoder: JsonEncoder, sizeBytes: number): void {
+  sendOnly(createEncoder: () => JsonEncoder, sizeBytes: number): void {
     this.#isUnary = true
+    this.#isEnding = true
+    this.#addWhole('', '\n', sizeBytes, createEncoder)
+  }
+
+  /** Like {@link sendOnly}, for a message that arrives in parts and so cannot be measured. */
+  sendFirstPart(encoder: JsonEncoder, sizeBytes: number): void {
     this.#isEnding = true
     this.#add({ prefix: '', encoder, suffix: '\n', sizeBytes, writtenBytes: 0 })
   }
 
-  /** Continues the message of {@link sendOnly}. */
+  /** Continues the message of {@link sendFirstPart}. */
   append(part: Buffer): void {
     this.#lines[0]?.encoder?.append(part)
     if (!this.#isWriting) this.#scheduleWrite()
@@ -81,12 +93,12 @@ export class JsonResponse implements ExchangeListener {
 
   /** Sends one message of a stream. */
   sendResult(createEncoder: () => JsonEncoder, sizeBytes: number): void {
-    this.#addToStream('{"result":', '}\n', sizeBytes, createEncoder)
+    this.#addWhole('{"result":', '}\n', sizeBytes, createEncoder)
   }
 
   /** Reports a stream's failure after its messages. */
-  sendError(error: object): void {
-    this.#addToStream(JSON.stringify({ error }), '\n', 0)
+  sendError(body: object): void {
+    this.#addWhole(JSON.stringify(body), '\n', 0)
   }
 
   /** Ends the response after its messages. */
@@ -129,7 +141,7 @@ export class JsonResponse implements ExchangeListener {
     this.#unsentChunks = []
   }
 
-  #addToStream(
+  #addWhole(
     prefix: string,
     suffix: string,
     sizeBytes: number,
@@ -189,10 +201,15 @@ export class JsonResponse implements ExchangeListener {
    * several chunks is converted twice, so that its JSON is never in memory as a whole.
    */
   #measure(line: Line, measurement: Measurement): number {
-    this.#begin()
     const text = line.encoder?.next() ?? ''
     const isFirst = measurement.jsonBytes === 0
     measurement.jsonBytes += Buffer.byteLength(text)
+    if (this.#isUnary && measurement.jsonBytes <= maxUnchunkedBytes) {
+      line.measurement = undefined
+      line.prefix += text
+      return 0
+    }
+    this.#begin()
     if (line.encoder?.isDone === false) return text.length
     line.measurement = undefined
     this.#exchange.startMessage(

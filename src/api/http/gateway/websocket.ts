@@ -10,6 +10,7 @@ import {
 } from '../../../net/rpc/requests/request-limits.js'
 import { SenderLookup } from '../../../net/rpc/requests/sender-lookup.js'
 import { statusNumbers } from '../../grpc/error-mapping.js'
+import { streamErrorBody } from '../json-errors.js'
 import { Exchange, type Handshake } from '../transport/exchange.js'
 import { partOverheadBytes } from './json-body.js'
 
@@ -148,8 +149,8 @@ class WebSocketExchange extends Exchange {
   }
 
   /** Fails the call without reading the rest of the current message. */
-  reject({ code, message }: CallStatus): void {
-    if (!this.#isInMessage) this.#webSocket.send(JSON.stringify({ error: { code, message } }))
+  reject(status: CallStatus): void {
+    if (!this.#isInMessage) this.#webSocket.send(JSON.stringify(streamErrorBody(status)))
     this.#webSocket.close(closeCodes.policyViolation)
     this.#lose()
     this.#webSocket.pause()

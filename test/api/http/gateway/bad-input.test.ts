@@ -30,7 +30,8 @@ describe('a request body', () => {
     ['that is too long', JSON.stringify({ key: 'a'.repeat(5_000_000) }), 8, /exceeds \d+ bytes/],
   ])('%s is rejected', async (_what, body, code, message) => {
     const answer = await server.post('/v3/kv/range', body)
-    expect(JSON.parse(answer.text)).toEqual({ code, message: expect.stringMatching(message) })
+    const text = expect.stringMatching(message)
+    expect(JSON.parse(answer.text)).toEqual({ code, message: text, error: text })
     expect(answer.status).toBe(code === 8 ? 429 : 400)
     await expectServed()
   })

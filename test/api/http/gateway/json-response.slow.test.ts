@@ -170,7 +170,7 @@ describe('a JSON response', () => {
   const largeJson = JSON.stringify({ kvs: [{ value: value.toString('base64') }] })
   const small = encode(range, { more: true })
   const message = (bytes: Buffer) =>
-    [new JsonEncoder(range, [bytes], 'base64'), bytes.length] as const
+    [() => new JsonEncoder(range, [bytes], 'base64'), bytes.length] as const
 
   function start() {
     const exchange = new SlowExchange()
@@ -202,9 +202,9 @@ describe('a JSON response', () => {
 
   test('waits for the client, counts as unsent meanwhile, and keeps its order', async () => {
     const { exchange, response, progress } = start()
-    response.sendResult(() => message(large)[0], large.length)
-    response.sendResult(() => message(small)[0], small.length)
-    response.sendError({ code: 14 })
+    response.sendResult(...message(large))
+    response.sendResult(...message(small))
+    response.sendError({ error: { code: 14 } })
     response.end()
     expect(exchange.unreadBytes).toBeLessThan(2 * chunkLength)
     await turns(20)
@@ -222,17 +222,23 @@ describe('a JSON response', () => {
     expect(progress.sentBytes).toBe(large.length + small.length)
   })
 
-  test('declares the size of a large message without holding its JSON', async () => {
-    const { exchange, response } = start()
-    const sizes: number[] = []
-    Object.defineProperty(exchange, 'needsMessageSizes', { value: true })
-    exchange.startMessage = (bytes) => void sizes.push(bytes)
-    response.sendResult(() => message(large)[0], large.length)
-    expect([response.hasBegun, sizes]).toEqual([true, []])
-    await turns(40)
-    expect(sizes).toEqual([`{"result":${largeJson}}\n`.length])
-    expect(exchange.unreadBytes).toBeLessThan(4 * chunkLength)
-  })
+  test.each([
+    ['sendResult', `{"result":${largeJson}}\n`.length],
+    ['sendOnly', largeJson.length + 1],
+  ] as const)(
+    '%s declares the size of a large message without holding its JSON',
+    async (send, size) => {
+      const { exchange, response } = start()
+      const sizes: number[] = []
+      Object.defineProperty(exchange, 'needsMessageSizes', { value: true })
+      exchange.startMessage = (bytes) => void sizes.push(bytes)
+      response[send](...message(large))
+      expect([response.hasBegun, sizes]).toEqual([true, []])
+      await turns(40)
+      expect(sizes).toEqual([size])
+      expect(exchange.unreadBytes).toBeLessThan(4 * chunkLength)
+    },
+  )
 
   test.each(['onLost', 'abort'] as const)('stops after %s', async (stop) => {
     const { exchange, response } = start()

@@ -13,6 +13,7 @@ const post = (path: string, body: object, timeout: string) =>
 test('Grpc-Timeout cancels a stream', async () => {
   const { text } = await post('watch', { create_request: { key: 'a' } }, '20m')
   expect(text).toContain('{"error":{"code":4,')
+  expect(text).toContain('"grpc_code":4,"http_code":504}}')
 })
 
 test('Grpc-Timeout cancels a request that waits', async () => {

@@ -48,7 +48,9 @@ describe('a WebSocket', () => {
 
   test('closes after invalid JSON or an oversized message', async () => {
     const invalid = await open(server, 'watch')
-    expect(await invalid.ask([])).toMatchObject({ error: { code: 3 } })
+    expect(await invalid.ask([])).toMatchObject({
+      error: { code: 3, grpc_code: 3, http_code: 400 },
+    })
     expect(await invalid.closed).toBe(1000)
     const large = await open(server, 'watch')
     large.socket.send(Buffer.alloc(1_200_000))
@@ -92,7 +94,7 @@ describe('a WebSocket', () => {
     const { ask, next, closed } = await open(own, 'watch')
     await ask(create)
     await own.member.close()
-    expect(await next()).toMatchObject({ error: { code: 14 } })
+    expect(await next()).toMatchObject({ error: { code: 14, grpc_code: 14, http_code: 503 } })
     expect(await closed).toBe(1000)
   })
 })
@@ -149,6 +151,8 @@ describe('with authentication, a WebSocket', () => {
     expect(await ask({ ID: String(id) })).toMatchObject({ result: { TTL: '60' } })
     const userChangePassword = { name: 'ann', password: 'new', hashedPassword: '' }
     await server.member.store.auth.change({ userChangePassword })
-    expect(await ask({ ID: String(id) })).toMatchObject({ error: { code: 16 } })
+    expect(await ask({ ID: String(id) })).toMatchObject({
+      error: { code: 16, grpc_code: 16, http_code: 401 },
+    })
   })
 })

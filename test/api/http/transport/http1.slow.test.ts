@@ -47,6 +47,7 @@ describe.concurrent.each([
     )
     const address = { host: '127.0.0.1', port: Number(new URL(served.url).port), ca: identity.cert }
     return {
+      responseMemory: served.member.store.budget.responses,
       /** Resolves once the response begins or the connection closes. */
       async send(request: string) {
         const socket = scheme === 'https' ? connectTls(address) : connect(address)
@@ -91,6 +92,22 @@ describe.concurrent.each([
     ]) {
       const events = messages.flatMap(({ result }) => result.events ?? [])
       expect(events.map(({ kv }) => kv.value).join() === values.join()).toBe(true)
+    }
+  })
+
+  test('a response of up to 2 MiB is one piece, even if memory is scarce', async () => {
+    await using server = await serve()
+    Object.defineProperty(server.responseMemory, 'isScarce', { value: true })
+    const values = ['é'.repeat(1024), 'x'.repeat(1_046_000), 'y'.repeat(1_046_000)]
+    for (const [at, value] of values.entries()) {
+      const written = await server.send(post('kv/put', { key: `k${at}`, value }))
+      expect(written.text).toContain('content-length')
+      const client = await server.send(
+        post('kv/range', { key: 'k', range_end: 'l' }) + post('kv/put', { key: 'other' }),
+      )
+      await waitFor('the next response', () => client.text.includes('\r\n0\r\n\r\nHTTP/1.1 200'))
+      const [{ kvs }] = messagesOf(client.text)
+      expect([kvs.length, kvs[at].value === value]).toEqual([at + 1, true])
     }
   })
 
