@@ -6,6 +6,7 @@ const labels = { everyone: 'Anyone', users: 'Any user', root: 'Root' }
 const checkedByHandler: Readonly<Record<string, readonly string[]>> = {
   Anyone: ['Auth.Authenticate', 'Auth.AuthStatus'],
   'Any user': ['Lease.LeaseGrant', 'History.Resolve', 'Keys.Leased'],
+  'Any user; with `--anonymous-client-urls`, anyone gets the client URLs': ['Cluster.MemberList'],
   'Any user to list; root to change': ['Maintenance.Alarm'],
   'Any user who may write the attached keys': ['Lease.LeaseRevoke', 'Lease.LeaseKeepAlive'],
   'Any user; `keys` needs read permission on them': ['Lease.LeaseTimeToLive'],

@@ -119,7 +119,7 @@ const table: MethodTable = {
     MemberAdd: write('root', ['cluster/member/add']),
     MemberRemove: write('root', ['cluster/member/remove']),
     MemberUpdate: write('root', ['cluster/member/update']),
-    MemberList: read('users', ['cluster/member/list'], {
+    MemberList: read('by-keys', ['cluster/member/list'], {
       embedded: 'members',
       takes: 'linearizable',
       withoutData: true,

@@ -98,7 +98,7 @@ export class KubeadmCluster implements AsyncDisposable {
         `--peer-trusted-ca-file=${this.caFile}`,
         '--snapshot-count=10000',
         ...(member === this.members[0] || program !== 'metastore' ? oldFlags : newFlags),
-        ...(program === 'migration' ? ['--migrate-from-etcd'] : []),
+        ...(program === 'migration' ? ['--migrate-from-etcd', '--anonymous-client-urls'] : []),
       ],
       readyText: 'ready to serve client requests',
     })
@@ -107,6 +107,11 @@ export class KubeadmCluster implements AsyncDisposable {
       const url = `${member.metricsUrl}/${probe}`
       await waitFor(url, async () => (await fetch(url)).ok)
     }
+  }
+
+  /** With authentication on, etcd's JSON gateway rejects a certificate that has a common name. */
+  async issueNameless(): Promise<CertificateFiles> {
+    return writeIdentity(this.#folder, 'nameless', await this.#authority.issue({ commonName: '' }))
   }
 
   /** Returns the exit code. */

@@ -13,9 +13,32 @@ import { KubeadmCluster } from './kubeadm-cluster.js'
 const printedBy = ({ output }: StartedProcess) =>
   (output.match(/^\{"(?:Header|written)".*\n/gm) ?? []).map((line) => JSON.parse(line))
 
-function startPatroni({ endpoints, caFile, client }: KubeadmCluster) {
+async function enableAuth({ clientFlags }: KubeadmCluster) {
+  for (const line of [
+    'user add root:secret',
+    'user grant-role root root',
+    'user add kube-apiserver-etcd-client --no-password',
+    'user grant-role kube-apiserver-etcd-client root',
+    'user add patroni:secret',
+    'role add patroni',
+    'role grant-permission patroni readwrite /service/ --prefix',
+    'user grant-role patroni patroni',
+    'auth enable',
+  ]) {
+    const args = [...clientFlags, ...line.split(' ')]
+    const { code, output } = await StartedProcess.run({
+      command: 'etcdctl',
+      args,
+      env: { ETCDCTL_API: '3' },
+    })
+    expect(code, output).toBe(0)
+  }
+}
+
+async function startPatroni(cluster: KubeadmCluster, scope: string) {
+  const { cert, key } = await cluster.issueNameless()
   const script = join(import.meta.dirname, 'patroni-nodes.py')
-  const args = [script, endpoints, caFile, client.cert, client.key]
+  const args = [script, cluster.endpoints, cluster.caFile, cert, key, 'patroni', 'secret', scope]
   // Debian installs Patroni for its own Python.
   return StartedProcess.start({ command: '/usr/bin/python3', args, readyText: '["primary"' })
 }
@@ -41,6 +64,7 @@ async function migrate(cluster: KubeadmCluster, maps: ConfigMaps, watcher: Start
 test('running clients lose no write, event or lock in a migration from etcd', async () => {
   await using folder = await temporaryFolder('migration')
   await using cluster = await KubeadmCluster.start(folder.path, 'etcd')
+  await enableAuth(cluster)
   const { cert, key } = cluster.client
   const tls = { ca: readFileSync(cluster.caFile), cert: readFileSync(cert), key: readFileSync(key) }
   await using client = connect(cluster.endpoints, { tls, timeoutMs: 60_000 })
@@ -54,7 +78,7 @@ test('running clients lose no write, event or lock in a migration from etcd', as
     '"Events"',
   )
   await using holder = await startEtcdctl(cluster, 'lock job --ttl=90', 'job/')
-  await using patroni = await startPatroni(cluster)
+  await using patroni = await startPatroni(cluster, 'postgres')
   const [lock, leaderKey] = [
     await client.list('job/'),
     await client.list('/service/postgres/leader'),
@@ -89,4 +113,8 @@ test('running clients lose no write, event or lock in a migration from etcd', as
   expect(await client.list('job/')).toEqual(lock)
   expect(await holder.stop('SIGINT', 60_000), holder.output).toEqual({ code: 0, signal: null })
   expect(await client.list('job/')).toEqual([])
+
+  // A starting Patroni lists the members before it logs in.
+  await using later = await startPatroni(cluster, 'later')
+  expect(await client.list('/service/later/leader'), later.output).toHaveLength(1)
 })

@@ -1,6 +1,6 @@
 """Makes the requests of a Patroni primary and standby with Patroni's own etcd client.
 
-Usage: patroni-nodes.py ENDPOINTS CA_FILE CERT_FILE KEY_FILE
+Usage: patroni-nodes.py ENDPOINTS CA_FILE CERT_FILE KEY_FILE USER PASSWORD SCOPE
 Prints a line of JSON after each cycle. No PostgreSQL is involved.
 """
 import itertools
@@ -10,14 +10,14 @@ import sys
 from patroni.dcs.etcd3 import Etcd3
 from patroni.exceptions import DCSError
 
-endpoints, cacert, cert, key = sys.argv[1:]
+endpoints, cacert, cert, key, username, password, scope = sys.argv[1:]
 
 
 def connect(name):
     return Etcd3({
-        'name': name, 'scope': 'postgres', 'ttl': 90, 'loop_wait': 10, 'retry_timeout': 40,
+        'name': name, 'scope': scope, 'ttl': 90, 'loop_wait': 10, 'retry_timeout': 40,
         'protocol': 'https', 'hosts': endpoints.replace('https://', ''),
-        'cacert': cacert, 'cert': cert, 'key': key,
+        'cacert': cacert, 'cert': cert, 'key': key, 'username': username, 'password': password,
     })
 
 

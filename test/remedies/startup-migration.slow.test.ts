@@ -44,6 +44,20 @@ test("etcd's data is migrated", async () => {
   await expectOneCluster(cluster, 'from etcd')
 })
 
+test('a migration with authentication on names the flag for older clients', async () => {
+  const flag = '--anonymous-client-urls'
+  async function hintsOf(isAuthEnabled: boolean, flags: string[] = []) {
+    const cluster = new SimulatedCluster({ names: ['a'] })
+    const { disk } = cluster.machine('a')
+    await writeStoppedEtcd(disk, clusterFlags('a', ['a']), {}, '3.5.0', { isAuthEnabled })
+    await cluster.start('a', [...migrate, ...flags])
+    return cluster.logs('a').filter(({ message }) => message.includes(flag))
+  }
+  const [{ message }] = await hintsOf(true)
+  expect(await hintsOf(true, remedyIn(message, 'if you have any, start').flag(flag))).toEqual([])
+  expect(await hintsOf(false)).toEqual([])
+})
+
 test('a file in the way of a migration is moved', async () => {
   const cluster = await stoppedEtcd(['a'])
   place(cluster.machine('a').disk, `${dataDirectory}/log/notes`, Buffer.from('mine'))

@@ -15,6 +15,7 @@ import { kvRoutes } from './services/kv.js'
 import { leaseRoutes } from './services/lease.js'
 import { lockRoutes } from './services/lock.js'
 import { maintenanceRoutes, type Versions } from './services/maintenance.js'
+import type { MemberListOptions } from './services/member-list.js'
 import { reflectionRoutes } from './services/reflection.js'
 import { topicsRoutes } from './services/topics.js'
 import { watchRoutes } from './services/watch.js'
@@ -40,6 +41,7 @@ export { type WaitingState, waitingRoutes } from './waiting-services.js'
 
 export interface MemberServicesOptions
   extends MemberInterceptorsOptions,
+    MemberListOptions,
     Omit<RequestLimitOptions, 'store'> {
   readonly versions: Versions
   /** Required for Admin.GetClusterStatus and GetClientActivity. */
@@ -67,7 +69,7 @@ function memberRoutes(options: MemberServicesOptions): Route[] {
     ...watchRoutes(store),
     ...leaseRoutes(store),
     ...maintenanceRoutes(store, versions),
-    ...clusterRoutes(store),
+    ...clusterRoutes(options),
     ...lockRoutes(store),
     ...authRoutes(store),
     ...healthRoutes(() => isServing(store), clock),

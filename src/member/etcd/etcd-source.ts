@@ -40,10 +40,15 @@ export function openEtcdSource(
       await lock.close()
       throw error
     })
-    const { memberId, clusterId, members, ...position } = state
+    const { memberId, clusterId, members, isAuthEnabled, ...position } = state
     const { engine, name } = configuration
     const identity = { engine, name, memberId, clusterId, initialMembers: members }
     logger.info('migrating from etcd', { members: members.map(({ name }) => name), ...position })
+    if (isAuthEnabled && !configuration.anonymousClientUrls) {
+      logger.warn(
+        'etcd has authentication on, so clients that list the members before they log in will fail, such as Patroni up to 4.1.0; if you have any, start each member with --anonymous-client-urls',
+      )
+    }
     return {
       identity,
       offer: etcdOffer(state),

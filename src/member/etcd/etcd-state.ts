@@ -21,6 +21,7 @@ export interface EtcdState {
   readonly appliedIndex: number
   /** The last entry that may be an acknowledged change which this database lacks, or 0. */
   readonly neededIndex: number
+  readonly isAuthEnabled: boolean
 }
 
 export interface EtcdLocation {
@@ -40,7 +41,7 @@ export async function readEtcdState(files: FileSystem, location: EtcdLocation): 
     const { auth, alarms, appliedIndex } = snapshot
     const mayRejectPuts = auth.isEnabled || alarms.length > 0
     const revision = Math.max(snapshot.revision, snapshot.compactedRevision)
-    return { ...(await snapshot.cluster()), appliedIndex, revision, mayRejectPuts, alarms }
+    return { ...(await snapshot.cluster()), appliedIndex, revision, mayRejectPuts, alarms, auth }
   }).catch((cause: unknown) => {
     throw new Error(`${path}: ${messageOf(cause)}`, { cause })
   })
@@ -65,7 +66,15 @@ export async function readEtcdState(files: FileSystem, location: EtcdLocation): 
     )
   }
   const sorted = members.toSorted((left, right) => (left.id < right.id ? -1 : 1))
-  return { memberId, clusterId, members: sorted, term, revision: database.revision, ...progress }
+  return {
+    memberId,
+    clusterId,
+    members: sorted,
+    term,
+    revision: database.revision,
+    isAuthEnabled: database.auth.isEnabled,
+    ...progress,
+  }
 }
 
 interface Database {

@@ -188,6 +188,8 @@ function servicesOf(options: ClientListenerOptions, logger: Logger, tracing: Tra
     versions,
     clock: systemClock,
     electionTimeoutMs,
+    logger,
+    anonymousClientUrls: configuration.anonymousClientUrls,
     maxTxnOps: configuration.maxTxnOps,
     budget: store.budget,
   })

@@ -32,7 +32,9 @@ export function useCluster(): Cluster {
   const { server, status } = useSurroundings()
   const { value: members = [] } = useLoaded(async () => {
     const response = await server.call<{ members?: Member[] }>('cluster/member/list')
-    return (response.members ?? []).toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1))
+    // Without a login, --anonymous-client-urls lists members that have no ID.
+    const identified = (response.members ?? []).filter(({ ID }) => ID !== undefined)
+    return identified.toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1))
   }, [server, status?.leader, status === undefined])
   const [responses, setResponses] = useState<readonly MemberStatus[]>([])
   const [problems, setProblems] = useState<Cluster['problems']>()

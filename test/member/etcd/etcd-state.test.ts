@@ -106,6 +106,7 @@ test('reads the identity and the highest term, across segments', async () => {
     members: [{ id: own, name: 'own', peerUrls: ['http://fedcba9876543210'] }],
     term: 7,
     revision: 1,
+    isAuthEnabled: false,
     appliedIndex: 10,
     neededIndex: 0,
   })

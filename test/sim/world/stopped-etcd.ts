@@ -26,6 +26,7 @@ export async function writeStoppedEtcd(
   flags: readonly string[],
   data: Readonly<Record<string, string>>,
   version: EtcdVersion = '3.6.0',
+  { isAuthEnabled = false } = {},
 ): Promise<void> {
   const { name, initialCluster, initialClusterToken, dataDirectory, walDirectory } =
     configurationOf(flags)
@@ -49,6 +50,7 @@ export async function writeStoppedEtcd(
   }
   const index = changes.length + puts.length
   const database = await encodeDatabase({
+    ...(isAuthEnabled ? { auth: [['authEnabled', Buffer.of(1)]] } : {}),
     cluster: [['clusterVersion', version]],
     key: puts.map(([key, value], at) => [
       Buffer.from(`${hex(at + 2)}5f${hex(0)}`, 'hex'),

@@ -92,6 +92,11 @@ export const securitySettings = {
     'Enable authentication before a new cluster serves clients; root logs in with a client certificate named root',
     { field: 'initialAuth' },
   ),
+  'anonymous-client-urls': security.boolean(
+    false,
+    "List the members' client URLs, and nothing else, to clients that are not logged in; Patroni up to 4.1.0 needs this if authentication is on",
+    { field: 'anonymousClientUrls' },
+  ),
   'auth-token': security.setting({
     placeholder: '<kind>',
     description:
