@@ -109,7 +109,9 @@ export class LeaderRequests {
         const { source } = request
         return await withLinkedSource(source, (attempt) => this.#sendOnce(request, attempt))
       } catch (error) {
-        if (request.source.aborted || !hasCode(error, 'not-leader', 'no-leader')) throw error
+        // `server-stopped` is about the leader. This member's own stop aborts the source.
+        const isLeaderGone = hasCode(error, 'not-leader', 'no-leader', 'server-stopped')
+        if (request.source.aborted || !isLeaderGone) throw error
       }
       rejectedBy = request.leaderId
       request.leaderId = noMember

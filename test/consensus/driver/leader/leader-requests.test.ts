@@ -39,6 +39,20 @@ test('a request is resent to the next leader if the first one fails', async () =
   await group.close()
 })
 
+test('a request is resent to the next leader if the first one is shutting down', async () => {
+  const group = await RaftGroup.start()
+  const first = await group.leader()
+  handleOnAll(group)
+  first.node.onForwardedRequest(async () => {
+    void first.node.close()
+    await first.node.readIndex()
+    return Buffer.from('too late')
+  })
+  const response = await group.clock.complete(group.followers()[0].node.forwardToLeader(request))
+  expect(`${response}`).toMatch(/^who are you/)
+  await group.close()
+})
+
 test('a request fails on a handler error, timeout, cancellation or missing leader', async () => {
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
