@@ -170,7 +170,8 @@ class ReceivingCall implements OpenCall {
   }
 }
 
-function methodNamed(name: string): Method {
+/** Looks up a method of `proto/`, such as `KV.Put`. */
+export function methodNamed(name: string): Method {
   const [service = '', method = ''] = name.split('.')
   const packageName = { Lock: 'v3lockpb', Election: 'v3electionpb' }[service] ?? 'etcdserverpb'
   const methods = packages[`${packageName}.${service}`] as Readonly<Record<string, Method>>

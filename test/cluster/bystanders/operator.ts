@@ -1,0 +1,93 @@
+import { expect, onTestFailed, onTestFinished, vi } from 'vitest'
+import { hostFlags } from '../../support/hosts.js'
+import { createCluster, sourced } from '../../support/init-cluster.js'
+import { entryPoint } from '../../support/member-process.js'
+import { runLine } from '../../support/run-command.js'
+import { StartedProcess } from '../../support/started-process.js'
+import type { Access } from './bystander.js'
+import { type Bystanders, prefix } from './bystanders.js'
+
+const names = ['a', 'b', 'c']
+const patience = { timeout: 60_000, interval: 200 }
+
+/** Like etcd, a member that stops ends all its streams, including one that has only just arrived. */
+const cutWatch = /^grpc-js watch: .*server stopped/
+
+type Folders = Awaited<ReturnType<typeof createCluster>>
+
+/** Runs a cluster from `init` as real processes, and takes each step as soon as the manual allows. */
+export class Operator {
+  readonly folders: Folders
+  readonly #members = new Map<string, StartedProcess>()
+
+  private constructor(folders: Folders) {
+    this.folders = folders
+  }
+
+  /** Follows "Go to production". The members run until the test finishes. */
+  static async start(program = entryPoint): Promise<Operator> {
+    const operator = new Operator(await createCluster(names, true))
+    onTestFinished(async () => {
+      await Promise.all([...operator.#members.values()].map((member) => member.kill()))
+    })
+    await Promise.all(names.map((name) => operator.startMember(name, [], program)))
+    await operator.#untilPasses('status --check')
+    await operator.run(`user add shop --cert-only --write ${prefix}`)
+    await operator.folders.setUp('cert client shop')
+    return operator
+  }
+
+  get access(): Access {
+    const env = sourced('sh', this.folders.path('shop/env'))
+    const urls = env.ETCDCTL_ENDPOINTS.split(',')
+    return { urls, ca: env.ETCDCTL_CACERT, cert: env.ETCDCTL_CERT, key: env.ETCDCTL_KEY }
+  }
+
+  member(name: string): StartedProcess {
+    return this.#members.get(name)
+  }
+
+  async leader(): Promise<string> {
+    const { members } = JSON.parse(await this.#untilPasses('status --json'))
+    return members.find(({ role }) => role === 'leader').name
+  }
+
+  /** Runs a command as the administrator. It must succeed. */
+  async run(line: string): Promise<string> {
+    const { code, out, err } = await runLine(line, sourced('sh', this.folders.path('admin/env')))
+    expect(code, `${line}\n${out}${err}`).toBe(0)
+    return out
+  }
+
+  /** Starts a member from its folder, and waits for its `/readyz`. */
+  async startMember(name: string, flags: string[] = [], program = entryPoint): Promise<void> {
+    const { path, host, port } = this.folders
+    const member = await StartedProcess.start({
+      command: process.execPath,
+      args: [program, '--config-file', path(`${name}/metastore.yaml`), ...hostFlags(), ...flags],
+      env: { NODE_EXTRA_CA_CERTS: '' },
+      readyText: '',
+    })
+    this.#members.set(name, member)
+    onTestFailed(() => console.error(`the log of ${name}:\n${member.output}`))
+    const readiness = async () => (await fetch(`http://${host(name)}:${port + 2}/readyz`)).status
+    await expect.poll(readiness, patience).toBe(200)
+  }
+
+  /** Follows "Upgrade one member at a time". Every member runs the current build afterwards. */
+  async restartEach(bystanders: Bystanders): Promise<void> {
+    await this.run(`snapshot save ${this.folders.path('backup.db')}`)
+    for (const name of names) {
+      await bystanders.excusing(cutWatch, async () => {
+        expect(await this.member(name).stop('SIGTERM', patience.timeout)).toMatchObject({ code: 0 })
+      })
+      await this.startMember(name)
+      await this.#untilPasses('status')
+      await bystanders.reconnected()
+    }
+  }
+
+  #untilPasses(line: string): Promise<string> {
+    return vi.waitFor(() => this.run(line), patience)
+  }
+}

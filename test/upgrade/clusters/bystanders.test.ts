@@ -1,0 +1,12 @@
+import { test } from 'vitest'
+import { Bystanders } from '../../cluster/bystanders/bystanders.js'
+import { Operator } from '../../cluster/bystanders/operator.js'
+import { releasedBuild } from './mixed-cluster.js'
+import { latestRelease } from './tested-releases.js'
+
+test("a rolling upgrade from the latest release does not disturb other people's clients", async () => {
+  const operator = await Operator.start((await releasedBuild(latestRelease.commit)).entryPoint)
+  const bystanders = await Bystanders.start(operator.access)
+  await operator.restartEach(bystanders)
+  await bystanders.expectUndisturbed('a rolling upgrade')
+})
