@@ -8,7 +8,7 @@ const brokenConnection =
 
 /**
  * A removed member cannot learn the outcome of the requests that it still has. etcd 3.4 fails them
- * too, by dropping the connection.
+ * too, with "raft: stopped" or a dropped connection.
  */
 const stoppedMember = /etcdserver: server stopped/
 

@@ -64,7 +64,10 @@ export class Bystanders {
     }
   }
 
-  /** Waits until the clients use all three members again. */
+  /**
+   * Waits until the clients use all three members again. etcd3 avoids a member for 5 s after it was
+   * down, so it fails requests in a quicker rolling restart, also one of etcd 3.4.
+   */
   async reconnected(): Promise<void> {
     for (const { responders } of this.#histories) responders.clear()
     for (const { name, responders } of this.#histories) {
