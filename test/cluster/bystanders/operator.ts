@@ -1,4 +1,4 @@
-import { expect, onTestFailed, onTestFinished, vi } from 'vitest'
+import { expect, onTestFailed, onTestFinished } from 'vitest'
 import { hostFlags } from '../../support/hosts.js'
 import { createCluster, sourced } from '../../support/init-cluster.js'
 import { entryPoint } from '../../support/member-process.js'
@@ -48,7 +48,8 @@ export class Operator {
   }
 
   async leader(): Promise<string> {
-    const { members } = JSON.parse(await this.#untilPasses('status --json'))
+    await this.#untilPasses('status')
+    const { members } = JSON.parse(await this.run('status --json'))
     return members.find(({ role }) => role === 'leader').name
   }
 
@@ -87,7 +88,7 @@ export class Operator {
     }
   }
 
-  #untilPasses(line: string): Promise<string> {
-    return vi.waitFor(() => this.run(line), patience)
+  async #untilPasses(line: string): Promise<void> {
+    await expect.poll(() => this.run(line), patience).toBeDefined()
   }
 }
