@@ -62,7 +62,7 @@ groups:
           problem: member-unreachable
         annotations:
           summary: A member is down or unreachable{{ range $i, $s := printf "up{job=%q,namespace=%q} == 0" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Start it, or check the network and its certificates. If it is lost for good, start a replacement with `--replace NAME`, or run `metastore member remove NAME`.
+          description: Start it, or check the network and its certificates. One that runs without its data looks down until it has rejoined, and its log says why. If it is lost for good, start a replacement with `--replace NAME`, or run `metastore member remove NAME`.
       - alert: MetastoreNoFaultTolerance
         expr: max by (job, namespace) (metastore_problem{problem="no-fault-tolerance"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
         for: 15m

@@ -22,7 +22,7 @@ export const availabilityKinds = {
     isTransient: true,
     title: 'A member is down or unreachable',
     remedy:
-      'Start it, or check the network and its certificates. If it is lost for good, start a replacement with `--replace NAME`, or run `metastore member remove NAME`.',
+      'Start it, or check the network and its certificates. One that runs without its data looks down until it has rejoined, and its log says why. If it is lost for good, start a replacement with `--replace NAME`, or run `metastore member remove NAME`.',
   },
   'no-fault-tolerance': {
     severity: 'warning',
