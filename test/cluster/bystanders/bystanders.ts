@@ -52,9 +52,10 @@ export class Bystanders {
   }
 
   /** Waits for further requests, and checks everything since the last call. */
-  async expectUndisturbed(procedure: string): Promise<void> {
+  async expectUndisturbed(procedure: string, knownFault?: RegExp): Promise<void> {
     await this.#advance(2)
-    expect.soft(this.#failures.splice(0), `failures during ${procedure}`).toEqual([])
+    const failures = this.#failures.splice(0).filter((each) => !knownFault?.test(each))
+    expect.soft(failures, `failures during ${procedure}`).toEqual([])
     for (const { name, acknowledged, events } of this.#histories) {
       const written = new Set(acknowledged)
       // A library that retries a write can apply it twice.
