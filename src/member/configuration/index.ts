@@ -1,5 +1,5 @@
 export type { BackupConfiguration, ContinuousBackupConfiguration } from './backup-settings.js'
-export { readConfigText } from './config-file.js'
+export { readConfigFile, readConfigText } from './config-file.js'
 export type {
   AuditLogConfiguration,
   Configuration,

@@ -18,6 +18,7 @@ import {
 } from './cluster-plan.js'
 import { clientIdentity, envScript, identityFiles, memberFolder } from './folder-contents.js'
 import { describeMember, startCommand } from './init-command.js'
+import { updateMemberLists } from './member-lists.js'
 import { createEntries } from './new-files.js'
 import { issueDuringRotation, readNextCas } from './next-cas.js'
 import { dateOf, parseDays, validityFor } from './validity.js'
@@ -61,8 +62,10 @@ export async function issueMember(
   const folder = await memberFolder({ ...cluster, plan }, member, validity)
   await createEntries(directory, new Map([[member.name, folder]]))
   await updatePlan(directory, before, plan)
+  const { updated, warnings } = await updateMemberLists(directory, { ...cluster, plan })
+  for (const warning of warnings) printProblem(process.stderr, `warning: ${warning}`)
 
-  const result = { ...describeMember(directory, member), expires: validity.notAfter }
+  const result = { ...describeMember(directory, member), expires: validity.notAfter, updated }
   const start = `  ${startCommand(directory, member)}`
   const nextSteps = known
     ? [
@@ -75,7 +78,8 @@ export async function issueMember(
         `Then copy the folder to ${member.host} and start it there:`,
         start,
       ]
-  await report(command, process, result, nextSteps)
+  const notes = updated.map((path) => `Updated initial-cluster in ${path}.`)
+  await report(command, process, result, [...notes, ...nextSteps])
 }
 
 async function issueUser(command: Subcommand<'cert client' | 'cert browser'>) {

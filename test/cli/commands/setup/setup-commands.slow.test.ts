@@ -166,6 +166,29 @@ test('a lost folder is written again, and a new or moved member joins', async ()
   expect(read('admin/env')).toContain('https://h:2379,https://i:2379,https://k:2379,https://l:2379')
 })
 
+test("the other members' folders get the new list, and keep their edits", async () => {
+  await succeed('init a=h')
+  renameSync(pathOf('a'), pathOf('other-cluster'))
+  remove('admin')
+  await succeed('init a=h b=i c=j d=k')
+  const edit = (name: string, from: string | RegExp, to: string) =>
+    writeFileSync(
+      pathOf(`${name}/metastore.yaml`),
+      read(`${name}/metastore.yaml`).replace(from, to),
+    )
+  edit('a', /token: .*/, 'token: restored # edited')
+  edit('d', /k:2380/g, 'k:3380')
+  renameSync(pathOf('b'), pathOf('renamed'))
+  renameSync(pathOf('c'), pathOf('c.old'))
+  const { 'admin/cluster.json': _plan, 'admin/env': _env, ...expected } = files()
+  const { out, err } = await run('cert member c=l --json')
+  const updated = ['a/metastore.yaml', 'renamed/metastore.yaml']
+  for (const name of updated) expected[name] = expected[name].replace('//j:', '//l:')
+  expect(files()).toMatchObject(expected)
+  expect(JSON.parse(out).updated).toEqual(updated.map(pathOf))
+  expect(err).toMatch(/^.*d.metastore.yaml was not updated: its peer URL is not .*\n$/)
+})
+
 test('a certificate for root comes with a warning, and a browser file opens only with its password', async () => {
   await succeed('init a=h')
   const { out, err } = await run('cert browser root --json')
