@@ -1,5 +1,6 @@
 // Usage: npx tsx test/upgrade/record-start-markers.ts
-// Records a single member's data directory with the files `forced-ID` and `overruled-ID`.
+// Records a single member's data directory with the files `forced-ID` and `overruled-ID`,
+// and then with `removed-ID`.
 import { systemFileSystem } from '../../src/base/disk/file-system.js'
 import { Metastore } from '../../src/embed/metastore.js'
 import { Markers } from '../../src/member/data-directory/markers.js'
@@ -13,3 +14,6 @@ await server.close()
 const markers = new Markers(systemFileSystem, folder.path)
 for (const kind of ['forced', 'overruled'] as const) await markers.write(kind, header.memberId)
 packFixture('start-markers', 'level', folder.path)
+await markers.clear('forced', 'overruled')
+await markers.write('removed', header.memberId)
+packFixture('start-markers-2', 'level', folder.path)

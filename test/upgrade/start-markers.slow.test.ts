@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
+import { Metastore } from '../../src/index.js'
 import { startMember } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { unpackFixture } from './fixture.js'
@@ -19,4 +20,11 @@ test('the recorded `forced-ID` and `overruled-ID` still apply', async () => {
   }
   expect(await run('status')).toContain('has writes that the leader lacks')
   expect(await run('get', 'key')).toContain('value')
+})
+
+test('the recorded `removed-ID` still applies', async () => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('start-markers-2', 'level', folder.path)
+  const started = Metastore.create({ dataDirectory: folder.path, engine: 'level' })
+  await expect(started).rejects.toMatchObject({ code: 'member-removed' })
 })

@@ -53,7 +53,7 @@ export interface PeerNetworkOptions {
    */
   readonly accepts?: (from: MemberId, directoryId: bigint, groupId: bigint) => boolean
   /** Called when a peer reports that this member was removed. A stranger is not the member that was dialed. */
-  readonly onRemoved?: (isStranger: boolean) => void
+  readonly onRemoved?: (dialed: MemberId, isStranger: boolean) => void
   /**
    * Describes the cluster to a joining member. Resolves with undefined (the default) if it is not
    * yet known.

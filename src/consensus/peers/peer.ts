@@ -357,8 +357,9 @@ export class Peer {
   }
 
   #reportRejection(reason: string): void {
-    if (reason === errorCatalogue['member-removed'].message) this.#settings.onRemoved(false)
-    else if (reason === removedAndMisdirected) this.#settings.onRemoved(true)
+    if (reason === errorCatalogue['member-removed'].message)
+      this.#settings.onRemoved(this.id, false)
+    else if (reason === removedAndMisdirected) this.#settings.onRemoved(this.id, true)
   }
 
   /** Also resets the backoff, unless the connection was short-lived. */

@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
 import { toHexId } from '../../base/ids.js'
-import { markerPattern } from './entries.js'
 import { entriesOf } from './location.js'
 
 /**
@@ -11,8 +10,9 @@ import { entriesOf } from './location.js'
  * - `outvoted`: the data is that of a second cluster.
  * - `forced`: the last start had `--force-new-cluster`.
  * - `overruled`: the data has committed writes that a majority has lost.
+ * - `removed`: the member has learned of its removal, which its log may not show.
  */
-export type MarkerKind = 'data-lost' | 'joining' | 'outvoted' | 'forced' | 'overruled'
+export type MarkerKind = 'data-lost' | 'joining' | 'outvoted' | 'forced' | 'overruled' | 'removed'
 
 /**
  * What a member must know at its next start, when its peers may be down. Each marker is an empty
@@ -36,7 +36,7 @@ export class Markers {
     const path = this.#directory
     const names = path === undefined ? [...this.#unstored] : await entriesOf(this.#files, { path })
     return names.flatMap((name) => {
-      const [, found, id] = markerPattern.exec(name) ?? []
+      const [, found, id] = /^(.+)-([0-9a-f]+)$/.exec(name) ?? []
       return found === kind ? BigInt(`0x${id}`) : []
     })
   }

@@ -33,7 +33,7 @@ export type DiskFacts =
   | ({ readonly kind: 'data' } & OwnData)
   /** The data has just turned out to be corrupt or incomplete. */
   | { readonly kind: 'damaged'; readonly identity: MemberIdentity; readonly error: Error }
-  /** The data is that of a second cluster, which has met the real one. */
+  /** The cluster has rejected the data, as that of a second cluster or of a removed member. */
   | ({ readonly kind: 'outvoted'; readonly error: Error } & OwnData)
   /** A stopped etcd's files, opened for `--migrate-from-etcd`. */
   | { readonly kind: 'etcd'; readonly identity: MemberIdentity; readonly offer: SeedOffer }

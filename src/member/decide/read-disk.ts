@@ -8,6 +8,7 @@ import {
   OutdatedStart,
   recordedLossError,
   recordedMismatchError,
+  removedError,
   startError,
   withSpentForce,
 } from '../errors.js'
@@ -83,8 +84,10 @@ export async function readDisk(
       const mismatch = await findMarker(startup, 'outvoted', identity.memberId)
       const forced = await findMarker(startup, 'forced', identity.memberId)
       const own = { identity, wasForced: forced !== undefined }
-      if (mismatch === undefined) return { disk: { kind: 'data', ...own } }
-      const cause = recordedMismatchError(configuration, mismatch)
+      const cause = (await markers.has('removed', identity.memberId))
+        ? removedError(configuration, identity)
+        : mismatch && recordedMismatchError(configuration, mismatch)
+      if (!cause) return { disk: { kind: 'data', ...own } }
       const error = forced === undefined ? cause : withSpentForce(cause, forced)
       return { disk: { kind: 'outvoted', ...own, error } }
     }

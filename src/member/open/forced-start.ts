@@ -5,18 +5,19 @@ import type { MetastoreError } from '../../base/errors/errors.js'
 import { problem } from '../../base/problems/kinds.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { importRecordName } from '../data-directory/entries.js'
-import { startError } from '../errors.js'
+import { removedError, startError } from '../errors.js'
 import type { IdentifiedStartup } from '../startup.js'
 
 /**
  * Records whether this start has the flag. Call once the log is rewritten, so that an interrupted
  * start can be repeated, and before a member can be added.
  * @param isEmpty whether the directory has never been admitted to a cluster
- * @throws MetastoreError `data-directory-unusable` if there is no data to continue with
+ * @throws MetastoreError `data-directory-unusable` if there is no data to continue with, or
+ * `member-removed` if the force could not undo a removal
  */
 export async function concludeForce(
   startup: IdentifiedStartup,
-  store: Pick<ReplicatedStore, 'forceOutcome' | 'wasRemoved'>,
+  store: Pick<ReplicatedStore, 'forceOutcome' | 'isForcedStart' | 'wasRemoved'>,
   isEmpty: boolean,
 ): Promise<void> {
   const { configuration, environment, markers, problems, start, identity } = startup
@@ -24,6 +25,8 @@ export async function concludeForce(
   const lacksData = isEmpty
     ? start.kind === 'force' && initialMembers.some(({ id }) => id !== memberId)
     : store.forceOutcome === 'no-data' && !store.wasRemoved(memberId)
+  if (store.isForcedStart) await markers.clear('removed')
+  else if (await markers.has('removed', memberId)) throw removedError(configuration, identity)
   if (lacksData) throw noDataError(startup, await isFromEtcd(startup))
   if (start.kind !== 'restart') await markers.clear('overruled')
   if (!configuration.forceNewCluster) return markers.clear('forced')

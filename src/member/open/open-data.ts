@@ -56,19 +56,20 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
     space: log,
     ...tuning?.storage,
   }
-  const storeOptions = { ...startup, storage, space, peers, lostWrites }
+  const storeOptions = { ...startup, storage, space, peers, lostWrites, rejections }
   const isNewCluster = start.kind === 'create' && identity.initialMembers.length === 1
   const store = await openMemberStore({
     ...storeOptions,
     configuration: await withInitialRetention(startup, isNewCluster),
   })
   cleanup.defer(() => store.close())
+  peers.storeOpened(store)
   problems.register(() => storeProblems(configuration, store))
   problems.register(listProblemSource(startup, peers, store))
   store.pauseLeaseExpiry()
   await concludeForce(startup, store, peers.directory.isEmpty)
   const hasPeers = () => peers.members.some(({ id }) => id !== identity.memberId)
-  rejections.storeOpened(hasPeers, store.isForcedStart)
+  rejections.storeOpened((id) => hasPeers() && !peers.mayBeRemoved(id), store.isForcedStart)
   space.start(() => store.storedBytes)
   cleanup.defer(() => space.close())
   await directory?.minVersion.settled()

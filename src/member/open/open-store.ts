@@ -14,11 +14,12 @@ import {
   openStore,
   type ReplicatedStore,
 } from '../../store/index.js'
-import { entriesLostError, removedError } from '../errors.js'
+import { entriesLostError } from '../errors.js'
 import type { MemberSpace } from '../install/open-space.js'
 import type { LostWrites } from '../peers/lost-writes.js'
 import { hasOpenPeerPort } from '../peers/peer-connections.js'
 import type { PeerHost } from '../peers/peer-host.js'
+import type { PeerRejections } from '../peers/peer-rejections.js'
 import { ClusterLog } from '../report/cluster-log.js'
 import { corruptError } from '../report/corruption-check.js'
 import { logMemoryWarning } from '../report/memory-warnings.js'
@@ -33,6 +34,7 @@ export interface MemberStoreOptions extends IdentifiedStartup {
   readonly space: MemberSpace
   readonly peers: PeerHost
   readonly lostWrites: LostWrites
+  readonly rejections: PeerRejections
 }
 
 /** Opens the engine, the log and the store. Closing the store closes all three. */
@@ -166,7 +168,7 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
     transport: peers.transport(identity.clusterId),
     defer: clock.defer,
     onFatal: fatalErrors.report,
-    onRemoved: () => fatalErrors.report(removedError(configuration, identity)),
+    onRemoved: () => options.rejections.onRemovalApplied(),
     onLeaderChange: leaderListener(options),
     onLogSynced: (durationMs) => work.logSyncs.add(durationMs / 1000),
     onDropped: ({ from, type }, problem) => {

@@ -93,14 +93,15 @@ export class PeerHost {
           options.tls.peerFailures,
         ),
       // A stranger may belong to another bootstrap, so it cannot stop a member that has data.
-      onRemoved: (isStranger) => {
+      onRemoved: (peer, isStranger) => {
         if (!isStranger) members.history?.cluster.confirmOwnRemoval()
-        if (!isStranger || identityGate.isEmpty) rejections.onRemoved(identityGate.isEmpty)
+        if (!isStranger || identityGate.isEmpty) rejections.onRemoved(peer, identityGate.isEmpty)
       },
       directoryId: () => identityGate.directory.directoryId,
-      // Introductions are process requests, so those are accepted from any peer.
+      // Introductions are process requests, so those are accepted from any peer that is not removed.
       accepts: (from, directoryId, groupId) =>
-        identityGate.accepts(from, directoryId) || groupId === processGroupId,
+        !members.mayBeRemoved(from) &&
+        (identityGate.accepts(from, directoryId) || groupId === processGroupId),
       describeCluster: (request) => this.#describe(request),
     })
     const transport = this.#network.transport(processGroupId)
@@ -196,8 +197,20 @@ export class PeerHost {
     this.#network.setPeers(this.#members.peers)
   }
 
+  /** Disconnects the removed members that connected before the store could tell them from new ones. */
+  storeOpened(store: ReplicatedStore): void {
+    this.#members.history = store
+    this.#members.replayEnd = store.getRaftStatus().commit
+    this.#network.setPeers(this.#members.peers)
+  }
+
+  /** Whether to ignore what a peer says. False until {@link storeOpened}. */
+  mayBeRemoved(peer: bigint): boolean {
+    return this.#members.mayBeRemoved(peer)
+  }
+
   /**
-   * Called once the store is open, since it records past and removed members.
+   * Starts responding to peers. Call after {@link storeOpened}.
    * @param folder undefined if nothing is persisted
    */
   async serveFrom(
@@ -205,7 +218,6 @@ export class PeerHost {
     statuses: MemberStatuses & MemberActivities,
     folder: IdentitiesFolder | undefined,
   ): Promise<void> {
-    this.#members.history = history
     this.requests.serveFrom(history, statuses)
     const save = async (identities: Identities): Promise<void> =>
       folder && writeIdentities(folder, identities)
@@ -225,6 +237,8 @@ class KnownMembers {
   /** The store's last member list, which stays readable after the store has closed or failed. */
   recorded: readonly RecordedMember[] = []
   history: ReplicatedStore | undefined
+  /** The commit index at startup. */
+  replayEnd = 0
   readonly #first: readonly ClusterMember[]
   readonly #options: PeerHostOptions
 
@@ -257,6 +271,13 @@ class KnownMembers {
     const { identity, configuration } = this.#options
     const self = this.all.find(({ id }) => id === identity.memberId)
     return self?.peerUrls ?? configuration.initialAdvertisePeerUrls
+  }
+
+  /** An unlisted peer is either new or removed, and the store knows which only after its replay. */
+  mayBeRemoved(id: bigint): boolean {
+    const { history } = this
+    if (history === undefined || this.recorded.some((member) => member.id === id)) return false
+    return history.getRaftStatus().applied < this.replayEnd || history.wasRemoved(id)
   }
 
   /** Whether a caller is neither a known member nor vouched for by a certificate, while authentication is enabled. */

@@ -6,8 +6,9 @@ import type { IdentifiedStartup } from '../startup.js'
 /** Stops a member that its peers reject, unless it has left them with `--force-new-cluster`. */
 export class PeerRejections {
   readonly #startup: IdentifiedStartup
-  #hasPeers: (() => boolean) | undefined
-  #earlyRemoval: (() => void) | undefined
+  #heeds: ((peerId: bigint) => boolean) | undefined
+  /** The peers that reported a removal before the store was open. */
+  readonly #earlyReporters = new Set<bigint>()
   #hasLeft: boolean
   #recording: Promise<void> | undefined
 
@@ -17,11 +18,17 @@ export class PeerRejections {
     startup.cleanup.defer(async () => this.#recording)
   }
 
-  onRemoved(isEmpty: boolean): void {
+  onRemoved(peerId: bigint, isEmpty: boolean): void {
     const { configuration, identity } = this.#startup
     if (isEmpty) this.#report(removedError(configuration, identity, 'data-lost'), 'data-lost')
-    else if (this.#hasPeers === undefined) this.#earlyRemoval = () => this.onRemoved(false)
-    else if (this.#hasPeers()) this.#report(removedError(configuration, identity))
+    else if (this.#heeds === undefined) this.#earlyReporters.add(peerId)
+    else if (this.#heeds(peerId)) this.#report(removedError(configuration, identity), 'removed')
+  }
+
+  /** Also recorded, because the commit of the removal may not be durable here. */
+  onRemovalApplied(): void {
+    const { configuration, identity } = this.#startup
+    this.#stop(removedError(configuration, identity), 'removed')
   }
 
   onReplaced(peerId: bigint): void {
@@ -38,15 +45,18 @@ export class PeerRejections {
   }
 
   /** Until the store is open, the peers are the initial members, which this one may have left. */
-  storeOpened(hasPeers: () => boolean, isForcedStart: boolean): void {
+  storeOpened(heeds: (peerId: bigint) => boolean, isForcedStart: boolean): void {
     this.#hasLeft ||= isForcedStart && this.#startup.start.kind === 'restart'
-    this.#hasPeers = hasPeers
-    this.#earlyRemoval?.()
+    this.#heeds = heeds
+    for (const peerId of this.#earlyReporters) this.onRemoved(peerId, false)
   }
 
   #report(error: Error, marker?: MarkerKind): void {
+    if (!this.#hasLeft) this.#stop(error, marker)
+  }
+
+  #stop(error: Error, marker: MarkerKind | undefined): void {
     const { environment, fatalErrors, markers, identity } = this.#startup
-    if (this.#hasLeft) return
     if (marker !== undefined) {
       this.#recording ??= markers.write(marker, identity.memberId).catch((cause: unknown) => {
         environment.logger.warn('failed to record that the peers have rejected this member', {

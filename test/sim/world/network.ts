@@ -56,7 +56,7 @@ export interface NetworkHost {
   accepts(sender: NetworkHost, groupId: bigint): boolean
   trusts(caller: NetworkHost): boolean
   hasRemoved(member: bigint): boolean
-  reportRemoval(): void
+  reportRemoval(dialed: bigint): void
   describe(request: PeerClusterRequest): Promise<PeerCluster>
 }
 

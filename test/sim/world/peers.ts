@@ -122,7 +122,7 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
   admits(caller: NetworkHost): boolean {
     if (this.#isClosed || caller.clusterId !== this.clusterId) return false
     if (this.hasRemoved(caller.id)) {
-      this.#network.afterDelay(this.machine, caller.machine, () => caller.reportRemoval())
+      this.#network.afterDelay(this.machine, caller.machine, () => caller.reportRemoval(this.id))
       return false
     }
     if (!this.knows(caller.id)) {
@@ -148,9 +148,9 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     return this.#options.isRemoved?.(member) === true
   }
 
-  reportRemoval(isStranger = false): void {
+  reportRemoval(dialed: bigint, isStranger = false): void {
     this.process.run(() => {
-      if (!this.#isClosed) this.#options.onRemoved?.(isStranger)
+      if (!this.#isClosed) this.#options.onRemoved?.(dialed, isStranger)
     })
   }
 
@@ -173,7 +173,7 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
           network.isCut(other.machine, this.machine)
         )
           continue
-        network.afterDelay(other.machine, this.machine, () => this.reportRemoval(true))
+        network.afterDelay(other.machine, this.machine, () => this.reportRemoval(id, true))
       }
     }
   }
