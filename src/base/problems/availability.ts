@@ -1,4 +1,5 @@
 import { toHexId } from '../ids.js'
+import { archiveOf } from './backups.js'
 import { type Problem, problem, toProblem } from './kinds.js'
 import { nameById, nameOf, type Observation, type ObservedDetails } from './observation.js'
 
@@ -62,11 +63,19 @@ export function quorumProblems(observations: readonly Observation[]): Problem[] 
   if (!observations.some(({ status }) => status?.leader)) {
     const count = voters.filter(({ status }) => status).length
     const detail = `there is no leader; ${count} of ${voters.length} voting members respond, and a quorum is ${majority}`
-    return [problem('no-quorum', detail)]
+    return [problem('no-quorum', detail + describeBackupAhead(observations))]
   }
   if (voters.length < 2 || working.length > majority) return []
   const detail = `${working.length} of ${voters.length} voting members work, and a quorum is ${majority}`
   return [problem('no-fault-tolerance', detail)]
+}
+
+/** Empty unless the backup has revisions that every responding member lacks. */
+function describeBackupAhead(observations: readonly Observation[]): string {
+  const archived = archiveOf(observations)?.revision ?? 0
+  const held = Math.max(0, ...observations.map(({ status }) => status?.header?.revision ?? 0))
+  if (held === 0 || archived <= held) return ''
+  return `; the backup is ahead: it has revision ${archived}, and these members have at most ${held}`
 }
 
 export function replicationProblems(observations: readonly Observation[]): Problem[] {

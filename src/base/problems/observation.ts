@@ -17,6 +17,7 @@ export interface Observation {
 
 /** The part of Maintenance.Status that is judged. */
 interface ObservedStatus {
+  readonly header?: { readonly revision: number } | undefined
   readonly leader: bigint
   readonly raftIndex: number
   readonly raftAppliedIndex: number

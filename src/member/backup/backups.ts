@@ -9,6 +9,7 @@ import { type Problem, problem } from '../../base/problems/kinds.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
 import type { OpenedData } from '../open/open-data.js'
+import { BackupAhead } from './backup-ahead.js'
 import { keepTimelineCurrent } from './current-timeline.js'
 import { RecoveryCheck } from './recovery-check.js'
 import { ScheduledBackups } from './scheduled-backups.js'
@@ -18,6 +19,8 @@ const gapReportMs = 3_600_000
 
 /** A member's scheduled and continuous backups. Its peers count on it from its creation. */
 export class Backups {
+  /** Undefined without continuous backup. */
+  readonly ahead: BackupAhead | undefined
   readonly #data: OpenedData
   readonly #configuration: BackupConfiguration
   readonly #target: Target
@@ -33,6 +36,7 @@ export class Backups {
     this.#target = target
     const continuous = this.#openContinuous()
     this.#continuous = continuous
+    this.ahead = continuous && new BackupAhead(data, target, this.#closing.signal)
     data.statuses.registerBackups(() => this.#report())
     const log = data.store.appliedLog
     this.#recovery = continuous && log && new RecoveryCheck(data, target, continuous, log)
@@ -59,6 +63,7 @@ export class Backups {
     this.#continuous.start()
     // Closing does not wait for these, because a call to a hung file system cannot be canceled.
     keepTimelineCurrent(this.#data, this.#target, this.#continuous, this.#closing.signal)
+    this.ahead?.start()
     this.#recovery?.start(this.#closing.signal)
   }
 
@@ -70,11 +75,12 @@ export class Backups {
   }
 
   #report(): BackupReport {
+    // Once this member is closing, peers take over instead of waiting for it.
+    const archive = this.#closing.signal.aborted ? undefined : this.#continuous?.status()
     return {
       lastBackupMs: this.#scheduled?.lastBackupMs,
       isFailing: this.#scheduled?.isBackupFailing,
-      // Once this member is closing, peers take over instead of waiting for it.
-      archive: this.#closing.signal.aborted ? undefined : this.#continuous?.status(),
+      archive: archive && this.ahead?.correct(archive),
     }
   }
 

@@ -73,6 +73,7 @@ export async function serveClients(
   }
   const clusterWait = waitFor(waitClusterReadyTimeoutMs)
   const isReady = await clusterWait.untilDone(caughtUp)
+  if (isReady) await backups?.ahead?.warnIfForced()
   await prepare?.(setupStoreOf(data))
   gate.finishSetup()
   const { host, topics } = await listenOnce()

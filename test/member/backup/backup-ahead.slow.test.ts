@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest'
+import { findingsOf } from '../../remedies/simulated-operator.js'
+import { put } from '../../sim/scenarios/requests.js'
+import { SimulatedCluster } from '../../sim/simulated-cluster.js'
+import { bucketUrl } from '../../sim/world/bucket.js'
+
+const flags = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const warning = 'the backup is ahead of this member'
+
+test.each([
+  ['stopped', true],
+  ['cut off', true],
+  ['stopped', false],
+])('a survivor that was %s tells whether the backup is ahead (%s)', async (how, isAhead) => {
+  const cluster = await SimulatedCluster.start({ flags })
+  await put(cluster, 'a', 'key', 'old')
+  await cluster.advance(3000)
+  if (how === 'stopped') await cluster.stop('a')
+  else cluster.partition('a')
+  await cluster.converged(['b', 'c'])
+  if (isAhead) await put(cluster, 'b', 'key', 'new')
+  await cluster.advance(10_000)
+  for (const name of 'bc') cluster.wipeDisk(name)
+  if (how === 'stopped') await cluster.start('a')
+  await cluster.advance(how === 'stopped' ? 2000 : 32_000)
+
+  const { detail } = (await findingsOf(cluster, 'a')).find(({ id }) => id === 'no-quorum')
+  expect(detail).toMatch(isAhead ? /ahead: it has revision 3, .* at most 2$/ : /quorum is 2$/)
+  expect(cluster.machine('a').port.services.statuses.own().archive.lagMs).toBe(0)
+  await cluster.stop('a')
+  const before = cluster.logs('a', warning).length
+  expect(before > 0).toBe(isAhead)
+  await cluster.start('a', ['--force-new-cluster'])
+  expect(cluster.logs('a', warning).slice(before)).toHaveLength(isAhead ? 1 : 0)
+})
