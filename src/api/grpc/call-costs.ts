@@ -1,3 +1,4 @@
+import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
 import { RequestTiming } from '../../base/time/request-timing.js'
@@ -19,11 +20,16 @@ export interface CallCostsOptions {
   /** Slow-request threshold for the apply or read stage. */
   readonly slowApplyMs: number
   readonly hasLeader: () => boolean
+  readonly syncs: Pick<SlowSyncs, 'wasSlowSince'>
   /** Undefined if tracing is disabled. */
   readonly tracing: Tracing | undefined
 }
 
 const loadHint = 'run "metastore top" to see which clients cause the load'
+const diskHint =
+  'WAL fsyncs are slow on this member; run "metastore status" to see which disks are persistently slow'
+/** A quorum can commit a write before this member's own sync of it has finished. */
+const recentSyncMs = 10_000
 const quorumHint =
   'this member has no leader, so it may not reach a quorum; run "metastore status" to see which members are down'
 
@@ -58,7 +64,10 @@ export function callCosts(options: CallCostsOptions): Interceptor {
         tracing?.record(cost)
         const isSlow = durationMs > slowCallMs || workMsOf(stages) > slowApplyMs
         if (!mayBeSlow || !isSlow) return
-        const hint = options.hasLeader() ? loadHint : quorumHint
+        const isWaiting = workMsOf(stages) <= durationMs / 2
+        const isDisk = isWaiting && options.syncs.wasSlowSince(startedMs - recentSyncMs)
+        const causeHint = isDisk ? diskHint : loadHint
+        const hint = options.hasLeader() ? causeHint : quorumHint
         warnings.warn('slow request', { ...fieldsOf(cost), hint })
       },
     }

@@ -15,7 +15,7 @@ import { migrateData } from '../migrations/index.js'
 import { LostWrites } from '../peers/lost-writes.js'
 import { PeerHost } from '../peers/peer-host.js'
 import { PeerRejections } from '../peers/peer-rejections.js'
-import { diskProblems, storeProblems } from '../report/local-problems.js'
+import { diskProblems, storeProblems, syncProblems } from '../report/local-problems.js'
 import { ProcessStatuses } from '../report/process-statuses.js'
 import { tlsProblems } from '../report/tls-status.js'
 import type { IdentifiedStartup, Startup } from '../startup.js'
@@ -49,6 +49,7 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   problems.register(() => lostWrites.problems)
   const space = await openSpace(startup)
   problems.register(() => diskProblems(configuration.name, space.disks))
+  problems.register(() => syncProblems(configuration.name, startup.work.slowSyncs, clock.nowMs()))
   const { log, snapshotThresholdBytes } = space
   const storage = location && {
     snapshotThresholdBytes,

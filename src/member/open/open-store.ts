@@ -170,7 +170,10 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
     onFatal: fatalErrors.report,
     onRemoved: () => options.rejections.onRemovalApplied(),
     onLeaderChange: leaderListener(options),
-    onLogSynced: (durationMs) => work.logSyncs.add(durationMs / 1000),
+    onLogSynced: (durationMs) => {
+      work.logSyncs.add(durationMs / 1000)
+      work.slowSyncs.add(durationMs, clock.nowMs())
+    },
     onDropped: ({ from, type }, problem) => {
       if (problem === entriesLost) fatalErrors.report(entriesLostError(options.identity))
       options.lostWrites.onDropped(from, problem)

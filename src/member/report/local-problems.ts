@@ -2,6 +2,7 @@
 
 import { asProgram } from '../../base/caller.js'
 import type { DiskGuard } from '../../base/disk/disk-guard.js'
+import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../store/index.js'
 import type { TopicCounts } from '../../topics/controller/index.js'
@@ -19,6 +20,12 @@ export function diskProblems(name: string, disks: readonly Disk[]): Problem[] {
     if (disk.isLow('records')) return problem('disk-full', `${room}, and rejects topic records`)
     return disk.isNearlyFull ? problem('disk-low', room) : []
   })
+}
+
+export function syncProblems(name: string, syncs: SlowSyncs, nowMs: number): Problem[] {
+  const latencyMs = syncs.persistentLatencyMs(nowMs)
+  if (latencyMs === undefined) return []
+  return [problem('disk-slow', `member ${name} takes ${Math.round(latencyMs)} ms per WAL fsync`)]
 }
 
 export function storeProblems(

@@ -204,6 +204,7 @@ function servicesOf(options: ClientListenerOptions, logger: Logger, tracing: Tra
         logger,
         tracing,
         hasLeader: () => store.getRaftStatus().leaderId !== 0n,
+        syncs: options.work.slowSyncs,
         slowCallMs: configuration.slowCallMs,
         slowApplyMs: configuration.slowApplyMs,
       }),

@@ -39,6 +39,7 @@ async function serve(
   slowCallMs: number,
   slowApplyMs: number,
   hasLeader = true,
+  syncs = { wasSlowSince: () => false },
 ): Promise<MeasuredMember> {
   const store = await openMemberStore()
   const lines: Line[] = []
@@ -57,7 +58,15 @@ async function serve(
     {
       routes,
       interceptors: [
-        callCosts({ clock, logger, slowCallMs, slowApplyMs, tracing, hasLeader: () => hasLeader }),
+        callCosts({
+          clock,
+          logger,
+          slowCallMs,
+          slowApplyMs,
+          tracing,
+          syncs,
+          hasLeader: () => hasLeader,
+        }),
         ...interceptors,
       ],
       errorToStatus: errorMapping(silentLogger),
@@ -167,3 +176,10 @@ test.each([
     expect(JSON.stringify(member.lines)).toContain(hint)
   },
 )
+
+test('a request that waits during slow syncs blames the disk', async () => {
+  await using member = await serve(-1, -1, true, { wasSlowSince: () => true })
+  // A rejected request has no apply stage, whose share of the time would vary.
+  await expect(member.client.call(KvService.put, PutRequest.create({}))).rejects.toThrow()
+  expect(JSON.stringify(member.lines)).toContain('WAL fsyncs are slow')
+})

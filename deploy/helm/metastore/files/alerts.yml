@@ -369,6 +369,15 @@ groups:
         annotations:
           summary: A disk is nearly full{{ range $i, $s := printf "metastore_problem{problem='disk-low',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
           description: Free space or enlarge the disk. To shrink the data, delete keys and run `metastore compact now`, set `--early-compaction=on`, or shorten the topics' retention.
+      - alert: MetastoreDiskSlow
+        expr: max by (job, namespace) (metastore_problem{problem="disk-slow"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: disk-slow
+        annotations:
+          summary: A disk is persistently slow{{ range $i, $s := printf "metastore_problem{problem='disk-slow',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Check the volume's I/O limits and what else uses it, or give the member a faster disk. If the disk is idle, check whether the member is short of CPU time.
       - alert: MetastoreQuotaFull
         expr: max by (job, namespace) (metastore_problem{problem="quota-full"} == 1)
         for: 1m

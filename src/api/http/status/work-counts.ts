@@ -1,4 +1,5 @@
 import { doubled, Histogram } from '../../../base/collections/histogram.js'
+import { SlowSyncs } from '../../../base/disk/slow-syncs.js'
 import { abridge, maxQuotedBytes } from '../../../base/encoding/quoting.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
 import type { ConnectionLimit } from '../../../net/rpc/connection-limit.js'
@@ -21,6 +22,7 @@ export class WorkCounts {
   unhealthy = 0
   /** WAL fsync latency in seconds. */
   readonly logSyncs = new Histogram(diskSeconds)
+  readonly slowSyncs = new SlowSyncs()
   /** Storage engine commit latency in seconds. */
   readonly engineCommits = new Histogram(diskSeconds)
   readonly topics = new TopicCounts()

@@ -20,6 +20,13 @@ export const resourceKinds = {
     title: 'A disk is nearly full',
     remedy: freeDisk,
   },
+  'disk-slow': {
+    severity: 'warning',
+    scope: 'member',
+    title: 'A disk is persistently slow',
+    remedy:
+      "Check the volume's I/O limits and what else uses it, or give the member a faster disk. If the disk is idle, check whether the member is short of CPU time.",
+  },
   'quota-full': {
     severity: 'critical',
     scope: 'cluster',
