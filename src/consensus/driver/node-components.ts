@@ -5,6 +5,7 @@ import {
   entriesLost,
   isMember,
   type LogPosition,
+  leaderLacksCommitted,
   type MemberId,
   type Message,
   type ReadState,
@@ -204,6 +205,8 @@ export class NodeComponents implements ReadyHost {
   }
 
   dropped(message: PeerMessage, problem: string): void {
+    // A snapshot can overtake the append that shows the conflict.
+    if (problem === leaderLacksCommitted) this.snapshotReceiver.reject(problem)
     this.#context.onDropped?.(message, problem)
   }
 

@@ -57,7 +57,7 @@ export class SnapshotReceiver {
     const problem = raft.validate(request)
     if (problem !== undefined) {
       this.#options.onDropped?.(request, problem)
-      throw new MetastoreError('malformed-message', `snapshot rejected: ${problem}`)
+      throw rejection(problem)
     }
     while (this.#current !== undefined)
       await this.#waitForCurrent(this.#current, request, onProgress)
@@ -74,6 +74,11 @@ export class SnapshotReceiver {
     const processing = this.#process(incoming, chunks)
     incoming.ended = processing.catch(() => {})
     await processing
+  }
+
+  /** Cancels the incoming snapshot, unless Raft has it already. */
+  reject(problem: string): void {
+    if (this.#current !== undefined) this.#cancel(this.#current, rejection(problem))
   }
 
   /** Called on every tick. Reports progress to the sender. */
@@ -224,6 +229,10 @@ export class SnapshotReceiver {
       this.#options.onStaged()
     })
   }
+}
+
+function rejection(problem: string): MetastoreError {
+  return new MetastoreError('malformed-message', `snapshot rejected: ${problem}`)
 }
 
 /** How often progress is reported. The sender's timeout is a multiple of this. */
