@@ -7,7 +7,7 @@ import { hasPresence, messageOf, propertyName } from './field-kind.js'
  * makes it optional in the message's type too.
  */
 const addedFields: Record<string, readonly string[]> = {
-  AddedMember: ['membershipId'],
+  AddedMember: ['isReadmitted', 'membershipId'],
   AppendRequest: ['topicId'],
   BackupStatus: ['overdue'],
   BrokerRequest: [
@@ -35,9 +35,16 @@ const addedFields: Record<string, readonly string[]> = {
   MemberStatus: ['archive', 'hasMemoryAlarm', 'historySeconds', 'links', 'problems', 'version'],
   Partition: ['impaired', 'isOffline', 'isUnderReplicated'],
   PeerAcknowledgement: ['protocolVersion'],
-  PeerCluster: ['appliedIndex', 'isEmpty', 'isServing', 'restoredRevision', 'seedOffer'],
+  PeerCluster: [
+    'appliedIndex',
+    'isEmpty',
+    'isServing',
+    'recovery',
+    'restoredRevision',
+    'seedOffer',
+  ],
   PeerClusterMember: ['hasRun'],
-  PeerClusterRequest: ['membershipId', 'wantsSeedOffer'],
+  PeerClusterRequest: ['mayBeRemoved', 'membershipId', 'wantsSeedOffer'],
   PeerMessage: ['processHeartbeat'],
   ProcessRequest: ['clientActivity', 'wallClock'],
   PublishMember: ['apiVersion', 'directoryId', 'replacedId', 'version'],

@@ -50,6 +50,10 @@ const storedFormats = {
   archiveMembers: { name: 'member list', introducedIn: { 1: '0.6.0' } },
   /** Names the timeline that a restore loads. Earlier releases ignore the file. */
   archiveCurrent: { name: 'current timeline record', introducedIn: { 1: '0.6.0' } },
+  /** Names the member that `recover` has chosen as the seed. Earlier releases ignore the file. */
+  archiveClaim: { name: 'recovery claim', introducedIn: { 1: '0.8.0' } },
+  /** `recovery.json`, which `recover` leaves for the next start. Earlier releases ignore it beside data. */
+  recoveryRecord: { name: 'recovery record', introducedIn: { 1: '0.8.0' } },
   /** A file under `restores/` in an archive, by which members agree on the point to restore. */
   restorePoint: { name: 'restore point', introducedIn: { 1: '0.4.0' } },
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */

@@ -7,6 +7,7 @@ import type { MemberConfiguration } from './configuration/index.js'
 import type { DataDirectory } from './data-directory/data-directory.js'
 import type { Markers } from './data-directory/markers.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/member-identity.js'
+import type { RecoveryFile } from './data-directory/recovery-record.js'
 import type { MemberEnvironment, MemberTls, WaitingListener } from './environment.js'
 
 /** What all steps of one attempt to start a member share. */
@@ -27,6 +28,8 @@ export interface Startup {
 /** A start that can reach its peers. */
 export interface ConnectedStartup extends Startup {
   readonly tls: MemberTls
+  /** Undefined without a data directory. */
+  readonly recovery?: RecoveryFile | undefined
 }
 
 /** A start that has established which member this is. */

@@ -25,6 +25,7 @@ export {
   latestTimelinesOf,
   lineageFrom,
   mayReplace,
+  pendingClaim,
   pendingSuccessor,
   succeeds,
   unforkedId,
@@ -40,6 +41,7 @@ export {
   type MergeTuning,
 } from './cleanup/merger.js'
 export { applyRetention } from './cleanup/retention.js'
+export { claimKey, type RecoveryClaim, readClaim, writeClaim } from './files/claim.js'
 export { type CurrentRecord, currentKey, readCurrent, writeCurrent } from './files/current.js'
 export type { ArchiveFile } from './files/envelope.js'
 export {

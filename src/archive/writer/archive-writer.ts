@@ -60,6 +60,8 @@ export interface ArchiveWriterOptions {
   readonly directories: () => Promise<Bootstrap['directories']>
   /** The revision at which the cluster was restored, or 0. */
   readonly restoredRevision?: () => number
+  /** Whether the cluster comes from the recovery with this ID. */
+  readonly isRecoveredBy?: (id: string) => boolean
   readonly memberName: string
   /** Whether this process began with `--force-new-cluster`, and so leaves its timeline. */
   readonly isForked: boolean
@@ -402,11 +404,16 @@ export class ArchiveWriter {
       findOwnTimelines(target, bootstrap, this.#id, signal),
     )
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
-    if (this.#mustFork) this.#forkedTimeline ??= timelines.next
     const found = await chooseStartingPoint(timelines, log, this.#reader)
-    const start: StartingPoint = this.#mustFork
-      ? { kind: 'new', timeline: this.#forkedTimeline ?? timelines.next }
-      : found
+    const { claim } = timelines
+    const isClaimed = claim !== undefined && this.#options.isRecoveredBy?.(claim.id) === true
+    if (this.#mustFork) this.#forkedTimeline ??= timelines.next
+    // Unlike a forced start, a claim outlasts the seed's process.
+    const isReplaced = isClaimed && claim.replaces.includes(found.timeline)
+    const start: StartingPoint =
+      this.#mustFork || isReplaced
+        ? { kind: 'new', timeline: this.#forkedTimeline ?? timelines.next }
+        : found
     if (start.kind === 'new' && mustCatchUp) {
       const restored = { clusterId, revision: this.#options.restoredRevision?.() ?? 0 }
       await abortable(log.membershipKnown, this.#closing)
@@ -415,6 +422,7 @@ export class ArchiveWriter {
         next: start.timeline,
         restored,
         isForced: store.isForcedStart,
+        isClaimed,
         continued: found.kind === 'new' ? undefined : found.timeline,
         members: log.membership.members,
       }

@@ -6,7 +6,9 @@ import {
   hasWrites,
   isAt,
   latestTimelines,
+  lineageFrom,
   mayReplace,
+  pendingClaim,
   type RestoredStart,
   readCatalogue,
   readLatestMembers,
@@ -23,6 +25,8 @@ import type { OwnTimelines } from './starting-point.js'
 export interface NewTimeline extends OwnTimelines {
   /** Whether it begins with `--force-new-cluster`. */
   readonly isForced: boolean
+  /** Whether the archive's claim is that of the recovery from which the cluster comes. */
+  readonly isClaimed?: boolean
   /** The timeline whose whole history the cluster has, if any. */
   readonly continued: string | undefined
   readonly members: readonly ArchivedMember[]
@@ -45,9 +49,10 @@ export async function recordLineage(
   const isOther = (id: string) => id !== next
   const own = existing.map(({ timeline }) => timeline).filter(isOther)
   const isRestore = restored.revision > 0 && own.length === 0
-  if (!isRestore && own.length === 0) return
+  const claimed = created.isClaimed ? (await findClaimed(target, signal)).filter(isOther) : []
+  if (!isRestore && own.length + claimed.length === 0) return
   // An earlier attempt knew better how the timeline began, unless it lacked the flag.
-  const mayBeUnforced = isForced && !listed.has(next)
+  const mayBeUnforced = (isForced || claimed.length > 0) && !listed.has(next)
   if (!mayBeUnforced && (await target.size(key, { signal })) !== undefined) return
   const warn = (error: unknown) => {
     if (signal.aborted || hasCode(error, 'backup-unreachable')) throw error
@@ -57,6 +62,17 @@ export async function recordLineage(
   const sourceKey = own[0] === undefined ? restoreLineageKey(restored) : timelineLineageKey(own[0])
   const source = await readLineage(target, sourceKey, signal).catch(warn)
   const parent = own[0] ?? source?.parent ?? ''
+  if (claimed.length > 0) {
+    const supersedes = [...new Set([...(source?.supersedes ?? []), ...own, ...claimed])].filter(
+      isOther,
+    )
+    return writeLineage(
+      target,
+      key,
+      { parent, supersedes, contests: [], startMs: dateMs() },
+      signal,
+    )
+  }
   // Any other timeline comes from an old or copied data directory.
   if (!isRestore && !isForced) {
     return writeLineage(target, key, { parent, supersedes: [], startMs: dateMs() }, signal)
@@ -68,6 +84,13 @@ export async function recordLineage(
   const supersedes = [...new Set([...earlier, ...taken, ...(isRestore ? contested : [])])]
   const lineage = { parent, supersedes, contests: contested, startMs: dateMs() }
   await writeLineage(target, key, lineage, signal)
+}
+
+/** The timelines whose place the operator has given to a recovered cluster, whatever it lacks of them. */
+async function findClaimed(target: Target, signal: AbortSignal): Promise<string[]> {
+  const catalogue = await readCatalogue(target, signal)
+  if (pendingClaim(catalogue) === undefined) return []
+  return latestTimelines(catalogue).flatMap((each) => lineageFrom(catalogue, each).supersedes)
 }
 
 /**

@@ -1,6 +1,14 @@
 import type { AppliedLog } from '../../store/index.js'
 import { archiveFolder, parseBaseName, parseRunName } from '../format/files/names.js'
-import { findTip, type Origin, type Tip, timelineOf } from '../format/index.js'
+import {
+  claimKey,
+  findTip,
+  type Origin,
+  type RecoveryClaim,
+  readClaim,
+  type Tip,
+  timelineOf,
+} from '../format/index.js'
 import type { Target } from '../target/index.js'
 import type { LogReader } from './log-reader.js'
 
@@ -23,6 +31,8 @@ export interface OwnTimelines {
   readonly next: string
   /** The IDs of every cluster's timelines. */
   readonly listed: ReadonlySet<string>
+  /** The latest recovery of any cluster. */
+  readonly claim?: RecoveryClaim | undefined
 }
 
 /**
@@ -66,7 +76,9 @@ export async function findOwnTimelines(
   // Both sides of a fork may leave it at once, and would fork the next generation too.
   const randomDigit = Number.parseInt(writer.charAt((next + 1) % writer.length), 16)
   if (existing[0]?.tip.isForked) next += randomDigit % 4
-  return { existing, listed, next: timelineOf(clusterId, `${names[0]}:${next}`) }
+  const hasClaim = files.some((name) => `${archiveFolder}/${name}` === claimKey)
+  const claim = hasClaim ? await readClaim(target, signal) : undefined
+  return { existing, listed, claim, next: timelineOf(clusterId, `${names[0]}:${next}`) }
 }
 
 /** Only `continue` can be trusted unless `log` has caught up since the timelines were read. */

@@ -114,6 +114,7 @@ export class Backups {
       clusterId: identity.clusterId,
       directories: async () => peers.directory.backupOwners(),
       restoredRevision: () => peers.directory.standing.restoredRevision,
+      isRecoveredBy: (id) => store.cluster.isRecoveredBy(id),
       memberName: configuration.name,
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),

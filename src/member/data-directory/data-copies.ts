@@ -76,7 +76,7 @@ export class DataCopies {
   }
 
   /** The step of an install that moves the data to a new copy, or finishes an interrupted move. */
-  async add(): Promise<NewCopy> {
+  async add({ keepsAll = false } = {}): Promise<NewCopy> {
     const files = this.#files
     for (const part of this.#directories) {
       // A member whose lock folder was deleted still holds its record.
@@ -87,7 +87,7 @@ export class DataCopies {
     const number = await this.#mark()
     for (const directory of this.#directories) await this.#move(directory, number)
     const deleted: string[] = []
-    for (const surplus of surplusCopies(await this.#numbers())) {
+    for (const surplus of keepsAll ? [] : surplusCopies(await this.#numbers())) {
       deleted.push(...(await this.#removeCopy(surplus)))
     }
     for (const { directory, name } of await this.#markers()) {

@@ -12,6 +12,8 @@ export const lockFolderName = 'lock'
 export const tlsFolderName = 'tls'
 /** Marks a directory that metastore shares with the etcd files that it was imported from. */
 export const importRecordName = 'etcd-import.json'
+/** What `metastore recover` has prepared. */
+export const recoveryRecordName = 'recovery.json'
 export const etcdFolderName = 'member'
 /** etcd 3.4 to 3.7 take this entry for a v2 proxy's folder, and exit if it is a file. */
 export const etcdGuardName = 'proxy'
@@ -20,7 +22,15 @@ const markerPattern = /^(data-lost|joining|outvoted|forced|overruled)-[0-9a-f]+$
 
 const entries = {
   /** Not the member's data: allowed in an empty directory, and never set aside. */
-  neutral: [lockFolderName, tlsFolderName, setAsideFolderName, 'lost+found', markerPattern],
+  neutral: [
+    lockFolderName,
+    tlsFolderName,
+    setAsideFolderName,
+    'lost+found',
+    recoveryRecordName,
+    `${recoveryRecordName}.new`,
+    markerPattern,
+  ],
   /** Shows that an install has begun. */
   staging: [stagedRecordName, loadingFolder],
   /** Shows that the data is being set aside. Releases up to 0.3.0 wrote `discarded`. */

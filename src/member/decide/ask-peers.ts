@@ -9,8 +9,11 @@ import { type DescribeLimits, incompatiblePeer } from '../../consensus/peers/ind
 import { PeerCluster, type PeerClusterMember, type SeedOffer } from '../../wire/index.js'
 import { comparePeerUrls } from '../configuration/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
+import { isUnstartedSeed } from '../data-directory/recovery-record.js'
 import type { Describer, PeerConnections } from '../environment.js'
+import { addCommand } from '../errors.js'
 import { listenForPeers, openPeers, peerConnectionOptions } from '../peers/peer-connections.js'
+import { describeSeed, needsMemberAdd } from '../peers/recovered-peers.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import type { PeerFacts } from './facts.js'
 import { cannotJoin, type Replacement, type Wait } from './start-plan.js'
@@ -25,6 +28,13 @@ export async function askPeer(
   try {
     const cluster = await describer.describe({ wantsSeedOffer: true }, limits)
     const { clusterId, seedOffer: offer, restoredRevision = 0, appliedIndex = 0 } = cluster
+    if (cluster.recovery?.isPending) {
+      return {
+        kind: 'silent',
+        problem: `${url}: is recovering the cluster`,
+        seed: cluster.recovery,
+      }
+    }
     if (offer !== undefined || cluster.isEmpty) return { kind: 'empty', clusterId, offer }
     return {
       kind: 'data',
@@ -48,7 +58,7 @@ export async function askPeer(
 
 export async function requestReplacement(
   startup: ConnectedStartup,
-  { peers, replaces, peerUrls, silentMs, reason }: Replacement,
+  { peers, replaces, peerUrls, silentMs, reason, mayBeRemoved = false }: Replacement,
   limitsFor: (url: string) => DescribeLimits,
 ): Promise<Start | Wait> {
   const { name, engine } = startup.configuration
@@ -57,7 +67,14 @@ export async function requestReplacement(
     // A request that fails here may still be executed later. Tying it to the current members
     // keeps it from removing the one that a later request adds.
     const membershipId = clusterIdOf(members.map(({ id }) => id))
-    const request = { name, peerUrls: [...peerUrls], replaces, silentMs, membershipId }
+    const request = {
+      name,
+      peerUrls: [...peerUrls],
+      replaces,
+      silentMs,
+      membershipId,
+      mayBeRemoved,
+    }
     const describer = openDescriber(startup, url)
     try {
       const cluster = await describer.describe(request, limitsFor(url))
@@ -72,6 +89,9 @@ export async function requestReplacement(
       describer.close()
     }
   }
+  if (problems.some((problem) => problem.endsWith(needsMemberAdd))) {
+    return cannotJoin(problems, `run as root: ${addCommand(startup.configuration)}`)
+  }
   // Only a leader says so, and forcing a new cluster beside it would split the cluster.
   const hasQuorum = problems.some((problem) => problem.endsWith('be replaced'))
   const hint = hasQuorum
@@ -81,7 +101,7 @@ export async function requestReplacement(
   return cannotJoin(problems, hint)
 }
 
-/** Tells the other empty members what this one could load. The caller closes the listener. */
+/** Tells the other empty members what this one could load, or that it is a seed. The caller closes the listener. */
 export async function serveOffer(
   startup: ConnectedStartup,
   { memberId, clusterId }: MemberIdentity,
@@ -94,6 +114,9 @@ export async function serveOffer(
     peers: new Map(),
     directoryId: () => directoryId,
     async describeCluster({ wantsSeedOffer }) {
+      const seed = startup.recovery?.record
+      if (isUnstartedSeed(seed))
+        return PeerCluster.create({ clusterId: seed.clusterId, recovery: describeSeed(seed) })
       const seedOffer = wantsSeedOffer ? offer() : undefined
       return seedOffer && PeerCluster.create({ clusterId, seedOffer })
     },

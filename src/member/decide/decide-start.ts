@@ -5,6 +5,7 @@ import { pause } from '../../base/time/clock.js'
 import { SeedOffer } from '../../wire/index.js'
 import { checkInitialCluster, type MemberConfiguration } from '../configuration/index.js'
 import type { DataDirectory } from '../data-directory/data-directory.js'
+import { isUnstartedSeed, RecoveryFile } from '../data-directory/recovery-record.js'
 import type { MemberTls } from '../environment.js'
 import type { EtcdSource } from '../etcd/etcd-source.js'
 import {
@@ -24,7 +25,7 @@ import type { DiskState } from './inspect-disk.js'
 import { logStart } from './log-start.js'
 import { mayRestore, ownOffer } from './plan-seeding.js'
 import type { FoundArchive } from './read-archive.js'
-import { type FoundDisk, readDisk, readDiskState } from './read-disk.js'
+import { directoryOf, type FoundDisk, readDisk, readDiskState } from './read-disk.js'
 import { Waiting } from './waiting.js'
 
 /** Keeps the others from loading too, if they see more of the archive meanwhile. */
@@ -99,7 +100,9 @@ async function decideAndInstall(
   const state = await readDiskState(given)
   const { configuration, disk, etcd } = await readDiskAndFlags(given, state, failure)
   attempt.defer(() => etcd?.close())
-  const startup: ConnectedStartup = { ...given, configuration, tls: await openTls() }
+  const location = directoryOf(given)
+  const recovery = location && (await RecoveryFile.open(location))
+  const startup: ConnectedStartup = { ...given, configuration, recovery, tls: await openTls() }
   const lostIds = await markers.list('data-lost')
   const inquiry = new Inquiry(startup, disk, lostIds, pollIntervalMs, (facts) =>
     waiting.observe(facts),
@@ -117,7 +120,8 @@ async function decideAndInstall(
   const start = await decide(startup, inquiry, async (wait) => {
     const { facts } = inquiry
     waiting.report(wait, facts)
-    if ((etcd || mayRestore(facts)) && peersToAsk(facts).length > 0) await listen()
+    const isAwaited = etcd || mayRestore(facts) || isUnstartedSeed(facts.recovery)
+    if (isAwaited && peersToAsk(facts).length > 0) await listen()
   })
   waiting.decided(start, inquiry.facts)
   const decision = { start, etcd, archive: inquiry.archive, setsAside: state.kind === 'data' }
@@ -125,12 +129,24 @@ async function decideAndInstall(
   offer = () => lastOffer
   inquiry.close()
 
+  await recovery?.requireUnchanged()
   logStart(startup, start)
   const directory = await install(startup, decision)
   // Deferred first so that it runs last: the directory's next owner must find the ports free.
   cleanup.defer(() => directory?.close())
+  await advanceRecovery(startup, start)
   await markers.clear('data-lost', 'outvoted')
   return { ...startup, start, identity: start.identity, directory, work: new WorkCounts() }
+}
+
+/** Call with the directory locked, and before the store opens. */
+async function advanceRecovery(startup: ConnectedStartup, { kind }: Start): Promise<void> {
+  const { recovery } = startup
+  if (recovery?.seed === undefined) return
+  const isUnstarted = isUnstartedSeed(recovery.record)
+  if (isUnstarted && kind === 'force') await recovery.updateSeed(() => ({ stage: 'forcing' }))
+  // The recovery is canceled, or its data has been superseded.
+  else if (isUnstarted || kind !== 'restart') await recovery.write(undefined)
 }
 
 /** The initial members matter only to a member without usable data. */

@@ -3,13 +3,15 @@
 import type { ArchivedMember } from '../../archive/format/index.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, initialMemberId } from '../../base/ids.js'
-import type { SeedOffer } from '../../wire/index.js'
+import type { PeerRecovery, SeedOffer } from '../../wire/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
+import type { RecoveryRecord } from '../data-directory/recovery-record.js'
 
 export interface StartFacts {
   readonly flags: MemberConfiguration
   readonly disk: DiskFacts
+  readonly recovery?: RecoveryRecord | undefined
   /** The member IDs under which this member is known to have run and lost its data. */
   readonly lostIds: readonly bigint[]
   /** By peer URL. A URL is absent until its first request has finished. */
@@ -42,7 +44,12 @@ export type DiskFacts =
 
 export type PeerFacts =
   /** A `silent` peer runs, but has not said whether it has data. */
-  | { readonly kind: 'unreachable' | 'silent' | 'incompatible'; readonly problem: string }
+  | {
+      readonly kind: 'unreachable' | 'silent' | 'incompatible'
+      readonly problem: string
+      /** Set if it is about to seed a recovered cluster. */
+      readonly seed?: PeerRecovery
+    }
   | { readonly kind: 'empty'; readonly clusterId: bigint; readonly offer: SeedOffer | undefined }
   | PeerWithData
 
@@ -66,7 +73,11 @@ export function canServe(peer: PeerFacts): boolean {
   return peer.kind === 'data' && peer.isServing !== false
 }
 
-export type ArchiveFacts = { readonly members: readonly ArchivedMember[] } & (
+export type ArchiveFacts = {
+  readonly members: readonly ArchivedMember[]
+  /** The ID of a pending recovery. Empty if there is none, and undefined if that is unknown. */
+  readonly claimId?: string | undefined
+} & (
   | { readonly kind: 'none' | 'unread' | 'empty' }
   | { readonly kind: 'unreachable' | 'unusable'; readonly error: MetastoreError }
   | { readonly kind: 'restorable'; readonly clusterId: bigint; readonly revision: number }

@@ -4,6 +4,7 @@ import { type ArchivedMember, isAt } from '../../archive/format/index.js'
 import { initialMemberId } from '../../base/ids.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
+import { isUnstartedSeed, type JoinRecord } from '../data-directory/recovery-record.js'
 import type { PeerFacts, PeerWithData, StartFacts } from './facts.js'
 
 export type Addressed = Pick<ClusterMember, 'name' | 'peerUrls'>
@@ -57,7 +58,11 @@ export function listedPeers({ initialCluster, name }: MemberConfiguration): Addr
 
 /** The listed members, and those of every member list that this member is in. */
 export function peersToAsk(facts: StartFacts): Addressed[] {
-  const { flags, disk, archive } = facts
+  const { flags, disk, archive, recovery } = facts
+  const isOther = (each: Addressed) => !isAt(each, advertisedPeerUrls(flags))
+  if (recovery?.kind === 'join') return membersToJoin(facts, recovery).filter(isOther)
+  if (isUnstartedSeed(recovery))
+    return [...recovery.formerMembers, ...listedPeers(flags)].filter(isOther)
   if (disk.kind === 'etcd') {
     return disk.identity.initialMembers.filter(({ id }) => id !== disk.identity.memberId)
   }
@@ -70,12 +75,32 @@ export function peersToAsk(facts: StartFacts): Addressed[] {
   ]
 }
 
+/** No earlier list counts, because it may lead to what is left of the old cluster. */
+function membersToJoin({ peers }: StartFacts, { peerUrls, clusterId }: JoinRecord): Addressed[] {
+  const reported = [...peers.values()].flatMap((peer) =>
+    peer.kind === 'data' && peer.clusterId === clusterId && peer.isServing ? peer.members : [],
+  )
+  return [...peerUrls.map((url) => ({ name: url, peerUrls: [url] })), ...reported]
+}
+
+/** Where the member is now. Its entry in `--initial-cluster` may be outdated, and counts only in place of the default. */
+export function advertisedPeerUrls({
+  givenPeerUrls,
+  initialAdvertisePeerUrls,
+}: MemberConfiguration): readonly string[] {
+  return givenPeerUrls.join() === 'http://localhost:2380' ? initialAdvertisePeerUrls : givenPeerUrls
+}
+
 /** Undefined until one of the member's URLs has responded, or all have failed. */
 export function factsOf({ peers }: StartFacts, { peerUrls }: Addressed): PeerFacts | undefined {
   const all = peerUrls.map((url) => peers.get(url))
   const reached = all.find((each) => each !== undefined && each.kind !== 'unreachable')
   if (reached !== undefined || all.includes(undefined)) return reached
   return all[0] ?? { kind: 'unreachable', problem: 'has no peer URL' }
+}
+
+export function haveAllResponded(facts: StartFacts): boolean {
+  return peersToAsk(facts).every((member) => factsOf(facts, member) !== undefined)
 }
 
 /** A member without a name has never started. */

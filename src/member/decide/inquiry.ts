@@ -21,7 +21,7 @@ export const archiveIntervalMs = 5000
 export class Inquiry {
   archive: FoundArchive
   readonly #startup: ConnectedStartup
-  readonly #local: Pick<StartFacts, 'disk' | 'lostIds'>
+  readonly #local: Pick<StartFacts, 'disk' | 'lostIds' | 'recovery'>
   readonly #intervalMs: number
   readonly #onResponse: ((facts: StartFacts) => void) | undefined
   readonly #startMs: number
@@ -45,7 +45,7 @@ export class Inquiry {
   ) {
     this.#onResponse = onResponse
     this.#startup = startup
-    this.#local = { disk, lostIds }
+    this.#local = { disk, lostIds, recovery: startup.recovery?.record }
     this.#intervalMs = intervalMs
     this.#startMs = startup.environment.clock.nowMs()
     const hasArchive = startup.configuration.backups?.continuous && disk.kind !== 'etcd'

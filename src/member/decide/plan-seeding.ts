@@ -21,9 +21,9 @@ import { reject, type StartPlan, type Wait } from './start-plan.js'
 const newMemberGraceMs = 60_000
 
 /** Damaged data may still be newer than the archive. */
-export function mayRestore({ flags, disk, archive }: StartFacts): boolean {
+export function mayRestore({ flags, disk, archive, recovery }: StartFacts): boolean {
   const isEmpty = disk.kind === 'empty' || disk.kind === 'lost'
-  const applies = flags.dataDirectory !== undefined
+  const applies = flags.dataDirectory !== undefined && recovery?.kind !== 'join'
   return flags.restoreIfEmpty && applies && isEmpty && archive.kind !== 'none'
 }
 

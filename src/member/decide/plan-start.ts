@@ -11,6 +11,7 @@ import { identityFromFlags, type PeerWithData, type StartFacts } from './facts.j
 import {
   factsOf,
   findSelf,
+  haveAllResponded,
   listedPeers,
   peersToAsk,
   peersWithData,
@@ -18,6 +19,7 @@ import {
   selfAt,
   votersOf,
 } from './find-members.js'
+import { planRecovered } from './plan-recovered.js'
 import { awaitAll, mayRestore, planMigration, planRestore, unlessOffering } from './plan-seeding.js'
 import { awaitResponses, cannotJoin, reject, type StartPlan } from './start-plan.js'
 
@@ -27,6 +29,8 @@ import { awaitResponses, cannotJoin, reject, type StartPlan } from './start-plan
  */
 export function planStart(facts: StartFacts): StartPlan {
   const { flags, disk } = facts
+  const recovered = planRecovered(facts)
+  if (recovered !== undefined) return recovered
   switch (disk.kind) {
     case 'data':
     case 'outvoted': {
@@ -190,10 +194,6 @@ function planCreation(facts: StartFacts): StartPlan {
     ? 'all members and the backup are empty'
     : 'the member is empty, and no reachable peer has data'
   return awaitSilent(facts) ?? { kind: 'create', reason, identity }
-}
-
-function haveAllResponded(facts: StartFacts): boolean {
-  return peersToAsk(facts).every((member) => factsOf(facts, member) !== undefined)
 }
 
 /** A peer that is still opening its store may remember this member. */

@@ -7,6 +7,7 @@ import {
   isAt,
   latestTimelines,
   latestTimelinesOf,
+  pendingClaim,
   pendingSuccessor,
   planRestore,
   readCatalogue,
@@ -16,6 +17,7 @@ import {
   unforkedId,
 } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
+import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { MemberConfiguration } from '../configuration/index.js'
@@ -36,19 +38,32 @@ export async function readArchive(
   signal: AbortSignal,
 ): Promise<FoundArchive> {
   const members: ArchivedMember[] = []
+  let claimId: string | undefined
   try {
     const location = target.locate()
     // Checked first, in case it is mounted during the listing.
     const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
     const catalogue = await readCatalogue(target, signal)
+    const claim = pendingClaim(catalogue)
+    if (claim !== undefined || unmounted === undefined || catalogue.timelines.length > 0)
+      claimId = claim?.id ?? ''
     const used = catalogue.timelines.filter((each) => hasWrites(each) || each.periods.length > 0)
-    if (used.length + catalogue.problems.length + catalogue.snapshots.length === 0) {
+    if (
+      claim === undefined &&
+      used.length + catalogue.problems.length + catalogue.snapshots.length === 0
+    ) {
       if (unmounted !== undefined) throw unmounted
-      return { facts: { kind: 'empty', members } }
+      return { facts: { kind: 'empty', members, claimId } }
     }
     // Even an archive that cannot be restored can lead to a running member.
     const candidates = await findCandidates(configuration, target, catalogue, signal)
     members.push(...candidates.flatMap((each) => each.members))
+    if (claim !== undefined) {
+      throw new MetastoreError(
+        'backup-failed',
+        `member ${quote(claim.name)} has been chosen to recover the cluster`,
+      )
+    }
     if (catalogue.timelines.length + catalogue.problems.length === 0) {
       throw new MetastoreError('backup-not-found', `${location} has no continuous backup`)
     }
@@ -59,7 +74,7 @@ export async function readArchive(
     }
     const clusterId = BigInt(`0x${timeline.clusterId}`)
     return {
-      facts: { kind: 'restorable', members, clusterId, revision: timeline.end.revision },
+      facts: { kind: 'restorable', members, claimId, clusterId, revision: timeline.end.revision },
       source: { target, catalogue, timeline },
     }
   } catch (cause) {
@@ -68,7 +83,7 @@ export async function readArchive(
         ? cause
         : new MetastoreError('backup-failed', messageOf(cause), { cause })
     const kind = error.code === 'backup-unreachable' ? 'unreachable' : 'unusable'
-    return { facts: { kind, members, error } }
+    return { facts: { kind, members, claimId, error } }
   }
 }
 

@@ -61,7 +61,9 @@ async function review(
     }
     inquiry.close()
   }
-  if (!peers.directory.isEmpty) await markers.clear('joining')
+  if (peers.directory.isEmpty) return
+  await markers.clear('joining')
+  if (startup.recovery?.record?.kind === 'join') await startup.recovery.write(undefined)
 }
 
 type Cluster = Pick<MemberIdentity, 'clusterId' | 'initialMembers'>

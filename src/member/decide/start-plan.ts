@@ -10,6 +10,8 @@ export interface Replacement {
   readonly peerUrls: readonly string[]
   /** How long the replaced member must have been unreachable. */
   readonly silentMs: number
+  /** Whether to be added even if the cluster has no such member. */
+  readonly mayBeRemoved?: boolean
 }
 
 export interface Wait {

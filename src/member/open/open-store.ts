@@ -50,6 +50,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
   const log = new ClusterLog(logger)
   const rowCacheBytes =
     configuration.rowCacheBytes ?? automaticRowCacheBytes(availableMemory(options), identity.engine)
+  const isSeeding = (options.recovery?.seed?.stage ?? 'done') !== 'done'
   // An option or limit that is not set here gets the configuration field of the same name.
   return openStore({
     ...configuration,
@@ -88,7 +89,9 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     appliedLogBytes:
       configuration.backups?.continuous && (tuning?.archive?.appliedLogBytes ?? appliedLogBytes),
     forceNewCluster:
-      configuration.forceNewCluster && mayBeForced(options.start.kind) && !peers.directory.isEmpty,
+      (configuration.forceNewCluster || isSeeding) &&
+      mayBeForced(options.start.kind) &&
+      !peers.directory.isEmpty,
     keepsOtherMembers: options.start.kind === 'restart',
     offset,
     node: nodeOptions(options),

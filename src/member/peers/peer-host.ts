@@ -26,6 +26,7 @@ import {
 } from './peer-connections.js'
 import type { PeerRejections } from './peer-rejections.js'
 import { PeerRequests } from './peer-requests.js'
+import { describeSeed, readmit } from './recovered-peers.js'
 
 /** Group for process-level requests. The store's group uses the cluster ID. */
 export const processGroupId = 0n
@@ -147,13 +148,23 @@ export class PeerHost {
   }
 
   async #describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
+    const seed = this.#options.recovery?.seed
+    const recovery = seed && describeSeed(seed)
+    if (recovery?.isPending)
+      return PeerCluster.create({ clusterId: this.#options.identity.clusterId, recovery })
     if (request.wantsSeedOffer && this.directory.isEmpty) {
       return PeerCluster.create({ clusterId: this.#options.identity.clusterId, isEmpty: true })
     }
     // An empty directory looks like any other until it has been opened.
     if (!this.directory.isOpen) return undefined
     const cluster = await this.#members.describe(request, (id) => this.requests.hasRun(id))
-    return cluster && { ...cluster, restoredRevision: this.directory.standing.restoredRevision }
+    return (
+      cluster && {
+        ...cluster,
+        recovery,
+        restoredRevision: this.directory.standing.restoredRevision,
+      }
+    )
   }
 
   get directory(): OwnDirectory {
@@ -299,18 +310,8 @@ class KnownMembers {
   ): Promise<PeerCluster | undefined> {
     const { history } = this
     if (history === undefined) return undefined
-    requireFreeName(await history.members(), request)
-    const { peerUrls, replaces, silentMs, membershipId } = request
-    // The leader checks too, but it may be an earlier release or have other TLS settings.
-    if (replaces !== '' && hasOpenPeerPort(this.#options.configuration)) {
-      await history.checkAnonymousReplacement(replaces, peerUrls)
-    }
+    const joiningId = await this.#joiningId(history, request)
     const { clusterId, initialMembers } = this.#options.identity
-    const joiningId =
-      replaces === ''
-        ? this.all.find((member) => haveSameUrls(member.peerUrls, peerUrls))?.id
-        : (await history.cluster.replaceMember(replaces, peerUrls, silentMs, membershipId)).member
-            ?.id
     const wire = ({ id: memberId, name, peerUrls }: ClusterMember) =>
       PeerClusterMember.create({ memberId, name, peerUrls: [...peerUrls] })
     const { applied, leaderId } = history.getRaftStatus()
@@ -322,6 +323,24 @@ class KnownMembers {
       isServing: history.gate.isOpen && leaderId !== 0n,
       joiningId: joiningId ?? 0n,
     })
+  }
+
+  async #joiningId(
+    store: ReplicatedStore,
+    request: PeerClusterRequest,
+  ): Promise<bigint | undefined> {
+    const members = await store.members()
+    requireFreeName(members, request)
+    const { peerUrls, replaces, silentMs, membershipId, mayBeRemoved } = request
+    if (replaces === '')
+      return this.all.find((member) => haveSameUrls(member.peerUrls, peerUrls))?.id
+    const isListed = members.some((each) => each.name === replaces && each.replaces === undefined)
+    if (mayBeRemoved && !isListed) return readmit(this.#options, store, request)
+    // The leader checks too, but it may be an earlier release or have other TLS settings.
+    if (hasOpenPeerPort(this.#options.configuration))
+      await store.checkAnonymousReplacement(replaces, peerUrls)
+    return (await store.cluster.replaceMember(replaces, peerUrls, silentMs, membershipId)).member
+      ?.id
   }
 
   /** Registers every peer, so that its metrics appear even before a failure. */

@@ -3,6 +3,7 @@ import { program } from '../../base/caller.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { Store } from '../../store/index.js'
+import type { Startup } from '../startup.js'
 
 export interface ClusterWaitOptions {
   readonly clock: Clock
@@ -64,6 +65,20 @@ export class ClusterWait {
   #throwIfAborted(): void {
     for (const signal of this.#options.signals) signal.throwIfAborted()
   }
+}
+
+export function clusterWaitOf(
+  { configuration, environment, fatalErrors }: Startup,
+  timeoutMs?: number,
+): ClusterWait {
+  const { clock, signal } = environment
+  const signals = [fatalErrors.signal, ...(signal === undefined ? [] : [signal])]
+  return new ClusterWait({
+    clock,
+    timeoutMs,
+    retryIntervalMs: configuration.heartbeatIntervalMs,
+    signals,
+  })
 }
 
 /** Whether the error is expected while the cluster has no leader. */

@@ -8,7 +8,7 @@ import type { MemberIdentity } from '../data-directory/member-identity.js'
 import type { ClientListener } from '../environment.js'
 import type { OpenedData } from '../open/open-data.js'
 import { spaceHint } from '../report/cluster-log.js'
-import { ClusterWait } from './cluster-wait.js'
+import { clusterWaitOf } from './cluster-wait.js'
 import { observePeers, openPortsWhenServing } from './hold-ports.js'
 import { enableInitialAuth } from './initial-auth.js'
 import { openTopics } from './open-topics.js'
@@ -29,17 +29,11 @@ export async function serveClients(
   data: OpenedData,
   backups: Backups | undefined,
 ): Promise<Listening> {
-  const { clock, logger, signal, prepare } = data.environment
+  const { logger, prepare } = data.environment
   const { configuration, store, identity, clientPorts } = data
   const { initialAuth, waitClusterReadyTimeoutMs } = configuration
   const { gate } = store
-  const waitFor = (timeoutMs?: number) =>
-    new ClusterWait({
-      clock,
-      timeoutMs,
-      retryIntervalMs: configuration.heartbeatIntervalMs,
-      signals: [data.fatalErrors.signal, ...(signal === undefined ? [] : [signal])],
-    })
+  const waitFor = (timeoutMs?: number) => clusterWaitOf(data, timeoutMs)
   const listenOnce = lazy(() => listen(data, backups))
   gate.awaitData(data.peers.directory.standing)
   observePeers(data)

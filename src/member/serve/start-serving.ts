@@ -3,11 +3,13 @@ import type { ClientListener } from '../environment.js'
 import type { OpenedData } from '../open/open-data.js'
 import { CorruptionCheck } from '../report/corruption-check.js'
 import { hasOnlyCopy, startsEmpty } from '../startup.js'
+import { beginSeeding, finishSeeding } from './seed-cluster.js'
 import { serveClients } from './serve-clients.js'
 
 /** Serves clients, and starts the corruption checks and backups that run beside them. */
 export async function startServing(data: OpenedData): Promise<ClientListener> {
   const { configuration, environment, backupTarget } = data
+  await beginSeeding(data)
   const check = startCorruptionCheck(data)
   const { beforeServing } = configuration.corruptionChecks
   if (beforeServing && !hasOnlyCopy(data.start)) await check.checkThisMember(environment.signal)
@@ -17,6 +19,7 @@ export async function startServing(data: OpenedData): Promise<ClientListener> {
   // A member with the only copy hashed it when it opened, if it has peers, and they get theirs from it.
   if (!startsEmpty(data.start.kind) && !hasOnlyCopy(data.start)) check.checkAfterStart()
   backups?.start(topics)
+  await finishSeeding(data, topics)
   return host
 }
 

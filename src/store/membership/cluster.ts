@@ -43,6 +43,7 @@ import {
   requireMember,
   requireMovable,
   requirePromotable,
+  requireReadmittable,
   requireRemovable,
   requireReplaceable,
   requireUnchanged,
@@ -51,6 +52,9 @@ import { type MemberInfo, type Members, wireMember } from './members.js'
 
 /** A learner cannot be promoted while it lags by more than this many entries. */
 const maxLagOfPromoted = 1000
+
+/** What a readmitted learner replaces. No member has this ID, so every release promotes the learner. */
+const removedMemberId = 2n ** 64n - 1n
 
 /** How often a new leader checks whether all members have responded. */
 const responsePollMs = 10
@@ -69,6 +73,14 @@ export interface ClusterServiceParts
    * has taken the role of `replaced`, if there is one.
    */
   readonly onHealed: (learner: MemberInfo, replaced: MemberInfo | undefined) => void
+}
+
+interface Recovery {
+  /** 64 random bits, in hexadecimal. */
+  readonly id: string
+  readonly formerIds: readonly bigint[]
+  /** Default: the recorded ones. */
+  readonly peerUrls: readonly string[] | undefined
 }
 
 /** Moves data off a running member. Throws to reject the member's removal. */
@@ -158,9 +170,36 @@ export class ClusterService implements Cluster {
     )
   }
 
+  /** Like {@link replaceMember}, for a member that has already been removed. */
+  readmitMember(peerUrls: readonly string[], membershipId: bigint): Promise<MemberAddResponse> {
+    return this.#add({ peerUrls, isLearner: true }, { isReadmitted: true, membershipId }, asProgram)
+  }
+
+  /**
+   * On the only member of a recovered cluster, records its address and the removal of the former members.
+   * The recovery's ID is retired like theirs, which tells every later member of it without a new kind of row.
+   */
+  async recordRecovery({ id, formerIds, peerUrls }: Recovery, signal: CancelSignal): Promise<void> {
+    const { node, proposer, members } = this.#parts
+    await node.readIndex({ signal })
+    const { nodeId: memberId, term } = node.status()
+    const urls = peerUrls ?? requireMember(members.list(), memberId).peerUrls
+    const { raft, record } = addition({ memberId, peerUrls: [...urls], isLearner: false })
+    const retired = [...formerIds, BigInt(`0x${id}`)].flatMap((each) => removal(each).record)
+    await proposer.changeMembers(
+      raft,
+      { members: [...record, ...retired] },
+      { signal, onlyInTerm: term },
+    )
+  }
+
+  isRecoveredBy(id: string): boolean {
+    return this.members.isRemoved(BigInt(`0x${id}`))
+  }
+
   async #add(
     { peerUrls, isLearner }: Pick<MemberInfo, 'peerUrls' | 'isLearner'>,
-    replacement: Pick<AddedMember, 'replaces' | 'silentMs' | 'membershipId'> | undefined,
+    replacement: Partial<AddedMember> | undefined,
     options: CallerOptions,
   ): Promise<MemberAddResponse> {
     const memberId = randomPositiveId(this.#parts.random)
@@ -348,6 +387,7 @@ export class ClusterService implements Cluster {
         throw new MetastoreError('member-not-found', message)
       }
       if (add.replaces !== '') return this.#planReplacement(condition, add)
+      if (add.isReadmitted) return readmission(condition, add)
       requireAddable(condition, add, limits)
       return addition(add)
     }
@@ -421,6 +461,15 @@ function addition(
     raft: [{ kind: isLearner ? 'add-learner' : 'add-voter', id: memberId }],
     record: [MemberRecord.create({ memberId, peerUrls, replacedId: replaces })],
   }
+}
+
+function readmission(condition: ClusterCondition, add: AddedMember): PlannedChange {
+  requireUnchanged(condition.members, add.membershipId)
+  const earlier = requireReadmittable(condition, add.peerUrls)
+  return together([
+    addition({ ...add, isLearner: true }, removedMemberId),
+    ...earlier.map(({ id }) => removal(id)),
+  ])
 }
 
 /** Removes the replaced voter in the same step, because keeping it would enlarge the quorum. */

@@ -73,6 +73,30 @@ export function requireReplaceable(
   return replaced
 }
 
+/** How many learners can be on their way to a promotion before no more are readmitted. */
+const maxReadmitted = 8
+
+/**
+ * Returns the earlier attempts at these URLs, which have lost their data before their promotion.
+ * @throws MetastoreError `peer-url-exists`, `too-many-learners`
+ */
+export function requireReadmittable(
+  { members, active }: Pick<ClusterCondition, 'members' | 'active'>,
+  urls: readonly string[],
+): MemberInfo[] {
+  const joining = members.filter(({ replaces }) => replaces !== undefined)
+  const earlier = joining.filter(
+    ({ id, peerUrls }) => !active.has(id) && peerUrls.some((url) => urls.includes(url)),
+  )
+  requireFreeUrls(
+    members.filter((member) => !earlier.includes(member)),
+    urls,
+  )
+  if (joining.length - earlier.length >= maxReadmitted)
+    throw new MetastoreError('too-many-learners')
+  return earlier
+}
+
 /**
  * A request for a replacement can reach the leader after its sender has timed out or restarted, and
  * has joined through a later request. Executing it would remove that new member. `membershipId` is

@@ -191,6 +191,12 @@ export class Topics {
     return (await this.#begin()).partitions.exportRecords(request, admitted)
   }
 
+  /** Whether a forced start has yet to claim this member's partitions. */
+  async isForcing(): Promise<boolean> {
+    const work = await this.#work?.catch(() => undefined)
+    return work?.broker.stranded.isForcing === true
+  }
+
   /** Takes this broker offline and stops its partitions. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true

@@ -62,6 +62,7 @@ export interface PeerClusterRequest {
   name: string
   membershipId: bigint
   wantsSeedOffer?: boolean | undefined
+  mayBeRemoved?: boolean | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -76,6 +77,7 @@ export const PeerClusterRequest: PeerClusterRequestCodec = {
     name: init.name ?? '',
     membershipId: init.membershipId ?? 0n,
     wantsSeedOffer: init.wantsSeedOffer,
+    mayBeRemoved: init.mayBeRemoved,
   }),
   encode: (message: PeerClusterRequest) => {
     const writer = messageWriter.begin()
@@ -94,6 +96,7 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
   let name = ''
   let membershipId = 0n
   let wantsSeedOffer: boolean | undefined
+  let mayBeRemoved: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -115,6 +118,9 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
       case 48:
         wantsSeedOffer = reader.bool()
         break
+      case 56:
+        mayBeRemoved = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -126,10 +132,12 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
     name,
     membershipId,
     wantsSeedOffer,
+    mayBeRemoved,
   }
 }
 
 function writePeerClusterRequest(message: PeerClusterRequest, writer: Writer): void {
+  if (message.mayBeRemoved !== undefined) writer.bool(56, message.mayBeRemoved)
   if (message.wantsSeedOffer !== undefined) writer.bool(48, message.wantsSeedOffer)
   if (message.membershipId) writer.id(40, message.membershipId)
   if (message.name !== '') writer.string(34, message.name)
@@ -150,6 +158,7 @@ export interface PeerCluster {
   isEmpty?: boolean | undefined
   appliedIndex?: number | undefined
   isServing?: boolean | undefined
+  recovery?: PeerRecovery | undefined
 }
 
 export const PeerCluster: MessageCodec<PeerCluster> = {
@@ -164,6 +173,7 @@ export const PeerCluster: MessageCodec<PeerCluster> = {
     isEmpty: init.isEmpty,
     appliedIndex: init.appliedIndex,
     isServing: init.isServing,
+    recovery: init.recovery,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -185,6 +195,7 @@ function readPeerCluster(reader: Reader): PeerCluster {
   let isEmpty: boolean | undefined
   let appliedIndex: number | undefined
   let isServing: boolean | undefined
+  let recovery: PeerRecovery | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -225,6 +236,13 @@ function readPeerCluster(reader: Reader): PeerCluster {
       case 72:
         isServing = reader.bool()
         break
+      case 242: {
+        const outer = reader.enter()
+        reader.once(recovery)
+        recovery = readPeerRecovery(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -239,10 +257,16 @@ function readPeerCluster(reader: Reader): PeerCluster {
     isEmpty,
     appliedIndex,
     isServing,
+    recovery,
   }
 }
 
 function writePeerCluster(message: PeerCluster, writer: Writer): void {
+  if (message.recovery !== undefined) {
+    const mark = writer.mark()
+    writePeerRecovery(message.recovery, writer)
+    writer.message(242, mark)
+  }
   if (message.isServing !== undefined) writer.bool(72, message.isServing)
   if (message.appliedIndex !== undefined) writer.uint64(64, message.appliedIndex)
   if (message.isEmpty !== undefined) writer.bool(56, message.isEmpty)
@@ -264,6 +288,94 @@ function writePeerCluster(message: PeerCluster, writer: Writer): void {
     writer.message(18, mark)
   }
   if (message.clusterId !== 0n) writer.id(8, message.clusterId)
+}
+
+export interface PeerRecovery {
+  id: string
+  isPending: boolean
+  lastIndex: number
+  term: number
+  revision: number
+  timeMs: number
+  isDeliberate: boolean
+}
+
+export const PeerRecovery: MessageCodec<PeerRecovery> = {
+  name: 'metastore.v1.PeerRecovery',
+  create: (init = {}) => ({
+    id: init.id ?? '',
+    isPending: init.isPending ?? false,
+    lastIndex: init.lastIndex ?? 0,
+    term: init.term ?? 0,
+    revision: init.revision ?? 0,
+    timeMs: init.timeMs ?? 0,
+    isDeliberate: init.isDeliberate ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePeerRecovery(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPeerRecovery(new Reader(bytes)),
+  read: readPeerRecovery,
+  write: writePeerRecovery,
+}
+
+function readPeerRecovery(reader: Reader): PeerRecovery {
+  let id = ''
+  let isPending = false
+  let lastIndex = 0
+  let term = 0
+  let revision = 0
+  let timeMs = 0
+  let isDeliberate = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        id = reader.string()
+        break
+      case 16:
+        isPending = reader.bool()
+        break
+      case 24:
+        lastIndex = reader.uint64()
+        break
+      case 32:
+        term = reader.uint64()
+        break
+      case 40:
+        revision = reader.uint64()
+        break
+      case 48:
+        timeMs = reader.uint64()
+        break
+      case 56:
+        isDeliberate = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    id,
+    isPending,
+    lastIndex,
+    term,
+    revision,
+    timeMs,
+    isDeliberate,
+  }
+}
+
+function writePeerRecovery(message: PeerRecovery, writer: Writer): void {
+  if (message.isDeliberate) writer.bool(56, message.isDeliberate)
+  if (message.timeMs !== 0) writer.uint64(48, message.timeMs)
+  if (message.revision !== 0) writer.uint64(40, message.revision)
+  if (message.term !== 0) writer.uint64(32, message.term)
+  if (message.lastIndex !== 0) writer.uint64(24, message.lastIndex)
+  if (message.isPending) writer.bool(16, message.isPending)
+  if (message.id !== '') writer.string(10, message.id)
 }
 
 export interface SeedOffer {

@@ -256,6 +256,7 @@ export interface AddedMember {
   replaces: string
   silentMs: number
   membershipId: bigint
+  isReadmitted?: boolean | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -270,6 +271,7 @@ export const AddedMember: AddedMemberCodec = {
     replaces: init.replaces ?? '',
     silentMs: init.silentMs ?? 0,
     membershipId: init.membershipId ?? 0n,
+    isReadmitted: init.isReadmitted,
   }),
   encode: (message: AddedMember) => {
     const writer = messageWriter.begin()
@@ -288,6 +290,7 @@ function readAddedMember(reader: Reader): AddedMember {
   let replaces = ''
   let silentMs = 0
   let membershipId = 0n
+  let isReadmitted: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -309,6 +312,9 @@ function readAddedMember(reader: Reader): AddedMember {
       case 48:
         membershipId = reader.unsignedId()
         break
+      case 56:
+        isReadmitted = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -320,10 +326,12 @@ function readAddedMember(reader: Reader): AddedMember {
     replaces,
     silentMs,
     membershipId,
+    isReadmitted,
   }
 }
 
 function writeAddedMember(message: AddedMember, writer: Writer): void {
+  if (message.isReadmitted !== undefined) writer.bool(56, message.isReadmitted)
   if (message.membershipId) writer.id(48, message.membershipId)
   if (message.silentMs !== 0) writer.uint64(40, message.silentMs)
   if (message.replaces !== '') writer.string(34, message.replaces)

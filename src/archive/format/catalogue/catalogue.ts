@@ -1,5 +1,6 @@
 import { hasCode, type MetastoreError } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
+import { claimKey, type RecoveryClaim, readClaim } from '../files/claim.js'
 import { type CurrentRecord, currentKey, readCurrent } from '../files/current.js'
 import { type Lineage, readLineage, timelineLineageKey } from '../files/lineage.js'
 import type { BaseManifest } from '../files/manifests.js'
@@ -48,6 +49,8 @@ export interface Catalogue {
   /** Oldest first. */
   readonly timelines: readonly Timeline[]
   readonly current?: CurrentRecord | undefined
+  /** The latest recovery, which may be long finished. */
+  readonly claim?: RecoveryClaim | undefined
   /** Scheduled snapshots that are not bases, oldest first. Each is a single point. */
   readonly snapshots: readonly { readonly name: string; readonly dateMs: number }[]
   /** Damaged or unreadable manifests, and missing snapshots. */
@@ -99,6 +102,7 @@ async function listOnce(
   const plain = new Set(listing.files)
   const timelines: Timeline[] = []
   const current = listing.keys.has(currentKey) ? await readCurrent(target, signal) : undefined
+  const claim = listing.keys.has(claimKey) ? await readClaim(target, signal) : undefined
   const problems = current?.damage === undefined ? [] : [current.damage]
   for (const id of new Set([...listing.bases, ...listing.runs].map(({ timeline }) => timeline))) {
     const report = (error: unknown) => {
@@ -133,7 +137,7 @@ async function listOnce(
     return dateMs === undefined ? [] : { name, dateMs }
   })
   timelines.sort((a, b) => startMsOf(a) - startMsOf(b))
-  return { timelines, current, snapshots, problems }
+  return { timelines, current, claim, snapshots, problems }
 }
 
 /** When the timeline's oldest base was taken. */

@@ -1,3 +1,4 @@
+import type { RecoveryClaim } from '../files/claim.js'
 import type { Lineage } from '../files/lineage.js'
 import { snapshotDateMs } from '../files/names.js'
 import { type Catalogue, startMsOf, type Timeline } from './catalogue.js'
@@ -109,6 +110,19 @@ export function pendingSuccessor(
       mayReplace(each, timeline, current) &&
       lastActiveMs(timeline) <= (each.lineage?.startMs ?? 0),
   )
+}
+
+/** Returns the claim of a recovery, until a newer timeline is current or the old cluster has continued. */
+export function pendingClaim(
+  catalogue: Timelines & Pick<Catalogue, 'claim'>,
+): RecoveryClaim | undefined {
+  const { claim } = catalogue
+  if (claim === undefined) return undefined
+  const isLater = (each: Timeline) =>
+    claim.replaces.includes(unforkedId(each))
+      ? each.end.term > claim.term || each.end.timeMs > claim.dateMs
+      : each.periods.length > 0
+  return latestTimelines(catalogue).some(isLater) ? undefined : claim
 }
 
 export function succeeds({ periods, lineage }: Timeline, id: string): boolean {

@@ -18,6 +18,7 @@ const magics = {
   archiveLineage: 'MSARCLIN',
   archiveMembers: 'MSARCMEM',
   archiveCurrent: 'MSARCCUR',
+  archiveClaim: 'MSARCREC',
 } as const
 
 type Kind = keyof typeof magics

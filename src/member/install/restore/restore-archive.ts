@@ -124,9 +124,9 @@ function unreadableWarnings({ catalogue }: PlannedPoint): string[] {
 async function loneMemberWarnings(
   { initialMembers }: MemberIdentity,
   { plan }: PlannedPoint,
-  { target, signal }: ArchiveRestoreOptions,
+  { target, signal, isSeed }: ArchiveRestoreOptions,
 ): Promise<string[]> {
-  if (initialMembers.length > 1) return []
+  if (isSeed || initialMembers.length > 1) return []
   // The data is restored by now, and an unreadable list must not undo that.
   const members = await readLatestMembers(target, plan.timeline, signal).catch(() => undefined)
   if (members === undefined || members.length < 2) return []

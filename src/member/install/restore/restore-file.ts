@@ -46,7 +46,7 @@ export async function restoreFromFile(
   options: RestoreOptions & { readonly path: string },
   files: Pick<FileSystem, 'open'>,
 ): Promise<RestoredFile> {
-  const { path, raisedBy, configuration } = options
+  const { path, raisedBy, configuration, isSeed } = options
   const { disk, random } = options.environment
   const { folder, name } = splitLocation(path)
   const target =
@@ -58,11 +58,11 @@ export async function restoreFromFile(
     const siblings = target && (await readSiblings(target, name).catch(() => undefined))
     if (target === undefined || siblings === undefined) {
       const restored = await restoreDataDirectory(options, files)
-      return { ...restored, warnings: raisedBy === defaultRaise ? [unknownWarning] : [] }
+      return { ...restored, warnings: raisedBy === defaultRaise && !isSeed ? [unknownWarning] : [] }
     }
     const { catalogue, restores } = siblings
     // The members of a cluster must get the same revision, whatever each finds beside its file.
-    const isAlone = configuration.initialCluster.length < 2
+    const isAlone = isSeed || configuration.initialCluster.length < 2
     const usedRevision = () => (isAlone ? usedRevisionOf(siblings, restores) : 0)
     const restored = await restoreDataDirectory({ ...options, usedRevision }, files)
     const parent = catalogue.timelines.find(({ periods }) =>

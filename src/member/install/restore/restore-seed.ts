@@ -2,7 +2,7 @@ import { MetastoreError } from '../../../base/errors/errors.js'
 import { restoreCommand } from '../../decide/restore-command.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../../environment.js'
 import { withManualRestore } from '../../errors.js'
-import { defaultRaise } from './restore.js'
+import { defaultRaise, type Restored } from './restore.js'
 import {
   damagedBaseWarnings,
   newerSnapshotWarnings,
@@ -31,18 +31,22 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
     const command = restoreCommand(options.configuration, options.identity?.initialMembers)
     throw withManualRestore(error, command)
   })
-  const { replayed, topics, records, recordsMs } = restored
+  const { replayed, recordsMs } = restored
   const { timeline, revision, timeMs } = replayed
   const warnings = [
     ...damagedBaseWarnings(restored),
     ...newerSnapshotWarnings(restored, options.target),
     ...restored.warnings,
+    ...missingRecordsWarnings(restored),
   ]
-  if (topics > 0 && records === undefined) {
-    warnings.push('the backup has no topic records, so partitions start empty')
-  }
   const [restoredTime, recordsTime] = [timeMs, recordsMs].map((ms) =>
     ms ? new Date(ms).toISOString() : undefined,
   )
   return { timeline, restoredRevision: revision, restoredTime, recordsTime, warnings }
+}
+
+export function missingRecordsWarnings({ topics, records }: Restored): string[] {
+  return topics > 0 && records === undefined
+    ? ['the backup has no topic records, so partitions start empty']
+    : []
 }

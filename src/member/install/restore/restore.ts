@@ -90,6 +90,8 @@ export interface RestoreOptions extends InstallOptions {
   readonly isSeed?: boolean | undefined
   /** The last known Raft term, which the restore raises. Default: the snapshot's. */
   readonly term?: number | undefined
+  /** What members are known to have reached beyond the source. The restore continues above it. */
+  readonly highest?: { readonly revision: number; readonly term: number } | undefined
   /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
   readonly raisedBy: number
   /** Called with the number of changes read so far. */
@@ -194,7 +196,7 @@ export async function restore(
   options: RestoreOptions,
 ): Promise<Restored> {
   const { topics, records: found } = source
-  const { raisedBy, isSeed, environment } = options
+  const { raisedBy, isSeed, environment, highest = { revision: 0, term: 0 } } = options
   const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
   const read = new ReadContents(source, options.onRestored)
   let identity = configured
@@ -217,8 +219,10 @@ export async function restore(
   }
   const contents = updates.length === 0 ? read : followedBy(read, updates)
   const lastRevision = savedRevision + (updates.length === 0 ? 0 : 1)
-  const revision = raisedRevision(lastRevision, raisedBy, source.usedRevision?.(clusterId) ?? 0)
-  const term = recoveryTerm(options.term ?? restoredPosition.term, environment.clock.dateMs())
+  const usedRevision = Math.max(source.usedRevision?.(clusterId) ?? 0, highest.revision)
+  const revision = raisedRevision(lastRevision, raisedBy, usedRevision)
+  const knownTerm = Math.max(options.term ?? restoredPosition.term, highest.term)
+  const term = recoveryTerm(knownTerm, environment.clock.dateMs())
   let summary = found?.summary
   await create(identity, async (directory) => {
     const raised = raisedBy === 0 ? contents : raiseRevision(contents, revision)

@@ -1,0 +1,44 @@
+// What a member tells, and does for, the peers on which `metastore recover` has run.
+
+import { isAt } from '../../archive/format/index.js'
+import { asProgram } from '../../base/caller.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { ReplicatedStore } from '../../store/index.js'
+import type { PeerClusterRequest, PeerRecovery } from '../../wire/index.js'
+import type { SeedRecord } from '../data-directory/recovery-record.js'
+import type { ConnectedStartup } from '../startup.js'
+import { hasOpenPeerPort } from './peer-connections.js'
+
+export const needsMemberAdd =
+  'authentication is enabled and peers have no certificates, so only a member that the recovery removed can join, at its known peer URL'
+
+export function describeSeed({ id, stage, position, isDeliberate }: SeedRecord): PeerRecovery {
+  const { index: lastIndex, ...end } = position
+  return { id, isPending: stage !== 'done', lastIndex, ...end, isDeliberate }
+}
+
+/**
+ * Adds a member that has no predecessor left to replace, and returns its ID. As for a replacement, the
+ * only credential of a peer without a certificate is a URL that the operator has chosen.
+ * @throws MetastoreError `permission-denied`, or the error of the addition
+ */
+export async function readmit(
+  { configuration, recovery }: ConnectedStartup,
+  store: ReplicatedStore,
+  { peerUrls, membershipId }: PeerClusterRequest,
+): Promise<bigint | undefined> {
+  const members = await store.members({ linearizable: true })
+  const former = recovery?.seed?.formerMembers ?? []
+  const isKnown = [...former, ...members].some((each) =>
+    peerUrls.every((url) => each.peerUrls.includes(url)),
+  )
+  if (!isKnown && hasOpenPeerPort(configuration) && store.auth.status(asProgram).enabled) {
+    throw new MetastoreError('permission-denied', needsMemberAdd)
+  }
+  const { member } = await store.cluster.readmitMember(peerUrls, membershipId)
+  // Otherwise the URL could come back after a later `member remove`.
+  await recovery?.updateSeed(({ formerMembers }) => ({
+    formerMembers: formerMembers.filter((each) => !isAt(each, peerUrls)),
+  }))
+  return member?.id
+}

@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest'
+import { crashesOf, layoutFlags, sweep } from '../scenarios/crash-points.js'
+import { read } from '../scenarios/requests.js'
+import { dataDirectory } from '../simulated-cluster.js'
+import { backupFlags, Site } from './site.js'
+
+const crashes = (['local', 'backup', 'join'] as const).flatMap((action) =>
+  crashesOf([action === 'join' ? 'b' : 'a'])
+    .filter(({ engine, how }) => (engine === 'level') === (how === 'power'))
+    .map((crash) => ({ ...crash, action })),
+)
+
+test.each(crashes)('$action survives a $how crash with the $engine engine', (crash) =>
+  sweep(crash, async (point) => {
+    const { action, how, victims } = crash
+    const [name] = victims
+    const site = await Site.start([...backupFlags, ...layoutFlags(crash, point)])
+    const { cluster } = site
+    const machine = cluster.machine(name)
+    await site.createTopic()
+    site.killAll()
+    if (action === 'join') {
+      await site.seed('a', 'local')
+      await site.serve('a')
+    }
+    const prepare = () =>
+      action === 'join' ? site.beginJoin(name, 'a') : site.beginSeed(name, action)
+    const end = machine.disk.changes + point
+    const isDue = () => machine.disk.changes >= end
+    const preparing = prepare()
+    await cluster.until(() => isDue() || machine.process === undefined)
+    cluster.kill(name, how)
+    let wasInterrupted = (await preparing) === undefined
+    if (wasInterrupted) {
+      const path = `${dataDirectory}/recovery.json`
+      if (
+        machine.disk.has(path) &&
+        !machine.disk.has(`${dataDirectory}/member.json`) &&
+        action !== 'join'
+      ) {
+        expect(await site.failureOf(name)).toContain('a recovery was interrupted')
+      }
+      await cluster.complete(prepare())
+    } else {
+      site.launch(name)
+      await cluster.until(() => isDue() || machine.member !== undefined)
+      wasInterrupted = machine.member === undefined
+      cluster.kill(name, how)
+    }
+    site.launch(name)
+    await site.join('a', ...site.names.filter((each) => !cluster.running.includes(each)))
+    await site.expectVoters()
+    expect(await read(cluster, name, 'key')).toBe('old')
+    expect(await site.problems()).toEqual([])
+    expect((await site.readTopic(name)).records).toEqual(action === 'backup' ? [] : ['record'])
+    return wasInterrupted
+  }),
+)

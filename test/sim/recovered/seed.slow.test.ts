@@ -1,0 +1,189 @@
+import { expect, test } from 'vitest'
+import { put, read } from '../scenarios/requests.js'
+import { dataDirectory } from '../simulated-cluster.js'
+import { backupFlags, Site, settleMs } from './site.js'
+
+test.each([
+  { source: 'local', moves: false, layout: ['--engine=memory'] },
+  { source: 'local', moves: true, layout: ['--engine=level', '--wal-dir=/wal/member'] },
+  { source: 'backup', moves: false, layout: ['--engine=level', '--wal-dir=/wal/member'] },
+  { source: 'backup', moves: true, layout: ['--engine=memory'] },
+  { source: 'snapshot', moves: true, layout: ['--engine=level'] },
+] as const)(
+  'a seed grows into a cluster that survives a total loss: %j',
+  async ({ source, moves, layout }) => {
+    const site = await Site.start([...backupFlags, ...layout])
+    const { cluster } = site
+    await site.createTopic()
+    await cluster.stop('a')
+    await put(cluster, await cluster.converged(), 'key', 'archived')
+    await cluster.advance(settleMs)
+    site.killAll()
+    if (moves) site.names = ['x', 'y', 'z']
+    const [seed, ...others] = site.names
+    if (source === 'local') cluster.machine(seed).disk = cluster.machine('a').disk
+    await site.seed(seed, source)
+    await site.join(seed, ...others)
+    await cluster.advance(20_000)
+    site.launch(seed)
+    await site.expectVoters()
+    expect(await read(cluster, seed, 'key')).toBe(
+      source === 'backup' ? 'archived' : 'old',
+    )
+    await put(cluster, seed, 'key', 'recovered')
+    await cluster.advance(settleMs)
+    expect(await site.problems()).toEqual([])
+    if (source !== 'snapshot') {
+      expect(await site.readTopic(seed)).toEqual({
+        records: source === 'local' ? ['record'] : [],
+        replicas: 3,
+      })
+    }
+
+    site.killAll()
+    site.launch(...site.names)
+    await site.expectVoters()
+    for (const name of site.names) cluster.wipeDisk(name)
+    site.launch(...site.names)
+    await site.expectVoters()
+    expect(await read(cluster, seed, 'key')).toBe('recovered')
+  },
+)
+
+test.each(['local', 'backup'] as const)(
+  'a seed from %s data tells returning members of their removal',
+  async (source) => {
+    const site = await Site.start(backupFlags)
+    site.killAll()
+    await site.seed('a', source)
+    await site.serve('a')
+    for (const name of ['b', 'c']) expect(await site.failureOf(name)).toContain('removed')
+    await site.join('a', 'b', 'c')
+    await site.expectVoters()
+  },
+)
+
+test('repeated restores keep every copy, and stay above all that was seen', async () => {
+  const site = await Site.start(backupFlags)
+  site.killAll()
+  const highest = { revision: 50e9, term: 2.1e9 }
+  const copies = [await site.seed('a', 'backup', { highest })]
+  for (let count = 0; count < 4; count++) copies.push(await site.seed('a', 'backup'))
+  for (const { setAside } of copies)
+    expect(site.cluster.machine('a').disk.has(`${setAside}/member.json`)).toBe(true)
+  await site.serve('a')
+  expect(site.cluster.store('a').header().revision).toBeGreaterThan(highest.revision)
+  expect(site.cluster.store('a').getRaftStatus().term).toBeGreaterThan(highest.term)
+})
+
+test('a source that cannot be restored, or a claim that cannot be written, changes nothing', async () => {
+  const site = await Site.start(backupFlags)
+  const { bucket } = site.cluster
+  site.killAll()
+  bucket.isUnreachable = () => true
+  for (const source of ['local', 'backup', 'snapshot'] as const) {
+    await expect(site.seed('a', source)).rejects.toMatchObject({ code: 'backup-unreachable' })
+  }
+  bucket.isUnreachable = () => false
+  bucket.objects.clear()
+  await expect(site.seed('a', 'backup')).rejects.toThrow('no continuous backup')
+  site.launch('a', 'b')
+  await site.cluster.converged()
+  expect(await read(site.cluster, 'a', 'key')).toBe('old')
+})
+
+test.each([0, 500, 950, 1000, 1050, 3000])(
+  'of three seeds that start %i ms apart, one serves',
+  async (gapMs) => {
+    const site = await Site.start()
+    const { cluster } = site
+    site.killAll()
+    for (const [index, name] of site.names.entries())
+      await site.seed(name, 'local', { position: { ...site.old.position, index } })
+    for (const name of site.names) {
+      site.launch(name)
+      await cluster.advance(gapMs)
+    }
+    await cluster.advance(3000)
+    expect(cluster.running).toEqual([gapMs <= 500 ? 'c' : expect.any(String)])
+    const [seed] = cluster.running
+    const others = site.names.filter((name) => name !== seed)
+    for (const name of others)
+      expect(cluster.machine(name).failure.message).toContain('metastore recover')
+    await site.join(seed, ...others)
+    await site.expectVoters()
+  },
+)
+
+test('only the seed with the latest claim starts, once it has read the claim', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  site.killAll()
+  await site.seed('a', 'local')
+  await site.seed('b', 'backup')
+  expect(await site.failureOf('a')).toContain('another member has been chosen')
+  cluster.bucket.isUnreachable = () => true
+  site.launch('b')
+  await cluster.advance(30_000)
+  expect(cluster.machine('b').port).toBeUndefined()
+  cluster.bucket.isUnreachable = () => false
+  await site.expectVoters(['b'])
+})
+
+test('a claim keeps the old members from restoring beside the seed', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster, names } = site
+  for (const name of names) cluster.wipeDisk(name)
+  site.names = ['x']
+  await site.seed('x', 'backup')
+  site.names = names
+  site.launch('b', 'c')
+  expect(await site.failureOf('a')).toContain('"x" has been chosen to recover the cluster')
+})
+
+test('a seed rejoins members that were merely stopped, and its claim lapses', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  site.killAll()
+  await site.seed('a', 'local')
+  site.launch('b', 'c')
+  await put(cluster, await cluster.converged(), 'key', 'later')
+  await cluster.advance(settleMs)
+  cluster.partition('a')
+  expect(await site.failureOf('a')).toContain('the backup has changed')
+  cluster.heal()
+  site.launch('a')
+  await site.expectVoters()
+  expect(cluster.machine('a').disk.has(`${dataDirectory}/recovery.json`)).toBe(false)
+  expect(await site.problems()).toEqual([])
+})
+
+test('a restored seed does not start beside its old cluster, and can join it', async () => {
+  const site = await Site.start(backupFlags)
+  site.killAll()
+  await site.seed('a', 'backup')
+  site.launch('b', 'c')
+  await site.cluster.converged()
+  expect(await site.failureOf('a')).toContain('already serving')
+  await site.join('b', 'a')
+  await site.expectVoters()
+})
+
+test('a seed whose backup is down until after a restart still becomes current', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  site.killAll()
+  await site.seed('a', 'local')
+  site.launch('a')
+  await cluster.advance(900)
+  cluster.bucket.isUnreachable = () => true
+  await site.join('a', 'b', 'c')
+  await site.expectVoters()
+  await put(cluster, 'a', 'key', 'recovered')
+  cluster.kill('a')
+  cluster.bucket.isUnreachable = () => false
+  await cluster.advance(30_000)
+  site.launch('a')
+  await site.expectVoters()
+  expect(await site.problems()).toEqual([])
+})

@@ -1,0 +1,171 @@
+import { expect } from 'vitest'
+import {
+  prepareJoin,
+  prepareSeed,
+  type RecoveryContext,
+  type SeedRequest,
+  type SeedSource,
+} from '../../../src/member/recover/actions.js'
+import {
+  AppendRequest,
+  CreateTopicRequest,
+  DescribeTopicRequest,
+  ReadRequest,
+} from '../../../src/wire/index.js'
+import { expectEqualData, put } from '../scenarios/requests.js'
+import { peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
+import { bucketUrl } from '../world/bucket.js'
+import { clusterFlags, configurationOf } from '../world/machine.js'
+
+export const backupFlags = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty',
+  '--auto-replace',
+]
+export const settleMs = 7000
+const topic = 'orders'
+
+/** A cluster of a, b and c, on which the actions of `recover` run without its decision. */
+export class Site {
+  /** The members in every configuration from now on. */
+  names = ['a', 'b', 'c']
+
+  private constructor(
+    readonly cluster: SimulatedCluster,
+    readonly flags: readonly string[],
+    readonly old: Omit<SeedRequest, 'source'>,
+  ) {}
+
+  static async start(flags: readonly string[] = []): Promise<Site> {
+    const cluster = await SimulatedCluster.start({ flags })
+    await put(cluster, 'a', 'key', 'old')
+    await cluster.advance(2000)
+    const store = cluster.store('a')
+    const { clusterId, revision } = store.header()
+    const { term, applied: index } = store.getRaftStatus()
+    return new Site(cluster, flags, {
+      clusterId,
+      formerMembers: await store.members(),
+      position: { index, term, revision, timeMs: 0 },
+      highest: { revision, term },
+      isDeliberate: false,
+    })
+  }
+
+  killAll(): void {
+    for (const name of this.cluster.running) this.cluster.kill(name)
+  }
+
+  /** Resolves to undefined if the command is killed. */
+  beginSeed(name: string, kind: SeedSource['kind'], request: Partial<SeedRequest> = {}) {
+    const path = '/snapshot.db'
+    const files = this.cluster.machine(name).disk
+    if (kind === 'snapshot') {
+      const [, bytes] = [...this.cluster.bucket.objects].find(([key]) => key.endsWith('.db'))
+      files.restore(path, new Map([[path, bytes]]))
+    }
+    return this.#run(name, (context) => {
+      const source = {
+        kind,
+        path,
+        files,
+        target: context.backup,
+        point: { kind: 'latest' },
+        timeline: undefined,
+      } as const
+      return prepareSeed(context, { ...this.old, source, ...request })
+    })
+  }
+
+  seed(...given: Parameters<Site['beginSeed']>) {
+    return this.cluster.complete(this.beginSeed(...given))
+  }
+
+  beginJoin(name: string, seed: string) {
+    return this.#run(name, (context) =>
+      prepareJoin(context, { peerUrls: [peerUrlOf(seed)], clusterId: this.old.clusterId }),
+    )
+  }
+
+  /** Prepares the members, and then starts them all at once. */
+  async join(seed: string, ...names: string[]): Promise<void> {
+    for (const name of names) await this.cluster.complete(this.beginJoin(name, seed))
+    this.launch(...names)
+  }
+
+  launch(...names: string[]): void {
+    for (const name of names) this.cluster.machine(name).start(this.#flagsOf(name))
+  }
+
+  async serve(name: string): Promise<void> {
+    this.launch(name)
+    await this.cluster.converged([name])
+  }
+
+  async failureOf(name: string): Promise<string | undefined> {
+    this.launch(name)
+    return (await this.cluster.exited(name))?.message
+  }
+
+  async expectVoters(names = this.names): Promise<void> {
+    const { cluster } = this
+    await cluster.converged(names)
+    await cluster.until(() =>
+      names.every((name) => cluster.store(name).getRaftStatus().state !== 'learner'),
+    )
+    await expectEqualData(cluster)
+    const members = await cluster.store(names[0]).members()
+    expect(members.map(({ name, peerUrls }) => `${name}=${peerUrls}`).sort()).toEqual(
+      names.map((name) => `${name}=${peerUrlOf(name)}`),
+    )
+  }
+
+  async problems(): Promise<string[]> {
+    const { cluster } = this
+    await cluster.advance(settleMs)
+    return cluster.running.flatMap((name) =>
+      cluster
+        .machine(name)
+        .port.services.statuses.own()
+        .problems.findings.map(({ id }) => id),
+    )
+  }
+
+  async createTopic(): Promise<void> {
+    const { cluster } = this
+    const topics = cluster.topics('a')
+    await cluster.complete(
+      topics.create(
+        CreateTopicRequest.create({ name: topic, partitions: 1, replicationFactor: 3 }),
+        {},
+      ),
+    )
+    await cluster.complete(
+      topics.append(AppendRequest.create({ topic, records: [Buffer.from('record')] }), {}),
+    )
+    await cluster.advance(2000)
+  }
+
+  async readTopic(name: string) {
+    const { cluster } = this
+    const topics = cluster.topics(name)
+    const { records } = await cluster.complete(topics.read(ReadRequest.create({ topic }), {}))
+    const described = await cluster.complete(
+      topics.describe(DescribeTopicRequest.create({ name: topic }), {}),
+    )
+    return { records: records.map(String), replicas: described.topic.partitions[0].replicas.length }
+  }
+
+  #flagsOf(name: string): string[] {
+    return [...clusterFlags(name, this.names), ...this.flags]
+  }
+
+  #run<T>(name: string, action: (context: RecoveryContext) => Promise<T>) {
+    const configuration = configurationOf(this.#flagsOf(name))
+    return this.cluster.machine(name).runCommand(async (environment) => {
+      const backup = configuration.backups && (await environment.openBackupTarget(bucketUrl))
+      return action({ configuration, environment, backup })
+    })
+  }
+}
