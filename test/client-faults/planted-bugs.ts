@@ -177,13 +177,17 @@ export interface MirrorBug {
 }
 
 export const mirrorBugs: Record<string, MirrorBug> = {
-  'a mirror loses writes, and reports only good news': {
+  'a mirror garbles writes, and reports only good news': {
     messages: [/zero without/, /while cut off/, /did not converge/, /claimed to be complete/],
     async run(options) {
       const destination = replacing(options.destination, {
         txn({ success }, callOptions) {
-          const kept = success.filter(({ requestPut }) => !requestPut?.key.includes('log/'))
-          return options.destination.txn({ success: kept }, callOptions)
+          const garbled = success.map((each) =>
+            each.requestPut?.key.includes('log/')
+              ? { ...each, requestPut: { ...each.requestPut, value: Buffer.from('garbled') } }
+              : each,
+          )
+          return options.destination.txn({ success: garbled }, callOptions)
         },
       })
       const onProgress = (progress) => progress.behind === 0 && options.onProgress(progress)

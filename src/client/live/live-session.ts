@@ -45,6 +45,8 @@ export interface Replica {
   verify(): Promise<void>
   /** Stores the changes that `apply` has buffered. */
   flush(): Promise<void>
+  /** Rejects if the copy has lost changes that it had stored. */
+  confirm(): Promise<void>
   /** Receives an upper bound on the number of missing revisions, which is at least 1. */
   onLag(revisions: number): void
 }
@@ -216,8 +218,14 @@ export class LiveSession {
     try {
       for (let quietMs = 0; !this.#source.aborted && clock.nowMs() <= endMs; ) {
         const flushed = this.#flushed
-        if (flushed >= revision) return true
-        if (quietMs >= progressTimeoutMs && (await this.#skipIfUnchanged(revision))) return true
+        const isStored =
+          flushed >= revision ||
+          (quietMs >= progressTimeoutMs && (await this.#skipIfUnchanged(revision)))
+        if (isStored) {
+          const storedMs = clock.nowMs()
+          await replica.confirm()
+          return clock.nowMs() - storedMs <= maxLagMs
+        }
         await pause(clock, progressIntervalMs, this.#source)
         quietMs = this.#isIdleAt(flushed) ? quietMs + progressIntervalMs : 0
       }

@@ -24,8 +24,10 @@ import { readPages, type StoreCalls } from '../concurrency/index.js'
 import { Retries } from '../concurrency/retries.js'
 import { LiveSession, type Position, type Read } from '../live/live-session.js'
 import type { RemoteStore } from '../transport/remote-store.js'
+import { DestinationCheck, DestinationLostError } from './destination-check.js'
 import { LeasedKeys } from './leased-keys.js'
 import { MirrorBatch } from './mirror-batch.js'
+import { OldestWrites } from './oldest-writes.js'
 import { RecentWrites } from './recent-writes.js'
 
 export interface KeyRange {
@@ -40,7 +42,7 @@ export interface MirrorOptions {
   readonly range: KeyRange
   /**
    * Whether the destination may already have keys in the range. Keys missing from the source are
-   * deleted.
+   * deleted, even if the source comes back empty or unrelated.
    */
   readonly mayOverwrite: boolean
   /** The destination's limit on operations per transaction. */
@@ -58,7 +60,7 @@ export interface MirrorOptions {
 
 export type MirrorProgress =
   | { readonly kind: 'copying'; readonly keys: number }
-  /** At most `behind` revisions are missing. It is 0 only if a read has just confirmed that. */
+  /** At most `behind` revisions are missing. It is 0 only if both sides have just confirmed that. */
   | { readonly kind: 'following'; readonly behind: number }
   /** A server is not responding, and the request is being retried. */
   | { readonly kind: 'waiting'; readonly error: Error }
@@ -66,6 +68,12 @@ export type MirrorProgress =
   | { readonly kind: 'restarting'; readonly error: Error }
   /** The mirror has stopped without confirming that the destination has everything. */
   | { readonly kind: 'incomplete'; readonly error: Error }
+
+class OverwriteNeededError extends MetastoreError {
+  constructor(message: string) {
+    super('cluster-mismatch', message)
+  }
+}
 
 type Difference = 'added' | 'changed' | 'deleted'
 
@@ -93,6 +101,8 @@ export class Mirror {
   #position: Position = { revision: 0, keyCount: 0 }
   #session: LiveSession | undefined
   #recent = new RecentWrites()
+  #oldest = new OldestWrites()
+  #destinationCheck = new DestinationCheck()
   /** Cancels all requests. */
   readonly #halted = new CancelSource()
   #isFollowing = false
@@ -102,11 +112,9 @@ export class Mirror {
 
   constructor(options: MirrorOptions) {
     this.#options = options
-    // Safe to retry, because the mirror is the only writer.
-    const repeatable = { signal: this.#halted, repeatable: true }
     this.#batch = new MirrorBatch({
       maxOperations: options.maxOperations,
-      write: (success) => this.#retry(() => options.destination.txn({ success }, repeatable)),
+      write: (operations) => this.#write(operations),
       onFlushed: () => this.#leased.confirm(),
     })
   }
@@ -120,7 +128,7 @@ export class Mirror {
    * Resolves after the signal aborts, with whether the destination has everything that the source
    * had at that moment. If not, the last progress is `incomplete`.
    * @throws MetastoreError `unreachable` if a server is down at startup, `configuration-invalid` if
-   * the destination has keys, or any server error
+   * the destination has keys, `cluster-mismatch` if continuing needs `mayOverwrite`, or any server error
    */
   run(): Promise<boolean> {
     return this.#untilHalted(async () => {
@@ -147,7 +155,7 @@ export class Mirror {
     return this.#untilHalted(async () => {
       const counts = { added: 0, changed: 0, deleted: 0 }
       await this.#requireRoom()
-      await this.#compare((_, difference) => counts[difference]++)
+      await this.#compare(await this.#countSource(), (_, difference) => counts[difference]++)
       return counts
     })
   }
@@ -183,21 +191,32 @@ export class Mirror {
 
   /** Resolves when the mirror has caught up after the signal. */
   async #replicate(): Promise<void> {
+    const { mayOverwrite, signal } = this.#options
     const retries = this.#retries()
+    let restart: Error | undefined
     for (;;) {
       try {
-        const leased = await this.#compare((operation) => this.#batch.add([operation]))
+        const counted = await this.#countSource()
+        if (restart && !mayOverwrite) await this.#requireRelatedSource(counted, restart)
+        const leased = await this.#compare(counted, (operation) => this.#batch.add([operation]))
         await this.#batch.flush()
         this.#leased = leased
         this.#isFollowing = true
         return await this.#follow()
       } catch (cause) {
-        const isReplaced = hasCode(cause, 'cluster-mismatch', 'future-revision')
+        if (cause instanceof OverwriteNeededError) throw cause
+        const isLost = cause instanceof DestinationLostError
+        // It may now be another cluster, with keys of its own.
+        if (isLost && !mayOverwrite) {
+          throw new OverwriteNeededError(`${cause.message}; mirror again with --overwrite`)
+        }
+        const isReplaced = !isLost && hasCode(cause, 'cluster-mismatch', 'future-revision')
         const error = isReplaced
           ? new MetastoreError('cluster-mismatch', 'the source was restored or replaced')
           : cause
         const needsCopy = hasCode(error, 'compacted', 'cluster-mismatch')
-        if (!needsCopy || this.#options.signal.aborted) throw error
+        if (!needsCopy || signal.aborted) throw error
+        restart = error
         this.#isFollowing = false
         this.#batch.clear()
         this.#report({ kind: 'restarting', error })
@@ -218,20 +237,42 @@ export class Mirror {
     }
   }
 
+  /** The destination may have the only copy of what a source has lost. */
+  async #requireRelatedSource({ header, count }: RangeResponse, restart: Error): Promise<void> {
+    const { source, destination } = this.#options
+    const isOnlyCompacted =
+      hasCode(restart, 'compacted') &&
+      header?.clusterId === this.#sourceCluster &&
+      (header?.revision ?? 0) >= this.#position.revision
+    if (isOnlyCompacted && count > 0) return
+    if (await this.#oldest.isAnyIn((request) => this.#read(source, request))) return
+    if ((await this.#keys(destination, 0).next()).done) return
+    const state = count === 0 ? 'is now empty' : 'now has unrelated data'
+    throw new OverwriteNeededError(
+      `the source ${state}, so the destination may have the only copy of its keys; to discard them, mirror again with --overwrite`,
+    )
+  }
+
+  #countSource(): Promise<RangeResponse> {
+    return this.#read(this.#options.source, { ...this.#options.range, countOnly: true })
+  }
+
   /**
-   * Passes on the operations that sync the destination to a single source revision. Returns the keys
+   * Passes on the operations that sync the destination to the revision of a count. Returns the keys
    * that have a lease at that revision.
    */
   async #compare(
+    { header, count }: RangeResponse,
     apply: (operation: RequestOp, difference: Difference) => unknown,
   ): Promise<LeasedKeys> {
-    const { source, destination, range } = this.#options
-    const { header, count } = await this.#read(source, { ...range, countOnly: true })
+    const { source, destination } = this.#options
     const revision = header?.revision ?? 0
     this.#withTopics.clear()
     this.#sourceCluster = header?.clusterId
     this.#position = { revision, keyCount: count }
     this.#recent = new RecentWrites()
+    this.#oldest = new OldestWrites()
+    this.#destinationCheck = new DestinationCheck()
     const present = this.#keys(destination, 0)
     let other = await present.next()
     let keys = 0
@@ -264,7 +305,10 @@ export class Mirror {
       if (store === this.#options.source) for (const kv of kvs) this.#recent.add(kv)
       const hasMetadata =
         kvs.some(({ key }) => isReservedKey(key)) && (await this.#hasTopics(store))
-      yield* hasMetadata ? kvs.filter(({ key }) => !isReservedKey(key)) : kvs
+      const keys = hasMetadata ? kvs.filter(({ key }) => !isReservedKey(key)) : kvs
+      const seen = store === this.#options.source ? this.#oldest : this.#destinationCheck
+      for (const kv of keys) seen.add(kv)
+      yield* keys
     }
   }
 
@@ -290,7 +334,7 @@ export class Mirror {
 
   /** Resolves with the reason why `source` was aborted. */
   async #runSession(source: CancelSource, onCaughtUp: () => void): Promise<unknown> {
-    const { source: calls, range, clock } = this.#options
+    const { source: calls, destination, range, clock } = this.#options
     const read: Read = (request) => calls.range(request, { signal: source })
     const from = this.#position
     await this.#batch.flush()
@@ -312,6 +356,11 @@ export class Mirror {
           if (!isSame) throw new MetastoreError('cluster-mismatch')
         },
         flush: () => this.#batch.flush(),
+        confirm: () =>
+          this.#destinationCheck.confirm(
+            (request) => this.#read(destination, request, source),
+            range.key,
+          ),
         onLag: (behind) => {
           if (!this.#isRetrying) this.#report({ kind: 'following', behind })
         },
@@ -337,6 +386,7 @@ export class Mirror {
   async #queue(events: readonly Event[]): Promise<void> {
     for (const { kv } of events) this.#recent.add(kv)
     const changes = await this.#withoutMetadata(events)
+    for (const { kv } of changes) this.#oldest.add(kv)
     for (const change of changes) if (isLeased(change)) this.#leased.add(change.kv.key)
     await this.#batch.add(await this.#changing(changes))
     for (const change of changes) if (!isLeased(change)) this.#leased.release(change.kv.key)
@@ -385,26 +435,41 @@ export class Mirror {
     return this.#withTopics.has(store)
   }
 
-  #read(store: StoreCalls, request: Partial<RangeRequest>): Promise<RangeResponse> {
-    return this.#retry(() => store.range(request, { signal: this.#halted }))
+  #write(success: readonly RequestOp[]): Promise<void> {
+    const { destination } = this.#options
+    // Safe to retry, because the mirror is the only writer.
+    const txn = () => destination.txn({ success }, { signal: this.#halted, repeatable: true })
+    return this.#destinationCheck.write(
+      success,
+      async () => (await this.#retry(txn))?.header?.revision,
+      (request) => this.#read(destination, request),
+    )
+  }
+
+  #read(
+    store: StoreCalls,
+    request: Partial<RangeRequest>,
+    signal: CancelSignal = this.#halted,
+  ): Promise<RangeResponse> {
+    return this.#retry(() => store.range(request, { signal }), signal)
   }
 
   /** Retries while the server is unreachable or overloaded. */
-  #retry<T>(call: () => Promise<T>): Promise<T> {
+  #retry<T>(call: () => Promise<T>, signal?: CancelSignal): Promise<T> {
     const retries = this.#retries(() => {
       this.#isRetrying = true
-    })
+    }, signal)
     return retries.run(call).finally(() => {
       this.#isRetrying = false
     })
   }
 
-  #retries(onWaiting?: () => void): Retries {
+  #retries(onWaiting?: () => void, signal: CancelSignal = this.#halted): Retries {
     const onRetry = (error: Error): void => {
       onWaiting?.()
       this.#report({ kind: 'waiting', error })
     }
-    return new Retries({ clock: this.#options.clock, onRetry }, this.#halted)
+    return new Retries({ clock: this.#options.clock, onRetry }, signal)
   }
 
   #report(progress: MirrorProgress): void {

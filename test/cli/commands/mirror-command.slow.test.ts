@@ -18,12 +18,12 @@ class Line implements AsyncDisposable {
   }
 
   isCut = false
-  readonly #port: number
+  port: number
   readonly #sockets = new Set<Socket>()
   readonly #server: Server = createServer((socket) => this.#handOn(socket))
 
   private constructor(port: number) {
-    this.#port = port
+    this.port = port
   }
 
   get endpoint(): string {
@@ -46,7 +46,7 @@ class Line implements AsyncDisposable {
       socket.destroy()
       return
     }
-    const other = connect(this.#port, '127.0.0.1')
+    const other = connect(this.port, '127.0.0.1')
     for (const [one, two] of [
       [socket, other],
       [other, socket],
@@ -148,6 +148,29 @@ test('the switch-over in the manual leaves a complete destination, also after an
   void second.stop()
   expect([await second.stop(), second.printed]).toEqual([0, expect.stringMatching(caughtUp)])
   expect(await contentsOf(destination)).toEqual({ a: '1', last: '2' })
+})
+
+test.each([
+  ['source', 'the source is now empty'],
+  ['destination', 'the destination has lost changes'],
+])('stops if the %s comes back empty, and continues with --overwrite', async (side, problem) => {
+  await using source = await createMetastore({ seed: { a: '1' } })
+  await using destination = await createMetastore()
+  await using empty = await createMetastore()
+  await using from = await Line.to(source.endpoints.join())
+  await using to = await Line.to(destination.endpoints.join())
+  const flags = ['--from', from.endpoint, '--to', to.endpoint]
+  await using first = new StartedMirror(...flags)
+  await waitFor('it follows', () => first.printed.includes('following'))
+  const line = side === 'source' ? from : to
+  line.cut()
+  line.port = Number(empty.endpoints.join().split(':').at(-1))
+  line.isCut = false
+  expect(await first.ended).toBe(1)
+  expect(first.printed).toMatch(new RegExp(`incomplete: ${problem}.*again with --overwrite`))
+  expect(await contentsOf(destination)).toEqual({ a: '1' })
+  await using _second = new StartedMirror(...flags, '--overwrite')
+  await (side === 'source' ? expectEqual(empty, destination) : expectEqual(source, empty))
 })
 
 test('splits a large transaction, and stops at a value that needs a higher limit', async () => {

@@ -45,11 +45,13 @@ class ScriptedServer {
 
   /** Writes one revision, in which undefined deletes a key. */
   write(changes) {
-    const versions = new Map(this.at(this.revision).map((kv) => [`${kv.key}`, kv.version]))
+    const known = new Map(this.at(this.revision).map((kv) => [`${kv.key}`, kv]))
     const events = Object.entries<string | undefined>(changes).map(([name, text]) => {
       const [key, value] = [Buffer.from(name), Buffer.from(text ?? '')]
-      const version = text === undefined ? 0 : (versions.get(name) ?? 0) + 1
-      const kv = { key, value, version, modRevision: this.revision + 1, lease: 0n, encoded: key }
+      const version = text === undefined ? 0 : (known.get(name)?.version ?? 0) + 1
+      const modRevision = this.revision + 1
+      const createRevision = known.get(name)?.createRevision ?? modRevision
+      const kv = { key, value, version, createRevision, modRevision, lease: 0n, encoded: key }
       return { type: version > 0 ? EventType.PUT : EventType.DELETE, kv, sizeBytes: 1 }
     })
     this.history.push(events)
@@ -68,6 +70,13 @@ class ScriptedServer {
   disconnect() {
     for (const { listener } of this.watches) listener.interrupted()
     this.watches.clear()
+  }
+
+  /** Returns to `revision`. A bump skips revisions, and discards the history. */
+  restore(revision, bump = 0) {
+    this.disconnect()
+    this.history = [...this.history.slice(0, revision + 1), ...Array(bump).fill([])]
+    this.compacted = bump > 0 ? this.revision : 0
   }
 
   async admit(signal) {
@@ -97,6 +106,7 @@ class ScriptedServer {
       put?.value.toString(),
     ])
     this.write(Object.fromEntries(changes))
+    return { header: { revision: this.revision } }
   }
 
   watch(listener) {
@@ -118,7 +128,7 @@ class ScriptedServer {
 }
 
 /** Starts a mirror of `a/`. The destination also has a key outside that prefix. */
-async function start(prepare = (_source, _destination) => {}) {
+async function start(prepare = (_source, _destination) => {}, mayOverwrite = false) {
   const [source, destination] = [new ScriptedServer(), new ScriptedServer()]
   const [clock, signal, forceSignal] = [new SettlingClock(), new CancelSource(), new CancelSource()]
   source.write({ 'a/1': 'old' })
@@ -129,7 +139,7 @@ async function start(prepare = (_source, _destination) => {}) {
     source: source as never,
     destination: destination as never,
     range: { key: Buffer.from('a/'), rangeEnd: Buffer.from('a0') },
-    mayOverwrite: false,
+    mayOverwrite,
     maxOperations: 128,
     clock,
     signal,
@@ -303,8 +313,8 @@ describe('copies again, within the prefix,', () => {
     expectCaughtUp()
   })
 
-  test('after a proxy has moved to another cluster', async () => {
-    const { source, clock, expectCaughtUp } = await start()
+  test('after a proxy has moved to another cluster, with --overwrite', async () => {
+    const { source, clock, expectCaughtUp } = await start(undefined, true)
     source.clusterId = 2n
     source.history.length = 2
     source.write(x)
@@ -319,6 +329,104 @@ describe('copies again, within the prefix,', () => {
     source.compacted = source.revision
     await clock.advance(3000)
     expect(copies()).toBe(1)
+    expectCaughtUp()
+  })
+})
+
+describe('without --overwrite, a source', () => {
+  test.each([
+    ['is empty', 1n, 0, [], 'is now empty'],
+    ['is empty at a later revision', 1n, 9, [], 'is now empty'],
+    ['has only other prefixes', 1n, 0, [{ b: 'x' }, { b: 'y' }], 'is now empty'],
+    ['has new keys', 1n, 0, [{ 'a/2': 'x' }, { 'a/1': 'old' }], 'unrelated'],
+    ['has reused a key and its revision', 1n, 0, [{ 'a/1': 'x' }], 'unrelated'],
+    ['is another, compacted cluster', 2n, 9, [{ 'a/1': 'x' }], 'unrelated'],
+  ])('that %s leaves the destination intact', async (_name, clusterId, bump, writes, problem) => {
+    const { source, destination, clock, log, ended } = await start()
+    Object.assign(source, { clusterId }).restore(1, bump)
+    for (const changes of writes) source.write(changes)
+    await clock.advance(5000)
+    expect(destination.contents).toEqual({ 'a/1': 'old', own: 'kept' })
+    expect(log.at(-1)).toMatch(new RegExp(`^incomplete: .*${problem}`))
+    expect((await ended).code).toBe('cluster-mismatch')
+  })
+
+  test.each([
+    ['a changed key', { 'a/1': 'new' }, 3],
+    ['a deleted key', { 'a/1': undefined }, 2],
+  ])('that is restored under a new ID is recognized by %s', async (_name, changes, revision) => {
+    const { source, clock, expectCaughtUp } = await start()
+    source.write(changes)
+    source.write(Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`a/x${at}`, 'x'])))
+    await clock.advance(3000)
+    Object.assign(source, { clusterId: 2n }).restore(revision, 9)
+    await clock.advance(5000)
+    expectCaughtUp()
+  })
+
+  test('may delete every key, and can then be replaced', async () => {
+    const { source, clock, expectCaughtUp } = await start()
+    source.disconnect()
+    source.write({ 'a/1': undefined })
+    await clock.advance(3000)
+    expectCaughtUp()
+    source.restore(1)
+    source.write({ 'a/2': 'x' })
+    await clock.advance(5000)
+    expectCaughtUp()
+  })
+})
+
+describe('a destination', () => {
+  describe.each([
+    ['is emptied', 2, 0, 0],
+    ['is emptied, and reaches the same revision', 2, 0, 2],
+    ['is emptied, and passes its revision', 2, 0, 5],
+    ['is restored', 3, 0, 0],
+    ['is restored with a bump', 3, 9, 0],
+  ])('that %s', (_name, revision, bump, ownWrites) => {
+    test.each([
+      ['stops an idle mirror', false, { other: 'x' }],
+      ['stops a busy mirror', false, { 'a/2': 'y' }],
+      ['is filled again with --overwrite', true, { 'a/3': 'x' }],
+    ])('%s', async (_outcome, mayOverwrite, changes) => {
+      const { source, destination, clock, log, expectCaughtUp } = await start(
+        undefined,
+        mayOverwrite,
+      )
+      source.write({ 'a/2': 'x' })
+      await clock.advance(3000)
+      destination.restore(revision, bump)
+      for (let count = 0; count < ownWrites; count++) destination.write({ own: 'kept' })
+      source.write(changes)
+      await clock.advance(5000)
+      if (mayOverwrite) expectCaughtUp()
+      else expect(log.at(-1)).toMatch(/^incomplete: the destination has lost/)
+    })
+  })
+
+  test('that needed no writes is checked too', async () => {
+    const mirror = await start((_source, destination) => destination.write({ 'a/1': 'old' }), true)
+    mirror.destination.restore(2)
+    mirror.stop()
+    await mirror.clock.advance(1000)
+    expect(await mirror.ended).toBe(false)
+  })
+
+  test('may have other writers, compactions and outages', async () => {
+    const { source, destination, clock, log, expectCaughtUp } = await start()
+    for (const value of ['x', undefined, 'y']) {
+      source.write({ 'a/1': value })
+      await clock.advance(0)
+      destination.write({ own: 'kept' })
+      destination.compacted = destination.revision
+      await clock.advance(3000)
+    }
+    destination.isDown = true
+    await clock.advance(5000)
+    expect(log).toEqual(['following: 0', 'waiting: down'])
+    destination.isDown = false
+    await clock.advance(5000)
     expectCaughtUp()
   })
 })

@@ -13,6 +13,11 @@ export interface Exception {
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
   b60abb0: [
     {
+      file: 'client/operations/mirror.test.ts',
+      test: 'after a proxy has moved to another cluster',
+      reason: 'It expects a wrong result: an unrelated source overwrites the only copy.',
+    },
+    {
       file: 'cli/commands/transfer/transfer-commands.slow.test.ts',
       test: 'applies nothing after a concurrent write',
       reason: 'It imports the private `readAtomicLimits` through a re-export that is gone.',
