@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { rmSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { freePort } from '../../../src/embed/testing/free-ports.js'
@@ -81,13 +81,18 @@ test('a cluster from init grows, moves and loses its volumes, with no file edite
     await write(name, 'added')
   }
 
+  const issued = new Map<string, Buffer>()
   for (const name of names) {
     await site.lose(name, name)
     await site.issue('cert member', name)
+    const path = site.pathOf(`${name}/metastore.yaml`)
+    issued.set(path, readFileSync(path))
     await site.start(name, '--replace', name)
     await write(name, 'moved')
   }
 
+  // Nobody has copied the updated member lists to the machines.
+  for (const [path, contents] of issued) writeFileSync(path, contents)
   // a moved first, so no peer in its file is still there. The flag only shortens a wait of 30 s.
   await site.lose('a', 'a/data')
   await site.start('a', '--auto-replace-after=1ms')
