@@ -37,6 +37,7 @@ const addedFields: Record<string, readonly string[]> = {
   PeerAcknowledgement: ['protocolVersion'],
   PeerCluster: [
     'appliedIndex',
+    'history',
     'isEmpty',
     'isServing',
     'recovery',

@@ -54,6 +54,7 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   'snapshot status': async () => (await import('./commands/snapshot-command.js')).printStatus,
   'snapshot restore': async () => (await import('./commands/snapshot-restore.js')).restoreSnapshot,
   'snapshot list': async () => (await import('./commands/archive/snapshot-list.js')).listArchive,
+  recover: async () => (await import('./commands/recover-command.js')).runRecover,
   mirror: async () => (await import('./commands/mirror-command.js')).runMirror,
   'topic create': topic,
   'topic list': topic,

@@ -421,6 +421,12 @@ export class ReplicatedStore implements Store {
     return this.#parts.node.status()
   }
 
+  /** The last local log entry, committed or not. */
+  get logEnd(): { readonly index: number; readonly term: number } {
+    const { lastIndex: index, lastTerm: term } = this.#parts.node
+    return { index, term }
+  }
+
   /** See {@link EarlyCompactor.historySeconds}. */
   get historySeconds(): number | undefined {
     return this.#parts.earlyCompactor?.historySeconds

@@ -21,6 +21,32 @@ const file = ['<file>', 'File name or s3://bucket/key'] as const
 const fileKinds =
   'The file is a metastore or etcd snapshot, or the member/snap/db file of a stopped etcd.'
 
+const memberFlags = serverFlags.map(({ flags }) => new Option(flags).hideHelp())
+
+const recover = {
+  name: 'recover',
+  summary: 'Recover a cluster that has lost its quorum, its data or its addresses',
+  details:
+    'On each machine in turn, run this command and then start the member. It compares the local ' +
+    'data, the peers and the backup, and asks before it acts. Old data is set aside, never deleted.\n\n' +
+    "Give it the member's --config-file, or the member's flags and variables.",
+  flags: [
+    flag(
+      '--from <source>',
+      'Source to keep: local, backup, cluster, a backup directory or s3://bucket/prefix, or a snapshot file (default: the one with every surviving write)',
+    ),
+    flag(
+      '--to <time>',
+      'Return to this time or revision of the backup, such as 15m (ago) or 2026-03-01T14:30',
+    ),
+    flag('--timeline <id>', "The backup's timeline to restore, if there are several"),
+    dryRunFlag,
+    flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),
+    flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
+    ...memberFlags,
+  ],
+} as const satisfies CommandDefinition
+
 const snapshot = {
   name: 'snapshot',
   summary: 'Save, verify and restore backups',
@@ -74,7 +100,7 @@ const snapshot = {
         ),
         dryRunFlag,
         resultJsonFlag,
-        ...serverFlags.map(({ flags }) => new Option(flags).hideHelp()),
+        ...memberFlags,
       ],
     },
     {
@@ -232,7 +258,11 @@ export const commandSections = [
   },
   { title: 'Cluster', summary: 'Check health and load', commands: [status, top, healthcheck] },
   { title: 'Admin', summary: 'Manage members, users and history', commands: adminCommands },
-  { title: 'Backup', summary: 'Save, restore or copy a cluster', commands: [snapshot, mirror] },
+  {
+    title: 'Backup',
+    summary: 'Save, restore or copy a cluster',
+    commands: [recover, snapshot, mirror],
+  },
   { title: 'Topics', summary: topic.summary, commands: [topic] },
   {
     title: 'Other',

@@ -34,6 +34,8 @@ export interface BootstrappedNode {
   readonly retention: LogRetention
 }
 
+export type StateOwner = Pick<RaftNodeOptions, 'stateMachine' | 'groupId' | 'memberId'>
+
 interface StoredSnapshots {
   /** Undefined if the state machine persists its own state. */
   readonly store: SnapshotStore | undefined
@@ -129,8 +131,8 @@ export async function createLogOfRestored(
 }
 
 /** Returns the last snapshot installed from a peer, if nothing has been applied since. */
-function installedSnapshot(
-  { stateMachine }: RaftNodeOptions,
+export function installedSnapshot(
+  { stateMachine }: StateOwner,
   loaded: LoadedSnapshot | undefined,
 ): SnapshotMetadata | undefined {
   if (stateMachine.persistence === 'in-memory') {
@@ -166,8 +168,8 @@ function bootstrapVolatile(
   }
 }
 
-async function loadSnapshot(
-  { stateMachine, groupId, memberId }: RaftNodeOptions,
+export async function loadSnapshot(
+  { stateMachine, groupId, memberId }: StateOwner,
   storage: NodeStorage,
 ): Promise<StoredSnapshots> {
   if (stateMachine.persistence !== 'in-memory') return { store: undefined, loaded: undefined }

@@ -97,7 +97,10 @@ function change(changes: readonly MemberChange[], context: Uint8Array): Configur
 }
 
 /** Includes changes that are logged but not yet applied. */
-function latestConfiguration({ configuration, entries }: RecoveredLog): Configuration {
+export function latestConfiguration({
+  configuration,
+  entries,
+}: Pick<RecoveredLog, 'configuration' | 'entries'>): Configuration {
   return entries
     .filter(({ kind, index }) => kind === 'configuration' && index > configuration.index)
     .map(({ data }) => decodeChange(data))

@@ -2,6 +2,7 @@ export {
   type Configuration,
   entriesLost,
   followerAhead,
+  type LogPosition,
   leaderLacksCommitted,
   type MemberChange,
   membersOf,
@@ -17,7 +18,8 @@ export { peekSegmentFormat, peekSnapshotFormat, snapshotChunksFromEnd } from './
 export { type Envelope, envelopeOf, proposalIdBytes } from './proposals/envelope.js'
 export { memberClient } from './proposals/write-throttle.js'
 export { RaftNode, type RaftStatus } from './raft-node.js'
-export { recoveryTerm } from './recovery-term.js'
+export { readStoredLog } from './read-stored.js'
+export { recoveryTerm, unseenTerms } from './recovery-term.js'
 export { snapshotNamePattern } from './snapshots/snapshot-store.js'
 export type {
   AppliedEntry,

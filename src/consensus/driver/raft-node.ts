@@ -226,6 +226,10 @@ export class RaftNode {
     return this.#raft.logStatus.lastIndex
   }
 
+  get lastTerm(): number {
+    return this.#raft.lastTerm
+  }
+
   /**
    * Changes the membership; leader only. The payload travels in the same entry, so the state
    * machine's member list always agrees with Raft. Multiple changes take effect together through

@@ -2,7 +2,7 @@ const epochMs = Date.UTC(2020, 0, 1)
 /** However wrong the clock is, new members must be able to join. They reject terms above 2^32. */
 const maxSeconds = 2_000_000_000
 /** Allows for missed elections when the clock is behind. */
-const unseenTerms = 100
+export const unseenTerms = 100
 
 /**
  * The term in which a restored or forced cluster continues. Clients such as Patroni reject a lower term

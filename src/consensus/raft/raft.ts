@@ -309,6 +309,10 @@ export class Raft {
     return this.#member.log
   }
 
+  get lastTerm(): number {
+    return this.#member.log.lastTerm
+  }
+
   status(): BasicStatus {
     const { id, term, leaderId, reportedRole: role, log, leaderState } = this.#member
     return {

@@ -121,7 +121,7 @@ async function findCandidates(
 }
 
 /** A missing directory lists as empty. So does a bare mount point, which usually only root can write to. */
-async function mountProblem(
+export async function mountProblem(
   disk: MemberDisk,
   directory: string,
 ): Promise<MetastoreError | undefined> {

@@ -24,6 +24,7 @@ import {
   openPeers,
   quorumNeedsOldLinks,
 } from './peer-connections.js'
+import { describeHistory } from './peer-history.js'
 import type { PeerRejections } from './peer-rejections.js'
 import { PeerRequests } from './peer-requests.js'
 import { describeSeed, readmit } from './recovered-peers.js'
@@ -158,9 +159,14 @@ export class PeerHost {
     // An empty directory looks like any other until it has been opened.
     if (!this.directory.isOpen) return undefined
     const cluster = await this.#members.describe(request, (id) => this.requests.hasRun(id))
+    const { history: store, recorded } = this.#members
+    const history =
+      store &&
+      describeHistory(store, this.#options.identity, recorded, (id) => this.isConnected(id))
     return (
       cluster && {
         ...cluster,
+        history,
         recovery,
         restoredRevision: this.directory.standing.restoredRevision,
       }

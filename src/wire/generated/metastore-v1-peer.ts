@@ -158,6 +158,7 @@ export interface PeerCluster {
   isEmpty?: boolean | undefined
   appliedIndex?: number | undefined
   isServing?: boolean | undefined
+  history?: PeerHistory | undefined
   recovery?: PeerRecovery | undefined
 }
 
@@ -173,6 +174,7 @@ export const PeerCluster: MessageCodec<PeerCluster> = {
     isEmpty: init.isEmpty,
     appliedIndex: init.appliedIndex,
     isServing: init.isServing,
+    history: init.history,
     recovery: init.recovery,
   }),
   encode: (message) => {
@@ -195,6 +197,7 @@ function readPeerCluster(reader: Reader): PeerCluster {
   let isEmpty: boolean | undefined
   let appliedIndex: number | undefined
   let isServing: boolean | undefined
+  let history: PeerHistory | undefined
   let recovery: PeerRecovery | undefined
   while (reader.more()) {
     const tag = reader.tag()
@@ -236,6 +239,13 @@ function readPeerCluster(reader: Reader): PeerCluster {
       case 72:
         isServing = reader.bool()
         break
+      case 82: {
+        const outer = reader.enter()
+        reader.once(history)
+        history = readPeerHistory(reader)
+        reader.leave(outer)
+        break
+      }
       case 242: {
         const outer = reader.enter()
         reader.once(recovery)
@@ -257,6 +267,7 @@ function readPeerCluster(reader: Reader): PeerCluster {
     isEmpty,
     appliedIndex,
     isServing,
+    history,
     recovery,
   }
 }
@@ -266,6 +277,11 @@ function writePeerCluster(message: PeerCluster, writer: Writer): void {
     const mark = writer.mark()
     writePeerRecovery(message.recovery, writer)
     writer.message(242, mark)
+  }
+  if (message.history !== undefined) {
+    const mark = writer.mark()
+    writePeerHistory(message.history, writer)
+    writer.message(82, mark)
   }
   if (message.isServing !== undefined) writer.bool(72, message.isServing)
   if (message.appliedIndex !== undefined) writer.uint64(64, message.appliedIndex)
@@ -448,6 +464,165 @@ function writeSeedOffer(message: SeedOffer, writer: Writer): void {
   if (message.term !== 0) writer.uint64(24, message.term)
   if (message.neededIndex !== 0) writer.uint64(16, message.neededIndex)
   if (message.appliedIndex !== 0) writer.uint64(8, message.appliedIndex)
+}
+
+export interface PeerHistory {
+  memberId: bigint
+  origin: string
+  lastIndex: number
+  term: number
+  revision: number
+  timeMs: number
+  hasTopics: boolean
+  members: readonly PeerMemberState[]
+}
+
+export const PeerHistory: MessageCodec<PeerHistory> = {
+  name: 'metastore.v1.PeerHistory',
+  create: (init = {}) => ({
+    memberId: init.memberId ?? 0n,
+    origin: init.origin ?? '',
+    lastIndex: init.lastIndex ?? 0,
+    term: init.term ?? 0,
+    revision: init.revision ?? 0,
+    timeMs: init.timeMs ?? 0,
+    hasTopics: init.hasTopics ?? false,
+    members: init.members ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePeerHistory(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPeerHistory(new Reader(bytes)),
+  read: readPeerHistory,
+  write: writePeerHistory,
+}
+
+function readPeerHistory(reader: Reader): PeerHistory {
+  let memberId = 0n
+  let origin = ''
+  let lastIndex = 0
+  let term = 0
+  let revision = 0
+  let timeMs = 0
+  let hasTopics = false
+  const members: PeerMemberState[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        memberId = reader.unsignedId()
+        break
+      case 18:
+        origin = reader.string()
+        break
+      case 24:
+        lastIndex = reader.uint64()
+        break
+      case 32:
+        term = reader.uint64()
+        break
+      case 40:
+        revision = reader.uint64()
+        break
+      case 48:
+        timeMs = reader.uint64()
+        break
+      case 56:
+        hasTopics = reader.bool()
+        break
+      case 66: {
+        const outer = reader.enter()
+        members.push(readPeerMemberState(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    memberId,
+    origin,
+    lastIndex,
+    term,
+    revision,
+    timeMs,
+    hasTopics,
+    members,
+  }
+}
+
+function writePeerHistory(message: PeerHistory, writer: Writer): void {
+  for (let index = message.members.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writePeerMemberState(message.members[index] as PeerMemberState, writer)
+    writer.message(66, mark)
+  }
+  if (message.hasTopics) writer.bool(56, message.hasTopics)
+  if (message.timeMs !== 0) writer.uint64(48, message.timeMs)
+  if (message.revision !== 0) writer.uint64(40, message.revision)
+  if (message.term !== 0) writer.uint64(32, message.term)
+  if (message.lastIndex !== 0) writer.uint64(24, message.lastIndex)
+  if (message.origin !== '') writer.string(18, message.origin)
+  if (message.memberId !== 0n) writer.id(8, message.memberId)
+}
+
+export interface PeerMemberState {
+  memberId: bigint
+  isLearner: boolean
+  isConnected: boolean
+}
+
+export const PeerMemberState: MessageCodec<PeerMemberState> = {
+  name: 'metastore.v1.PeerMemberState',
+  create: (init = {}) => ({
+    memberId: init.memberId ?? 0n,
+    isLearner: init.isLearner ?? false,
+    isConnected: init.isConnected ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePeerMemberState(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPeerMemberState(new Reader(bytes)),
+  read: readPeerMemberState,
+  write: writePeerMemberState,
+}
+
+function readPeerMemberState(reader: Reader): PeerMemberState {
+  let memberId = 0n
+  let isLearner = false
+  let isConnected = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        memberId = reader.unsignedId()
+        break
+      case 16:
+        isLearner = reader.bool()
+        break
+      case 24:
+        isConnected = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    memberId,
+    isLearner,
+    isConnected,
+  }
+}
+
+function writePeerMemberState(message: PeerMemberState, writer: Writer): void {
+  if (message.isConnected) writer.bool(24, message.isConnected)
+  if (message.isLearner) writer.bool(16, message.isLearner)
+  if (message.memberId !== 0n) writer.id(8, message.memberId)
 }
 
 export interface PeerClusterMember {

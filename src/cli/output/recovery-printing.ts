@@ -1,0 +1,114 @@
+import type { Position } from '../../archive/format/index.js'
+import type { PeerFacts, RecoveryFacts } from '../../member/recover/facts.js'
+import type { RecoveryPlan } from '../../member/recover/plan-recovery.js'
+import { formatTable } from './printing.js'
+
+export interface SourceRow {
+  readonly kind: 'local' | 'peer' | 'backup' | 'snapshot'
+  /** A member's name, or the kind. */
+  readonly name: string
+  readonly location: string
+  readonly state: string
+  readonly revision?: number | undefined
+  readonly lastWrite?: string | undefined
+  readonly problem?: string | undefined
+}
+
+type Finding = RecoveryFacts['local'] | PeerFacts | NonNullable<RecoveryFacts['backup']>
+
+export function sourceRows({
+  name,
+  local,
+  prepared,
+  peers,
+  backup,
+  named,
+}: RecoveryFacts): SourceRow[] {
+  const isRestored = local.kind === 'empty' && prepared?.kind === 'seed' && prepared.isReady
+  const rows: SourceRow[] = [
+    {
+      kind: 'local',
+      name,
+      location: local.location,
+      ...describe(local),
+      ...(isRestored && { state: 'restored' }),
+    },
+    ...peers.map(
+      (peer): SourceRow => ({
+        kind: 'peer',
+        name: peer.name,
+        location: peer.url,
+        ...describe(peer),
+      }),
+    ),
+  ]
+  if (backup && !(backup.kind === 'empty' && backup.snapshot)) {
+    rows.push({ kind: 'backup', name: 'backup', location: backup.location, ...describe(backup) })
+  }
+  if (backup?.snapshot) {
+    const { location, revision } = backup.snapshot
+    rows.push({ kind: 'snapshot', name: 'snapshot', location, state: 'readable', revision })
+  }
+  if (named && rows.every(({ location }) => location !== named.location)) {
+    const { kind, location, position } = named
+    rows.push({ kind, name: kind, location, state: 'readable', ...describeEnd(position) })
+  }
+  return rows
+}
+
+function describe(found: Finding): Omit<SourceRow, 'kind' | 'name' | 'location'> {
+  if (found.kind !== 'data')
+    return { state: found.kind, problem: 'problem' in found ? found.problem : undefined }
+  const end = found.history && describeEnd(found.history.end)
+  if ('isServing' in found) return { state: found.isServing ? 'serving' : 'running', ...end }
+  return { state: 'isRemoved' in found && found.isRemoved ? 'removed' : 'readable', ...end }
+}
+
+function describeEnd({ revision, timeMs }: Position): Pick<SourceRow, 'revision' | 'lastWrite'> {
+  return {
+    revision: revision || undefined,
+    lastWrite: timeMs > 0 ? new Date(timeMs).toJSON() : undefined,
+  }
+}
+
+export function findingLines(facts: RecoveryFacts): string[] {
+  const rows = sourceRows(facts)
+  const labelOf = ({ kind, name }: SourceRow) => (kind === 'peer' ? `member ${name}` : kind)
+  return [
+    ...formatTable([
+      ['SOURCE', 'STATE', 'REVISION', 'LAST WRITE', 'LOCATION'],
+      ...rows.map((row) => [labelOf(row), row.state, row.revision, row.lastWrite, row.location]),
+    ]),
+    ...rows.flatMap((row) => (row.problem ? `${labelOf(row)}: ${row.problem}`.split('\n') : [])),
+    '',
+  ]
+}
+
+const headings = {
+  nothing: 'Nothing to recover',
+  'begin-elsewhere': 'Begin on another machine',
+  choose: 'Choose a source',
+  reject: 'Cannot recover',
+} as const
+
+export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: RecoveryPlan): string[] {
+  if (plan.action !== 'seed' && plan.action !== 'join')
+    return [`${headings[plan.action]}: ${plan.reason}.`]
+  const keepsData = plan.action === 'seed' && plan.source === 'local'
+  return [
+    ...(plan.action === 'join'
+      ? [`Plan: join the cluster at ${plan.peerUrls[0]} (${plan.reason}).`]
+      : [
+          `Plan: recover from the ${keepsData ? 'local data' : plan.source} (${plan.reason}).`,
+          `Member ${name} will serve alone until the others join it at ${peerUrls.join(', ')}.`,
+        ]),
+    ...(keepsData || local.kind === 'empty'
+      ? []
+      : ['The local data will be set aside, not deleted.']),
+    ...listLines('Gives up:', plan.givesUp),
+  ]
+}
+
+export function listLines(heading: string, items: readonly string[]): string[] {
+  return items.length === 0 ? [] : [heading, ...items.map((item) => `  ${item}`)]
+}

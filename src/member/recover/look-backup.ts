@@ -1,0 +1,167 @@
+import {
+  type ArchivedMember,
+  type Catalogue,
+  hasWrites,
+  latestTimelines,
+  pendingClaim,
+  pendingSuccessor,
+  planRestore,
+  readCatalogue,
+  readCurrent,
+  readLatestMembers,
+  type Timeline,
+  unforkedId,
+  writeCurrent,
+} from '../../archive/format/index.js'
+import { openObject, type Target } from '../../archive/target/index.js'
+import type { FileSystem } from '../../base/disk/file-system.js'
+import { hasCode, messageOf } from '../../base/errors/errors.js'
+import { pause } from '../../base/time/clock.js'
+import { EtcdSnapshot } from '../../store/backup/index.js'
+import { mountProblem } from '../decide/read-archive.js'
+import type { MemberEnvironment } from '../environment.js'
+import { nameFile, withSnapshot } from '../install/restore/restore.js'
+import { type PointRequest, planWithin } from '../install/restore/restore-point.js'
+import type { BackupFacts, NamedSource } from './facts.js'
+
+type Environment = Pick<MemberEnvironment, 'clock' | 'disk' | 'signal'>
+
+/** A writer reads the record of the current timeline every 5 s. */
+const writerResponseMs = 8000
+const pollMs = 500
+
+/** Reads the latest state of the configured backup. A failure is a finding. */
+export async function lookAtBackup(
+  target: Target,
+  { disk, signal }: Environment,
+): Promise<BackupFacts> {
+  let found: Omit<BackupFacts, 'kind'> = { location: target.locate(), members: [] }
+  try {
+    const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
+    const catalogue = await readCatalogue(target, signal)
+    const { timelines, problems, snapshots, claim } = catalogue
+    found = {
+      ...found,
+      claim: claim && { ...claim, isPending: pendingClaim(catalogue) !== undefined },
+      members: await latestMembers(target, catalogue, signal),
+      snapshot: await newestSnapshot(target, catalogue, signal),
+    }
+    if (
+      problems.length === 0 &&
+      !timelines.some((each) => hasWrites(each) || each.periods.length > 0)
+    ) {
+      if (unmounted !== undefined && snapshots.length === 0) throw unmounted
+      return { ...found, kind: 'empty' }
+    }
+    const { timeline, through: end } = planRestore(catalogue, { kind: 'latest' })
+    if (timeline.unreadable !== undefined) throw timeline.unreadable
+    const { parent = '', supersedes = [] } = timeline.lineage ?? {}
+    const origins = [unforkedId(timeline), parent, ...supersedes]
+    const history = {
+      clusterId: clusterIdOf(timeline),
+      origins,
+      memberIds: found.members.map(({ id }) => id),
+      end,
+    }
+    return { ...found, kind: 'data', history, timeline: timeline.id }
+  } catch (error) {
+    signal?.throwIfAborted()
+    const kind = hasCode(error, 'backup-unreachable', 'backup-denied', 'backup-failed')
+      ? 'unreachable'
+      : 'unusable'
+    return { ...found, kind, problem: messageOf(error) }
+  }
+}
+
+/** @throws MetastoreError if the point cannot be restored */
+export async function lookAtPoint(
+  request: Pick<PointRequest, 'target' | 'point' | 'timeline'>,
+  { clock, signal }: Environment,
+): Promise<NamedSource> {
+  const { target, point } = request
+  const catalogue = await readCatalogue(target, signal)
+  const { timeline, through } = planWithin(catalogue, request, clock.dateMs())
+  return {
+    kind: 'backup',
+    location: target.locate(),
+    members: await latestMembers(target, catalogue, signal),
+    clusterId: clusterIdOf(timeline),
+    timeline: timeline.id,
+    point,
+    // Only the replay finds an earlier point's entry, and a later one would vouch for writes that are given up.
+    position:
+      point.kind === 'latest'
+        ? through
+        : { ...unknownPosition, revision: point.kind === 'revision' ? point.revision : 0 },
+  }
+}
+
+const unknownPosition = { index: 0, term: 0, revision: 0, timeMs: 0 }
+
+/** Verifies the file, so that no data is set aside for one that cannot be restored. */
+export function lookAtSnapshot(
+  location: string,
+  files: Pick<FileSystem, 'open'>,
+): Promise<NamedSource> {
+  const read = async (snapshot: EtcdSnapshot): Promise<NamedSource> => {
+    await snapshot.check(() => {}).catch(nameFile(location))
+    const { members } = await snapshot.cluster()
+    const position = { ...unknownPosition, revision: snapshot.revision }
+    return { kind: 'snapshot', location, members, point: { kind: 'latest' }, position }
+  }
+  return withSnapshot(location, read, files)
+}
+
+/** Contests the current timeline, which even an idle writer responds to. That changes no restore. */
+export async function provokeWriter(
+  target: Target,
+  { clock, signal }: Environment,
+): Promise<boolean> {
+  const startMs = clock.nowMs()
+  const { current } = await readCatalogue(target, signal)
+  if (current?.timeline === undefined) return false
+  // The writer reads the catalogue too, before it responds.
+  const patienceMs = writerResponseMs + 2 * (clock.nowMs() - startMs)
+  await writeCurrent(target, { ...current, isContested: true }, signal)
+  const endMs = clock.nowMs() + patienceMs
+  while (clock.nowMs() < endMs) {
+    await pause(clock, pollMs, signal)
+    if (!(await readCurrent(target, signal))?.isContested) return true
+  }
+  // The mark stays: another run would take its removal for a writer's response.
+  return false
+}
+
+async function latestMembers(
+  target: Target,
+  catalogue: Catalogue,
+  signal: AbortSignal | undefined,
+): Promise<ArchivedMember[]> {
+  const members: ArchivedMember[] = []
+  for (const latest of latestTimelines(catalogue)) {
+    for (const timeline of [latest, pendingSuccessor(catalogue, latest)]) {
+      if (timeline) members.push(...((await readLatestMembers(target, timeline, signal)) ?? []))
+    }
+  }
+  return members
+}
+
+async function newestSnapshot(
+  target: Target,
+  { snapshots }: Catalogue,
+  signal: AbortSignal | undefined,
+): Promise<BackupFacts['snapshot']> {
+  for (const { name, dateMs } of snapshots.toReversed()) {
+    try {
+      const { revision } = await EtcdSnapshot.open(await openObject(target, name, { signal }))
+      return { location: target.locate(name), revision, dateMs }
+    } catch (error) {
+      if (!hasCode(error, 'data-corrupt', 'backup-not-found')) throw error
+    }
+  }
+  return undefined
+}
+
+function clusterIdOf({ clusterId }: Timeline): bigint {
+  return BigInt(`0x${clusterId}`)
+}

@@ -1,0 +1,129 @@
+import { isAt, type Position } from '../../archive/format/index.js'
+import { errorCatalogue } from '../../base/errors/error-catalogue.js'
+import { messageOf } from '../../base/errors/errors.js'
+import { isPeerUrl } from '../../consensus/peers/index.js'
+import type { PeerCluster, PeerHistory, PeerRecovery } from '../../wire/index.js'
+import type { MemberConfiguration } from '../configuration/index.js'
+import type { Addressed } from '../decide/find-members.js'
+import type { Describer } from '../environment.js'
+import {
+  type PeerFacts,
+  type RecoveryFacts,
+  type RunningPeer,
+  runningPeers,
+  storedClusterIds,
+} from './facts.js'
+
+/** Bounds the search, since each peer can name more. */
+const maxUrls = 256
+
+/** Asks everyone whom the configuration, the data, the backup or another peer names. */
+export async function lookAtPeers(
+  { initialCluster }: MemberConfiguration,
+  stored: Pick<RecoveryFacts, 'local' | 'prepared' | 'backup' | 'named' | 'peerUrls'>,
+  open: (url: string) => Describer,
+  signal: AbortSignal | undefined,
+): Promise<PeerFacts[]> {
+  const { local, prepared, backup, named } = stored
+  const clusterIds = storedClusterIds(stored)
+  const isForeign = ({ url, clusterId }: RunningPeer) =>
+    clusterIds.length > 0 &&
+    !clusterIds.includes(clusterId) &&
+    !initialCluster.some((each) => isAt(each, [url]))
+  const peers: PeerFacts[] = []
+  const asked = new Set<string>()
+  let members: readonly Addressed[] = [
+    ...initialCluster,
+    ...(local.kind === 'data' ? local.members : []),
+    ...(backup?.members ?? []),
+    ...(backup?.claim?.isPending ? [backup.claim] : []),
+    ...(named?.members ?? []),
+    ...(prepared?.kind === 'join' ? [{ name: '', peerUrls: prepared.peerUrls }] : []),
+  ]
+  while (members.length > 0) {
+    const asking: Promise<PeerFacts>[] = []
+    for (const { name, peerUrls } of members) {
+      for (const url of peerUrls.filter(isPeerUrl)) {
+        if (asked.has(url) || asked.size >= maxUrls) continue
+        asked.add(url)
+        asking.push(ask(name || url, url, open(url), signal))
+      }
+    }
+    const found = (await Promise.all(asking)).map(
+      (peer): PeerFacts =>
+        peer.kind === 'data' && isForeign(peer)
+          ? { kind: 'foreign', name: peer.name, url: peer.url }
+          : peer,
+    )
+    signal?.throwIfAborted()
+    peers.push(...found)
+    members = runningPeers({ peers: found }).flatMap((peer) => peer.members)
+  }
+  // This member's own address is asked only to find a running twin.
+  return peers.filter(({ kind, url }) => kind !== 'unreachable' || !isAt(stored, [url]))
+}
+
+async function ask(
+  name: string,
+  url: string,
+  describer: Describer,
+  signal: AbortSignal | undefined,
+): Promise<PeerFacts> {
+  try {
+    const cluster = await describer.describe({ wantsSeedOffer: true }, { signal })
+    if (cluster.seedOffer !== undefined || cluster.isEmpty) return { kind: 'empty', name, url }
+    return runningPeer(name, url, cluster)
+  } catch (error) {
+    const problem = messageOf(error).replace(`${url}: `, '')
+    if (problem.endsWith(errorCatalogue['no-leader'].message))
+      return { kind: 'starting', name, url }
+    return { kind: 'unreachable', name, url, problem }
+  } finally {
+    describer.close()
+  }
+}
+
+function runningPeer(listedName: string, url: string, cluster: PeerCluster): RunningPeer {
+  const { clusterId, history, recovery, appliedIndex = 0, isServing = false } = cluster
+  const stateOf = (id: bigint) => history?.members.find((each) => each.memberId === id)
+  const members = cluster.members.map(({ memberId: id, name, peerUrls }) => ({
+    id,
+    name,
+    peerUrls,
+    isLearner: stateOf(id)?.isLearner === true,
+    isConnected: stateOf(id)?.isConnected === true,
+  }))
+  const memberId = history?.memberId ?? members.find((each) => isAt(each, [url]))?.id
+  return {
+    kind: 'data',
+    name: members.find(({ id }) => id === memberId)?.name || listedName,
+    url,
+    clusterId,
+    memberId,
+    members,
+    isServing,
+    history: history && {
+      clusterId,
+      origins: history.origin === '' ? [] : [history.origin],
+      memberIds: members.map(({ id }) => id),
+      end: positionOf(history),
+      committed: { ...positionOf(history), index: appliedIndex },
+      hasUnapplied: appliedIndex < history.lastIndex,
+      hasTopics: history.hasTopics,
+    },
+    seeding: recovery && {
+      position: positionOf(recovery),
+      isDeliberate: recovery.isDeliberate,
+      isPending: recovery.isPending,
+    },
+  }
+}
+
+function positionOf({
+  lastIndex: index,
+  term,
+  revision,
+  timeMs,
+}: PeerHistory | PeerRecovery): Position {
+  return { index, term, revision, timeMs }
+}

@@ -1,0 +1,108 @@
+import type { ByteString } from '../base/encoding/bytes.js'
+import { type LogPosition, type NodeStorage, readStoredLog } from '../consensus/driver/index.js'
+import { Command } from '../wire/index.js'
+import type { ReplaceableEngine } from './engine/index.js'
+import type { AppliedPosition } from './maintenance/applied-log.js'
+import { type BootstrapRecord, recordedBootstrap } from './membership/bootstrap-record.js'
+import { type MemberInfo, Members, type StaticMember } from './membership/members.js'
+import { specOf } from './mvcc/index.js'
+import { ReplicatedState } from './replicated-state.js'
+
+export interface StoppedStoreOptions {
+  /** The caller closes it. */
+  readonly engine: ReplaceableEngine
+  readonly storage: NodeStorage
+  readonly clusterId: bigint
+  readonly memberId: bigint
+  readonly initialMembers: readonly StaticMember[]
+  readonly pause: () => Promise<void>
+}
+
+/** What a store would hold if its whole log were committed, as forcing a new cluster does. */
+export interface StoppedStore {
+  readonly end: AppliedPosition
+  readonly committed: AppliedPosition
+  /** No later entry changes keys, leases, users or roles. */
+  readonly lastWrite: LogPosition
+  /** The first entry of each term, in the part of the log that was read. */
+  readonly terms: readonly LogPosition[]
+  readonly members: readonly MemberInfo[]
+  readonly bootstrap: BootstrapRecord | undefined
+  readonly hasTopics: boolean
+}
+
+/**
+ * Replays a stopped member's log in memory. Returns undefined if the log is empty.
+ * @throws MetastoreError `log-corrupt`, `data-corrupt`
+ */
+export async function readStoppedStore(
+  options: StoppedStoreOptions,
+): Promise<StoppedStore | undefined> {
+  const { clusterId: groupId, memberId, initialMembers: staticMembers, pause } = options
+  const engine = options.engine.kind === 'memory' ? options.engine : withoutWrites(options.engine)
+  const stateMachine = await ReplicatedState.open(engine, { pause })
+  const log = await readStoredLog({ stateMachine, groupId, memberId }, options.storage)
+  if (log === undefined) return undefined
+  const state = stateMachine.keyValues
+  let end = {
+    index: state.appliedIndex,
+    term: state.appliedTerm,
+    revision: state.revision,
+    timeMs: state.lastTimeMs,
+  }
+  let committed = end
+  let lastWrite = log.previous
+  const terms = [log.previous]
+  for (const { index, term, payload } of log.entries) {
+    const command = payload.length === 0 ? undefined : Command.decode(payload)
+    const spec = command && specOf(command)
+    if (spec?.revision || spec?.changesLeasesOrAuth) lastWrite = { index, term }
+    if (term !== terms.at(-1)?.term) terms.push({ index, term })
+    if (index <= end.index) continue
+    const outcome = await state.apply(index, term, command, false)
+    end = { index, term, revision: outcome?.revision ?? end.revision, timeMs: state.lastTimeMs }
+    if (index <= log.commit) committed = end
+  }
+  if (end.index === 0) return undefined
+  state.commit()
+  const members = new Members({
+    engine,
+    configuration: () => log.configuration,
+    staticMembers,
+  }).list()
+  const hasTopics = state.reservation.isReserved
+  return {
+    end,
+    committed,
+    lastWrite,
+    terms,
+    members,
+    bootstrap: recordedBootstrap(engine),
+    hasTopics,
+  }
+}
+
+/** Keeps commits in memory. Only `get` sees them, so commit once, after the last entry. */
+function withoutWrites(engine: ReplaceableEngine): ReplaceableEngine {
+  const rows = new Map<ByteString, Buffer | undefined>()
+  const unsupported = () => Promise.reject(new Error('the engine is read-only'))
+  return {
+    kind: engine.kind,
+    durablePosition: engine.durablePosition,
+    failure: undefined,
+    congested: false,
+    get: (key) => (rows.has(key) ? rows.get(key) : engine.get(key)),
+    view: () => engine.view(),
+    sizes: () => engine.sizes(),
+    commit: (changes) => {
+      for (const [key, value] of changes) rows.set(key, value)
+    },
+    onDurable: () => {},
+    onFailure: () => {},
+    flush: async () => {},
+    close: async () => {},
+    reclaim: unsupported,
+    replacement: unsupported,
+    replaceBy: unsupported,
+  }
+}

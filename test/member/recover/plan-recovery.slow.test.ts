@@ -1,0 +1,261 @@
+import { expect, test } from 'vitest'
+import { type History, hasWritesOf } from '../../../src/member/recover/compare.js'
+import type { RecoveryFacts } from '../../../src/member/recover/facts.js'
+import { planRecovery } from '../../../src/member/recover/plan-recovery.js'
+
+const urlOf = (name: string) => `http://${name}:2380`
+const members = ['a', 'b', 'c'].map((name, at) => ({
+  id: BigInt(at + 1),
+  name,
+  peerUrls: [urlOf(name)],
+  isLearner: false,
+  isConnected: false,
+}))
+const at = (index: number, term = 2, revision = index) => ({
+  index,
+  term,
+  revision,
+  timeMs: revision,
+})
+const history = (end = at(10), more: Partial<History> = {}): History => ({
+  clusterId: 7n,
+  origins: ['x'],
+  memberIds: [1n, 2n, 3n],
+  end,
+  ...more,
+})
+const forced = (index: number) =>
+  history(at(30, 500), { memberIds: [1n], terms: [at(1), at(index, 500)] })
+
+test.each([
+  ['an earlier entry', history(at(11)), history(), true],
+  ['a later entry without a revision', history(), history(at(11, 2, 10)), false],
+  ['a later election', history(), history(at(11, 3, 10), { lastWrite: at(10) }), true],
+  ["a deposed leader's tail", history(at(11, 3)), history(at(15), { committed: at(10) }), true],
+  [
+    'a tail that may be acknowledged',
+    history(at(11)),
+    history(at(15), { committed: at(10) }),
+    false,
+  ],
+  [
+    'committed entries that a later term lacks',
+    history(at(11, 3, 10)),
+    history(at(15, 2, 10)),
+    false,
+  ],
+  ['another write with the same revision', history(), history({ ...at(10), timeMs: 9 }), false],
+  [
+    'entries that it has yet to apply',
+    history(at(10, 2, 8), { hasUnapplied: true }),
+    history(),
+    true,
+  ],
+  ['the log before it was forced', forced(11), history(), true],
+  ['the log that it was forced away from', forced(10), history(), false],
+  [
+    'entries that an old disk has reused',
+    history(at(30, 3), { terms: [at(1), at(5, 3)] }),
+    history(),
+    false,
+  ],
+  ['the log before an unknown fork', history(at(30, 500)), history(), false],
+  ['another forced member', history(at(40, 501), { memberIds: [2n] }), forced(11), false],
+  ['an overruled member', history(at(30, 3)), history(at(10), { isForked: true }), false],
+  ['another bootstrap', history(at(30)), history(at(10), { origins: ['y'] }), false],
+  ['another cluster', history(at(30)), history(at(10), { clusterId: 8n }), false],
+  ['a cluster that came back empty', history(), history(at(30, 2, 1), { origins: ['y'] }), true],
+])('whether a copy has the writes of %s', (_, holder, other, expected) => {
+  expect(hasWritesOf(holder, other)).toBe(expected)
+})
+
+// `holds` is the truth that the planner never sees: one letter per write, and T for topic records.
+const own = (holds: string, history: History, more = {}) => ({
+  kind: 'data',
+  holds,
+  memberId: 1n,
+  members,
+  history,
+  ...more,
+})
+const peer = (holds: string, history: History | undefined, more = {}) => ({
+  ...own(holds, history),
+  name: 'b',
+  url: urlOf('b'),
+  clusterId: 7n,
+  memberId: 2n,
+  ...more,
+})
+const seed = (isDeliberate: boolean) =>
+  peer('o', history(at(12, 500, 10), { memberIds: [2n] }), {
+    isServing: true,
+    members: [members[1]],
+    seeding: { position: at(10), isDeliberate },
+  })
+const claim = (name: string, isDeliberate = false) => ({
+  id: '1',
+  name,
+  peerUrls: [urlOf(name)],
+  clusterId: 7n,
+  position: at(10),
+  isPending: true,
+  isDeliberate,
+})
+
+const dimensions = {
+  local: {
+    old: own('o', history()),
+    new: own('on', history(at(20))),
+    forked: own('of', forced(11), { members: [members[0]] }),
+    topics: own('oT', history(at(10), { hasTopics: true })),
+    removed: own('o', history(), { isRemoved: true }),
+    empty: { kind: 'empty' },
+    damaged: { kind: 'damaged' },
+    running: { kind: 'running' },
+  },
+  peer: {
+    unreachable: { kind: 'unreachable', name: 'b' },
+    empty: { kind: 'empty', url: urlOf('b') },
+    waitingSelf: { kind: 'empty', url: urlOf('a') },
+    starting: { kind: 'starting' },
+    old: peer('o', history()),
+    new: peer('on', history(at(20))),
+    earlierRelease: peer('on', undefined),
+    serving: peer('on', history(at(20)), { isServing: true }),
+    twin: peer('on', history(at(20)), {
+      isServing: true,
+      members: members.map((each) => ({ ...each, isConnected: true })),
+    }),
+    seed: seed(false),
+    namedSeed: seed(true),
+  },
+  backup: {
+    none: undefined,
+    empty: { kind: 'empty' },
+    snapshots: {
+      kind: 'empty',
+      holds: 'ons',
+      snapshot: { location: 's.db', revision: 99, dateMs: 99 },
+    },
+    unreachable: { kind: 'unreachable', holds: '?', problem: '' },
+    unusable: { kind: 'unusable', holds: '?', problem: '' },
+    old: own('o', history()),
+    new: own('on', history(at(20))),
+    claimed: own('o', history(), { claim: claim('c') }),
+    ownClaim: own('o', history(), { claim: claim('a', true) }),
+  },
+  from: {
+    none: undefined,
+    local: 'local',
+    backup: 'backup',
+    snapshot: 'snapshot',
+    cluster: 'cluster',
+  },
+  prepared: {
+    none: undefined,
+    seed: { kind: 'seed', id: '1', isReady: true },
+    interrupted: { kind: 'seed', id: '1', isReady: false },
+    join: { kind: 'join', peerUrls: [urlOf('b')], isReady: true },
+  },
+  peerUrls: { same: [urlOf('a')], moved: [urlOf('moved')] },
+  hasLiveWriter: { no: false, yes: true },
+}
+
+type Case = { [Name in keyof typeof dimensions]?: keyof (typeof dimensions)[Name] }
+
+/** Each dimension defaults to its first value. */
+function decide(given: Case) {
+  const values = Object.fromEntries(
+    Object.entries(dimensions).map(([name, all]) => [
+      name,
+      all[given[name] ?? Object.keys(all)[0]],
+    ]),
+  )
+  const facts = {
+    ...values,
+    name: 'a',
+    command: 'metastore recover',
+    peers: [values.peer],
+    backup: values.backup && { ...values.backup, location: '/backup' },
+    named:
+      given.from === 'snapshot' ? { point: { kind: 'latest' }, position: at(0, 0, 5) } : undefined,
+  }
+  return { values, plan: planRecovery(facts as RecoveryFacts) }
+}
+
+test.each<[Case, string]>([
+  [{}, 'seed local'],
+  [{ backup: 'old' }, 'seed local'],
+  [{ backup: 'new' }, 'seed backup'],
+  [{ backup: 'new', from: 'local' }, 'seed local'],
+  [{ backup: 'new', local: 'topics' }, 'choose'],
+  [{ backup: 'new', local: 'forked' }, 'choose'],
+  [{ backup: 'old', local: 'forked' }, 'nothing'],
+  [{ backup: 'old', local: 'damaged' }, 'seed backup'],
+  [{ backup: 'claimed' }, 'join'],
+  [{ backup: 'claimed', from: 'local' }, 'seed local'],
+  [{ backup: 'ownClaim', prepared: 'seed' }, 'nothing'],
+  [{ backup: 'ownClaim', prepared: 'interrupted' }, 'choose'],
+  [{ backup: 'old', local: 'empty', prepared: 'join' }, 'nothing'],
+  [{ local: 'empty' }, 'reject'],
+  [{ local: 'empty', from: 'snapshot' }, 'seed snapshot'],
+  [{ local: 'removed' }, 'choose'],
+  [{ local: 'removed', peer: 'serving' }, 'join'],
+  [{ peer: 'waitingSelf' }, 'reject'],
+  [{ peer: 'new' }, 'nothing'],
+  [{ peer: 'new', peerUrls: 'moved' }, 'begin-elsewhere'],
+  [{ peer: 'serving' }, 'nothing'],
+  [{ peer: 'serving', peerUrls: 'moved' }, 'choose'],
+  [{ peer: 'serving', peerUrls: 'moved', from: 'cluster' }, 'join'],
+  [{ peer: 'serving', local: 'forked' }, 'choose'],
+  [{ peer: 'seed' }, 'join'],
+  [{ peer: 'seed', local: 'new', from: 'cluster' }, 'join'],
+  [{ peer: 'namedSeed', local: 'new' }, 'join'],
+  [{ peer: 'namedSeed', local: 'forked' }, 'choose'],
+])('%j: %s', (given, expected) => {
+  const { plan } = decide(given)
+  expect(plan.action === 'seed' ? `seed ${plan.source}` : plan.action).toBe(expected)
+})
+
+function brokenRules(given: Case): string[] {
+  const { values, plan } = decide(given)
+  const { local, peer, backup, from, hasLiveWriter } = values
+  const lacks = (kept: string, ...others: { holds?: string }[]) =>
+    others.some((each) => [...(each?.holds ?? '')].some((write) => !kept.includes(write)))
+  const [seeds, joins] = [plan.action === 'seed', plan.action === 'join']
+  const loses =
+    plan.action === 'seed'
+      ? lacks(values[plan.source]?.holds ?? '', local, peer, backup)
+      : joins && lacks(peer.isServing ? peer.holds : 'o', local)
+  const isNamed = from !== undefined || (joins && (peer.seeding ?? backup?.claim)?.isDeliberate)
+  const rules = {
+    'acts beside its running self':
+      (given.local === 'running' || given.peer === 'twin') && plan.action !== 'reject',
+    'makes a second cluster':
+      seeds &&
+      (peer.isServing ||
+        given.peer === 'starting' ||
+        hasLiveWriter ||
+        (given.backup === 'claimed' && !from)),
+    'loses writes unasked': loses && !isNamed,
+    'loses writes silently': loses && plan.givesUp.length === 0,
+    'ignores the named source':
+      from && (plan.action === 'seed' ? plan.source !== from : joins && from !== 'cluster'),
+    'leaves a member that cannot start':
+      plan.action === 'nothing' && given.prepared === 'interrupted',
+    'gives no next step': !seeds && !joins && plan.action !== 'nothing' && plan.next.length === 0,
+  }
+  return Object.keys(rules).filter((rule) => rules[rule])
+}
+
+test('no combination breaks a rule', () => {
+  const cases = Object.entries(dimensions).reduce<Case[]>(
+    (all, [name, values]) =>
+      all.flatMap((each) => Object.keys(values).map((value) => ({ ...each, [name]: value }))),
+    [{}],
+  )
+  const broken = cases.flatMap((each) =>
+    brokenRules(each).map((rule) => `${rule}: ${JSON.stringify(each)}`),
+  )
+  expect(broken.slice(0, 5)).toEqual([])
+})
