@@ -1,15 +1,21 @@
 import { expect, test } from 'vitest'
+import { pause } from '../../../src/base/time/clock.js'
 import { addEmpty, expectRecovered, stopAll } from '../../remedies/simulated-operator.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
+import { clusterFlags } from '../world/machine.js'
 import { put } from './requests.js'
 
 const force = ['--force-new-cluster']
 const removed = { code: 'member-removed' }
 
 /** a was forced while b and c were down. */
-async function forced(writes = 1) {
+async function forced(writes = 0) {
   const cluster = await SimulatedCluster.start({ flags: ['--engine=memory'] })
-  for (let count = 0; count < writes; count++) await put(cluster, 'a', 'key', 'old')
+  for (let count = 0; count < writes; count++) await put(cluster, 'a', `old/${count}`, '')
+  await cluster.complete(
+    cluster.store('a').deleteRange({ key: Buffer.from('old/'), rangeEnd: Buffer.from('old0') }),
+  )
+  await put(cluster, 'a', 'key', 'old')
   await cluster.converged()
   await stopAll(cluster)
   await cluster.start('a', force)
@@ -45,7 +51,11 @@ test('a starting survivor ignores removed members that have elected a leader', a
   for (const name of 'bc') cluster.launch(name)
   await cluster.converged()
   await put(cluster, 'b', 'key', 'stray')
-  await cluster.start('a')
+  // A slow replay leaves time for their messages to arrive before the removals are applied.
+  cluster.machine('a').start([...clusterFlags('a', [...'abc']), '--engine=memory'], {
+    tuning: { keysPerTurn: 1 },
+    nextTurn: () => pause(cluster.clock, 100),
+  })
   for (const name of 'bc') expect(await cluster.exited(name)).toMatchObject(removed)
   await expectRecovered(cluster, 'new')
 })
