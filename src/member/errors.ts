@@ -5,14 +5,13 @@ import { excerpt, shellWord } from '../base/encoding/quoting.js'
 import { type ErrorCode, errorCatalogue } from '../base/errors/error-catalogue.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
+import { rejoinSteps } from '../base/problems/recovery-steps.js'
 import type { DataExtent } from './admission/identity-gate.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/member-identity.js'
+import { recoverCommand, recoveryAdvice } from './recover-command.js'
 
-type Flags = Pick<
-  MemberConfiguration,
-  'name' | 'dataDirectory' | 'walDirectory' | 'initialAdvertisePeerUrls'
->
+type Flags = MemberConfiguration
 
 export function addCommand({ name, initialAdvertisePeerUrls: urls }: Flags): string {
   return `metastore member add ${shellWord(name)} --peer-urls=${shellWord(urls.join())}`
@@ -57,8 +56,9 @@ export function replacedError(flags: Flags, id: bigint, peerId?: bigint): Metast
 export function recordedLossError(flags: Flags, id: bigint, marker: string): MetastoreError {
   const problem =
     `member ${toHexId(id)} has already been bootstrapped and has lost its data, as a peer reported earlier; ` +
-    `start it with --replace ${shellWord(flags.name)} to rejoin as a new member. If no member has its data, restore a backup on all of them; ` +
-    `to create a new, empty cluster instead, delete ${shellWord(marker)}`
+    `start it with --replace ${shellWord(flags.name)} to rejoin as a new member.\n` +
+    `To create a new, empty cluster instead, delete ${shellWord(marker)}\n` +
+    `If most members have lost their data, ${recoveryAdvice(flags)}`
   return startError(flags, 'data-lost', problem)
 }
 
@@ -74,7 +74,11 @@ export function removedError(
   { memberId }: MemberIdentity,
   code: 'member-removed' | 'data-lost' = 'member-removed',
 ): MetastoreError {
-  const message = `${errorCatalogue['member-removed'].message}: member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin, run \`${addCommand(flags)}\`, ${startEmpty(flags)} with --initial-cluster-state=existing`
+  const steps =
+    flags.dataDirectory === undefined
+      ? `1. Run: ${addCommand(flags)}\n2. Start it with --initial-cluster-state=existing`
+      : `1. Run: ${recoverCommand(flags)}\n2. Start the member.`
+  const message = `${errorCatalogue['member-removed'].message}: member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin:\n${steps}`
   return new MetastoreError(code, message)
 }
 
@@ -108,16 +112,21 @@ export function restoreError(cause: MetastoreError): MetastoreError {
 }
 
 /** Adds the remedy for a backup that is not restored automatically. */
-export function withManualRestore(cause: MetastoreError, command: string): MetastoreError {
-  const message = `${cause.message}; to choose what to restore, stop every member, and run on each the command that it prints. For this one, run: ${command}`
+export function withManualRestore(cause: MetastoreError, flags: Flags): MetastoreError {
+  const message = `${cause.message}\nTo choose what to restore, ${recoveryAdvice(flags)}`
   return new MetastoreError(cause.code, message, { cause })
 }
 
 function chooseData(flags: Flags): string {
-  return (
-    "To keep this member's data and lose theirs, stop the others, move their data and WAL directories away, start this member once with --force-new-cluster, and add them as new members. " +
-    `To keep theirs and lose this member's, ${startEmpty(flags)} with --replace ${shellWord(flags.name)} and an --initial-cluster that lists them`
-  )
+  return [
+    "To keep this member's data and lose theirs:",
+    '1. Stop all members.',
+    `2. On this machine, run: ${recoverCommand(flags)} --from local`,
+    rejoinSteps.replaceAll('`', ''),
+    "To keep theirs and lose this member's:",
+    `1. On this machine, run: ${recoverCommand(flags)} --from cluster`,
+    '2. Start the member.',
+  ].join('\n')
 }
 
 /** For a member whose data does not belong with that of the peers. */
@@ -130,20 +139,20 @@ export function mismatchError(
   const problem =
     `its data and that of member ${[...peers.keys()].map(toHexId).join(' and ')} come from different bootstraps of the cluster: ` +
     'some members started on empty directories or from different backups. No data was changed. ' +
-    `This member ${describeExtent(own)}; ${theirs.join('; ')}. ${chooseData(flags)}`
+    `This member ${describeExtent(own)}; ${theirs.join('; ')}.\n${chooseData(flags)}`
   return startError(flags, 'bootstrap-mismatch', problem)
 }
 
 export function recordedMismatchError(flags: Flags, marker: string): MetastoreError {
   const problem =
-    "its data and its peers' come from different bootstraps of the cluster, as an earlier start found. " +
-    `${chooseData(flags)}. If the others ran on the wrong volumes and have their own again, delete ${shellWord(marker)}`
+    "its data and its peers' come from different bootstraps of the cluster, as an earlier start found.\n" +
+    `${chooseData(flags)}\nIf the others ran on the wrong volumes and have their own again, delete ${shellWord(marker)}`
   return startError(flags, 'bootstrap-mismatch', problem)
 }
 
-/** Completes an error that recommends the flag, for a member that would ignore it. */
+/** Explains why the flag did not overcome an error. */
 export function withSpentForce(cause: MetastoreError, marker: string): MetastoreError {
-  const message = `${cause.message}. --force-new-cluster has been used here, and applies again only after you delete ${marker}`
+  const message = `${cause.message}\n--force-new-cluster has been used here, and applies again only after you delete ${marker}`
   return new MetastoreError(cause.code, message)
 }
 

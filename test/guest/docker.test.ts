@@ -1,7 +1,7 @@
 // The tests share a guest, and each continues from the one before.
 import { beforeAll, expect, inject, test } from 'vitest'
 import { Guest } from './guest.js'
-import { block, withoutLines } from './manual.js'
+import { block, confirmed, withoutLines } from './manual.js'
 
 let guest: Guest
 
@@ -58,4 +58,13 @@ test('a Compose member rejoins after its volume is discarded', async () => {
   expect(after.filter((row) => !before.includes(row))).toEqual([
     expect.stringContaining('started, metastore-1,'),
   ])
+})
+
+test('a Compose cluster recovers from the loss of its quorum', async () => {
+  await inBundle(`
+    docker compose -f deploy/compose.yaml rm --stop --force metastore-2 metastore-3
+    docker volume rm metastore_data-2 metastore_data-3`)
+  const steps = confirmed(await block('operations/recover', /docker compose/))
+  for (const number of [1, 2, 3]) await inBundle(steps.replaceAll('metastore-1', `metastore-${number}`))
+  for (const port of [2379, 22379, 32379]) expect(await get(port)).toBe('replicated')
 })

@@ -11,3 +11,6 @@ export function withoutLines(code: string, pattern: RegExp): string {
   const lines = code.split('\n')
   return lines.filter((line) => !pattern.test(line)).join('\n')
 }
+
+/** Answers the question of `recover`, because a test has no terminal. */
+export const confirmed = (code: string) => code.replace(' recover ', ' recover --yes ')

@@ -1,7 +1,7 @@
 // The tests share a guest. Within a group, each continues from the one before.
 import { beforeAll, describe, expect, inject, test } from 'vitest'
 import { Guest } from './guest.js'
-import { block, withoutLines } from './manual.js'
+import { block, confirmed, withoutLines } from './manual.js'
 
 let guest: Guest
 
@@ -66,16 +66,19 @@ describe("a member's folder on a dedicated disk", () => {
     expect(await whenReady(get)).toBe('first')
   })
 
-  test("recovers from its archive with the backup page's commands", async () => {
+  const loseData = () => guest.run('systemctl stop metastore; rm -r /var/lib/metastore/data')
+
+  test("recovers from its archive with the manual's commands", async () => {
     await guest.run(`eventually sh -c 'metastore export k --from /mnt/backups | grep first'`)
-    await follow('operations/backup', /systemctl stop/)
-    await follow('operations/backup', /systemctl start/)
+    await loseData()
+    await guest.run(confirmed(await block('operations/recover', /systemctl stop/)))
     expect(await whenReady(get)).toBe('first')
-    await guest.run("journalctl -u metastore --grep 'restored the cluster from its backup'")
+    expect(await guest.run('find /mnt/backups ! -user metastore')).toBe('')
+    await asAdmin('eventually metastore status --check')
   })
 
   test('can use its data and its archive after a restore as root', async () => {
-    await follow('operations/backup', /systemctl stop/)
+    await loseData()
     await guest.run(`
       sudo metastore snapshot restore --from /mnt/backups --name a --data-dir /var/lib/metastore/data \
         --initial-cluster a=https://10.0.0.1:2380 --initial-advertise-peer-urls https://10.0.0.1:2380`)

@@ -94,6 +94,7 @@ export class ApiServer implements AsyncDisposable {
 
   /** Sends a GET, or by default a POST if there is an object, and returns the response as a stream. */
   open(path: string, object?: object, method = 'POST'): Promise<IncomingMessage> {
+    const type = method === 'PATCH' ? 'strategic-merge-patch+json' : 'json'
     return new Promise((resolve, reject) => {
       const options = {
         host: '127.0.0.1',
@@ -101,7 +102,7 @@ export class ApiServer implements AsyncDisposable {
         path,
         agent: this.#agent,
         method: object === undefined ? 'GET' : method,
-        headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
+        headers: { authorization: `Bearer ${this.#token}`, 'content-type': `application/${type}` },
       }
       request(options, resolve).on('error', reject).end(JSON.stringify(object))
     })

@@ -1,3 +1,5 @@
+import { block } from '../guest/manual.js'
+import { parse } from 'yaml'
 import { X509Certificate } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { request } from 'node:https'
@@ -124,6 +126,20 @@ function releaseTests(): void {
       return (await server.send(path, statefulSet, 'PUT')).status
     }
     expect([await put(3), await put(5)]).toEqual([200, 422])
+  })
+
+  test("takes the manual's patch for a recovery, and is as before once that is removed", async () => {
+    const patch = async (pattern: RegExp) => {
+      const [, text] = (await block('operations/recover', pattern)).split("'")
+      await send(statefulSetPath, parse(text), 'PATCH')
+      return (await get(statefulSetPath)).spec
+    }
+    const { template } = (await get(statefulSetPath)).spec
+    expect((await patch(/OnDelete/)).template.spec.containers).toEqual([
+      { ...template.spec.containers[0], command: expect.arrayContaining(['sh']) },
+    ])
+    const after = await patch(/command: null/)
+    expect([after.template, after.updateStrategy.type]).toEqual([template, 'RollingUpdate'])
   })
 }
 

@@ -13,7 +13,7 @@ test("the manual's commands restore a snapshot file as one cluster", async () =>
   await waitFor('a write', async () => (await cluster.as('admin', 'put key saved')).includes('OK'))
   await cluster.as('admin', `snapshot save ${file}`)
   await cluster.stop(...names)
-  const page = readFileSync(new URL('../../docs/operations/backup.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/operations/recover.md', import.meta.url), 'utf8')
   const [, restore] = /metastore (snapshot restore .*--config-file .*) &&/.exec(page)
   const [, startFlags] = /metastore --config-file "\$name\/metastore.yaml" (.*) &/.exec(page)
   for (const name of names) {
@@ -47,18 +47,10 @@ test('a member from init that is back on an old disk restores the newer backup',
   renameSync(old, data)
   await cluster.start('a')
   await shows('status', 'at most 1 revision of the backup')
-  const printed = (await cluster.as('admin', 'status')).replace(/\s+/g, ' ')
-  const command = remedyIn(printed, "To restore the backup's revisions").command(
-    'snapshot restore',
-    {
-      BACKUP_URL: /current one in (\S+),/.exec(printed)[1],
-      TIMELINE: /holds timeline (\S+)/.exec(printed)[1],
-      CONFIG_FILE: cluster.path('a/metastore.yaml'),
-    },
-  )
+  const remedy = remedyIn(await cluster.as('admin', 'status --check'), "To restore the backup's revisions")
+  const command = remedy.command('recover', { FILE: cluster.path('a/metastore.yaml') })
   await cluster.stop('a')
-  renameSync(data, old)
-  expect(await runLine(command, {})).toMatchObject({ code: 0 })
+  expect(await runLine(`${command} --yes`, {})).toMatchObject({ code: 0 })
   await cluster.start('a')
   await shows('get key', 'newer')
   await shows('status --check', 'no problems')

@@ -1,3 +1,4 @@
+import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../src/archive/format/index.js'
 import { verifyArchive } from '../../src/archive/replay/index.js'
@@ -71,17 +72,14 @@ async function startedEmpty() {
 
 test('backup-unused: restoring brings back the earlier data', async () => {
   const cluster = await startedEmpty()
-  const remedy = remedyIn(printed(cluster), 'To restore it, stop all members')
-  for (const name of await stopAndEmpty(cluster)) {
-    cluster.launch(name, remedy.flag('--restore-if-empty'))
-  }
+  const { steps } = remedyIn(printed(cluster), 'Restore the earlier data, or keep the new cluster')
+  await recoverFrom(cluster, 'abc', remedyIn(steps, "To restore the backup's revisions"))
   await expectRecovered(cluster, 'shared')
 })
 
 test('backup-unused: the new cluster can be kept', async () => {
   const cluster = await startedEmpty()
-  const remedy = remedyIn(printed(cluster), 'To keep the new cluster instead')
-  cluster.bucket.objects.delete(remedy.part(/delete `(.+?)`/))
+  await recoverFrom(cluster, 'abc', remedyIn(printed(cluster), 'To keep this cluster and abandon'))
   await expectRecovered(cluster, 'own own2')
 })
 
@@ -131,36 +129,27 @@ const situations = {
 async function notCurrent(situation: string) {
   const cluster = await situations[situation]()
   expect(printed(cluster)).toMatch(
-    /^backup-not-current: .*at most 1 revision of this cluster, .* at most 2 revisions of the backup.*To restore.*To keep/m,
+    /^backup-not-current: .*at most 1 revision of this cluster, .* at most 2 revisions of the backup.*To restore.*To keep/ms,
   )
   return cluster
 }
 
 test.each(Object.keys(situations))('backup-not-current: restoring after %s', async (situation) => {
   const cluster = await notCurrent(situation)
-  const text = printed(cluster)
-  const command = remedyIn(text, "To restore the backup's revisions").command('snapshot restore', {
-    BACKUP_URL: /current one in (\S+),/.exec(text)[1],
-    TIMELINE: /holds timeline (\S+)/.exec(text)[1],
-  })
-  const [, from, timeline] =
-    /^snapshot restore --from (\S+) --timeline (\S+) --config-file CONFIG_FILE$/.exec(command)
-  expect(from).toBe(bucketUrl)
-  await stopAndEmpty(cluster)
-  // A simulated member has flags in place of a configuration file.
-  const names = situation.includes('survivor') ? ['a', 'b', 'c'] : ['a']
-  for (const name of names) {
-    const settings = [...clusterFlags(name, names), '--engine=memory']
-    await cluster.complete(runRestore(cluster.machine(name), settings, timeline))
-  }
-  for (const name of names) cluster.launch(name)
+  await recoverFrom(cluster, 'a', remedyIn(printed(cluster), "To restore the backup's revisions"))
   await expectRecovered(cluster, 'lacked lacked2 shared')
 })
 
 test.each(Object.keys(situations))('backup-not-current: keeping after %s', async (situation) => {
   const cluster = await notCurrent(situation)
   const remedy = remedyIn(printed(cluster), 'To keep this cluster and abandon those revisions')
-  cluster.bucket.objects.delete(remedy.part(/delete `(.+?)`/))
+  await recoverFrom(cluster, 'a', remedy)
+  await expectRecovered(cluster, 'own shared')
+})
+
+test('deleting continuous/current keeps a forced cluster without a restart', async () => {
+  const cluster = await notCurrent('a forced survivor that was behind')
+  cluster.bucket.objects.delete('continuous/current')
   await expectRecovered(cluster, 'own shared')
 })
 
@@ -186,6 +175,8 @@ test('backup-not-current: a copy with its own backup directory gives up nothing'
 test('the log has the whole choice', async () => {
   const cluster = await situations['an old disk']()
   const [line] = cluster.logs('a', "this cluster's timeline is not the backup's current one")
+  expect(line.fields.hint).toContain(`metastore recover --name a --data-dir ${dataDirectory} `)
+  expect(printed(cluster)).not.toContain(dataDirectory)
   expect(line.fields.problem).toContain('at most 2 revisions of the backup')
 })
 

@@ -10,7 +10,7 @@ import { listFiles, visit } from '../tidy/source-tree.js'
 const advising = /^src\/(base\/problems|member(?!\/configuration)|store\/engine|consensus)\//
 
 const destructiveCommand =
-  /--force|--replace\b|--restore-if-empty\b(?!:)|snapshot restore|member remove|accept-loss/
+  /--force|--replace\b|--restore-if-empty\b(?!:)|snapshot restore|metastore recover .* --from|member remove|accept-loss/
 const destructiveStep =
   /(^|[.;:,] |\b(or|and|then) )(restore|force|replace|remove|delete|erase|wipe|discard|move) /i
 const isRemedy = (text: string) => destructiveCommand.test(text) || destructiveStep.test(text)

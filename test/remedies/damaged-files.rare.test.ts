@@ -37,10 +37,8 @@ test('a member with a damaged database is replaced', async () => {
 
 test('the only member is restored instead', async () => {
   const { cluster, remedy } = await withDamagedDatabase(['a'], true)
-  expect(remedy.text).toContain('if it is the only member, restore a backup')
-  const from = `--from ${cluster.path('backups')} --config-file ${cluster.path('a/metastore.yaml')}`
-  const { code, err } = await runLine(`snapshot restore ${from}`, {})
-  expect([code, err]).toEqual([0, expect.not.stringContaining('of its own')])
+  const command = remedy.command('recover', { FILE: cluster.path('a/metastore.yaml') })
+  expect(await runLine(`${command} --yes`, {})).toMatchObject({ code: 0 })
   await cluster.start('a', manual)
   expect(await cluster.as('admin', 'get key')).toBe('kept')
 })

@@ -1,3 +1,4 @@
+import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -51,31 +52,25 @@ describe('writes-lost', () => {
     await writeMore(cluster)
     expect(await lostWrites(cluster, 'b')).toMatchObject(reported)
     expect(await readLocally(cluster)).toBe('acknowledged')
-    const remedy = remedyIn(
-      await remediesOf(cluster, 'b'),
-      'To keep those writes and lose all later',
-    )
-    return { cluster, remedy }
+    return { cluster, printed: await remediesOf(cluster, 'b') }
   }
 
   test.each(engineFlags)('the survivor keeps its writes through a restart (%s)', async (engine) => {
-    const { cluster, remedy } = await overruled([engine], engine === '--engine=level')
+    const { cluster, printed } = await overruled([engine], engine === '--engine=level')
     const marker = `${dataDirectory}/overruled-${toHexId(cluster.idOf('a'))}`
     expect(cluster.machine('a').disk.has(marker)).toBe(true)
     await stopAll(cluster)
     await cluster.start('a')
     expect(await lostWrites(cluster, 'a')).toMatchObject(reported)
 
-    await cluster.stop('a')
-    await cluster.start('a', remedy.flag('--force-new-cluster'))
-    await addEmpty(cluster, 'a', 'bc', remedy)
+    await recoverFrom(cluster, 'abc', remedyIn(printed, 'On the member that has the writes, run'))
     await cluster.stop('a')
     await cluster.start('a')
     await expectRecovered(cluster, 'acknowledged')
   })
 
   test('the survivor takes no snapshot from the leader, and can be given up', async () => {
-    const { cluster, remedy } = await overruled([])
+    const { cluster, printed } = await overruled([])
     const types = new Set()
     const { network } = cluster
     const carry = network.carry.bind(network)
@@ -88,8 +83,8 @@ describe('writes-lost', () => {
     expect([...types]).toEqual([])
 
     await cluster.stop('a')
-    cluster.wipeDisk('a')
-    cluster.launch('a', remedy.flag('--replace', { NAME: 'a' }))
+    const { steps } = remedyIn(printed, 'To give those writes up instead')
+    await recoverAndStart(cluster, 'a', remedyIn(steps, 'On its machine, run').command('recover'))
     await replaced(cluster, 'a', id)
     await expectRecovered(cluster, 'later')
   })
@@ -170,16 +165,14 @@ describe('data-corrupt', () => {
     const { cluster } = await withWrongValueOnB(['a', 'b'])
     const remedy = remedyIn(
       await remediesOf(cluster, 'a'),
-      'Stop all members, start one whose data is right',
+      'On one whose data is right',
     )
-    await stopAll(cluster)
-    await cluster.start('a', remedy.flag('--force-new-cluster'))
-    expect(remedy.text).toContain('`etcdctl alarm disarm`')
+    await recoverFrom(cluster, 'ab', remedy)
+    expect(remedy.steps).toContain('`etcdctl alarm disarm`')
     const store = cluster.store('a')
     for (const alarm of (await cluster.complete(store.alarm({}))).alarms) {
       await cluster.complete(store.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }))
     }
-    await addEmpty(cluster, 'a', 'b', remedy)
     await put(cluster, 'b', 'other', '')
     await expectRecovered(cluster, 'right value')
   })

@@ -1,3 +1,4 @@
+import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { toHexId } from '../../src/base/ids.js'
@@ -150,9 +151,9 @@ describe('forcing a member that never received its data', () => {
     await put(cluster, 'a', 'key', 'saved')
     await cluster.advance(5000)
     for (const name of names) cluster.wipeDisk(name)
-    const [, ...others] = await interruptLoad(cluster)
+    const [loader, ...others] = await interruptLoad(cluster)
     await rejection(cluster, others[0])
-    return { cluster, printed: await rejection(cluster, others[1]) }
+    return { cluster, loader, printed: await rejection(cluster, others[1]) }
   }
 
   test.each(engineFlags)('is rejected, and the loader still has it (%s)', async (engine) => {
@@ -167,10 +168,9 @@ describe('forcing a member that never received its data', () => {
   })
 
   test('is rejected, and the archive still has it', async () => {
-    const { cluster, printed } = await interruptedRestore('--engine=level')
-    const remedy = remedyIn(printed, 'move their data directories away, and start them with')
-    for (const name of names) cluster.wipeDisk(name)
-    for (const name of names) cluster.launch(name, remedy.flag('--restore-if-empty'))
+    const { cluster, loader, printed } = await interruptedRestore('--engine=level')
+    cluster.wipeDisk(loader)
+    await recoverInTurn(cluster, names, remedyIn(printed, 'If none is left'))
     await cluster.advance(5000)
     await expectRecovered(cluster, 'saved')
   })
@@ -212,20 +212,10 @@ describe('forcing a member that never received its data', () => {
     await stopAll(cluster)
     const remedy = remedyIn(
       await rejection(cluster, 'b'),
-      'move their data directories away, and restore a backup on each',
+      'If none is left',
     )
-    expect(remedy.text).toContain('metastore snapshot restore')
-    cluster.wipeDisk('b')
-    const machine = cluster.machine('b')
-    place(machine.disk, '/backups/saved.db', file)
-    const configuration = configurationOf(clusterFlags('b', ['b']))
-    const options = { path: '/backups/saved.db', configuration, raisedBy: defaultRaise }
-    await cluster.complete(
-      machine.runCommand((environment) =>
-        restoreFromFile({ ...options, environment, onRestored: () => {} }, machine.disk),
-      ),
-    )
-    await cluster.start('b')
+    place(cluster.machine('b').disk, '/backups/saved.db', file)
+    await recoverAndStart(cluster, 'b', `${remedy.command('recover')} --from /backups/saved.db`)
     expect(await read(cluster, 'b', 'key')).toBe('saved')
   })
 

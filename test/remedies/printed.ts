@@ -7,13 +7,15 @@ import { commandsIn } from '../docs/command-check.js'
  */
 export function remedyIn(printed: string, opening: string) {
   expect(printed).toContain(opening)
-  const [text] = printed.slice(printed.indexOf(opening)).split('\n')
+  const [steps, text] = /^(.*)(?:\n(?: *\d\. | {3}).*)*/.exec(printed.slice(printed.indexOf(opening)))
   return {
     text,
+    /** The same, with the numbered steps that follow it. */
+    steps,
     /** The arguments of the first printed command that starts with `name`. `values` fill its placeholders. */
     command(name: string, values: Record<string, string> = {}): string {
-      const found = commandsIn(text).find((line) => line.startsWith(name))
-      expect(found, `a command "${name}" in: ${text}`).toBeDefined()
+      const found = commandsIn(steps).find((line) => line.startsWith(name))
+      expect(found, `a command "${name}" in: ${steps}`).toBeDefined()
       return fill(found, values)
     },
     /** The first printed mention of a flag, with its placeholder or attached value, as arguments. */

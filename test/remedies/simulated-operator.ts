@@ -20,16 +20,11 @@ export async function stopAll(cluster: SimulatedCluster): Promise<void> {
 }
 
 /** Adds members without data through `via`, as `metastore member add` does, and promotes them. */
-export async function addEmpty(cluster: SimulatedCluster, via: string, names: string, remedy?) {
+export async function addEmpty(cluster: SimulatedCluster, via: string, names: string) {
   for (const name of names) {
-    const values = { NAME: name, URLS: peerUrlOf(name) }
-    if (remedy !== undefined) {
-      const words = remedy.command('member add', values).split(' ')
-      expect(readInvocation({ words, environment: {}, readFile: () => '' }).kind).toBe('subcommand')
-    }
     cluster.wipeDisk(name)
     const membership = cluster.store(via).cluster
-    await cluster.complete(membership.addMember({ peerUrls: [values.URLS], isLearner: true }))
+    await cluster.complete(membership.addMember({ peerUrls: [peerUrlOf(name)], isLearner: true }))
     await cluster.start(name, ['--initial-cluster-state=existing'])
     await cluster.converged([via, name])
     await cluster.complete(membership.promoteMember({ id: cluster.idOf(name) }))

@@ -1,3 +1,4 @@
+import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { describe, expect, test } from 'vitest'
 import { runRestore } from '../sim/archive/restore-command.js'
 import { put } from '../sim/scenarios/requests.js'
@@ -42,7 +43,8 @@ describe('a member that has recorded its loss', () => {
     const cluster = await withKey(flags)
     cluster.wipeDisk('c')
     await errorOf(cluster, 'c')
-    return { cluster, remedy: remedyIn(await errorOf(cluster, 'c'), 'as a peer reported earlier') }
+    const message = await errorOf(cluster, 'c')
+    return { cluster, message, remedy: remedyIn(message, 'as a peer reported earlier') }
   }
 
   test('rejoins', async () => {
@@ -52,20 +54,16 @@ describe('a member that has recorded its loss', () => {
   })
 
   test('is restored with the others', async () => {
-    const { cluster, remedy } = await recorded(backup)
-    expect(remedy.text).toContain('If no member has its data, restore a backup on all of them')
+    const { cluster, message } = await recorded(backup)
     for (const name of ['a', 'b']) cluster.wipeDisk(name)
-    for (const name of names) {
-      await cluster.complete(runRestore(cluster.machine(name), clusterFlags(name, names)))
-    }
-    for (const name of names) cluster.launch(name)
+    await recoverInTurn(cluster, 'cab', remedyIn(message, 'If most members have lost their data'))
     await expectOneCluster(cluster, 'kept')
   })
 
   test('creates an empty cluster with the others', async () => {
-    const { cluster, remedy } = await recorded()
+    const { cluster, message } = await recorded()
     for (const name of ['a', 'b']) cluster.wipeDisk(name)
-    erase(cluster, 'c', remedy.part(/empty cluster instead, delete (\S+)/))
+    erase(cluster, 'c', remedyIn(message, 'empty cluster instead').part(/delete (\S+)/))
     for (const name of names) cluster.launch(name)
     await expectOneCluster(cluster, undefined)
   })
@@ -78,12 +76,7 @@ test.each([[[]], [[ownWal]], [[`--wal-dir=${dataDirectory}/wal`]]])(
     await cluster.complete(cluster.store('a').cluster.removeMember({ id: cluster.idOf('c') }))
     const { message } = await cluster.exited('c')
     const remedy = remedyIn(message, 'its ID cannot be reused; to rejoin')
-    const [, peerUrl] = /^member add c --peer-urls=(\S+)$/.exec(remedy.command('member add'))
-    await cluster.advance(6000)
-    await cluster.complete(cluster.store('a').cluster.addMember({ peerUrls: [peerUrl] }))
-    moveAway(cluster, 'c', remedy)
-    const start = remedyIn(message, ' away, and start it')
-    await cluster.start('c', start.flag('--initial-cluster-state'))
+    await recoverAndStart(cluster, 'c', remedy.command('recover'))
     await expectOneCluster(cluster, 'kept')
   },
 )
@@ -97,7 +90,7 @@ test('a member that started empty under another identity rejoins', async () => {
   cluster.heal()
   const remedy = remedyIn((await cluster.exited('c')).message, "its cluster's data is in")
   moveAway(cluster, 'c', remedy)
-  await cluster.start('c', [...otherIds, ...replaceFlag(remedy)])
+  await cluster.start('c', [...otherIds, ...replaceFlag(remedyIn(remedy.text, ' away, and start it'))])
   await expectOneCluster(cluster, 'kept')
 })
 
@@ -191,7 +184,7 @@ describe('a member that cannot be replaced without a quorum', () => {
     cluster.kill('b')
     cluster.wipeDisk('c')
     const message = await errorOf(cluster, 'c', ['--replace', 'c'])
-    return { cluster, remedy: remedyIn(message, 'start the members that are down. If most have') }
+    return { cluster, remedy: remedyIn(message, 'If most have lost their data') }
   }
 
   test('rejoins once the others are started', async () => {
@@ -201,12 +194,18 @@ describe('a member that cannot be replaced without a quorum', () => {
     await expectOneCluster(cluster, 'kept')
   })
 
-  test('is added to the forced survivor', async () => {
+  test('is told to recover once the survivor has', async () => {
+    const { cluster, remedy } = await waiting()
+    await recoverInTurn(cluster, 'a', remedy)
+    const next = remedyIn(await errorOf(cluster, 'c', ['--auto-replace']), 'During a recovery')
+    await recoverAndStart(cluster, 'c', next.command('recover'))
+    await expectOneCluster(cluster, 'kept', ['a', 'c'])
+  })
+
+  test('joins the recovered survivor', async () => {
     const { cluster, remedy } = await waiting()
     cluster.wipeDisk('b')
-    for (const name of names) await cluster.stop(name)
-    await cluster.start('a', remedy.flag('--force-new-cluster'))
-    await addAsNew(cluster, 'a', 'b', 'c')
+    await recoverInTurn(cluster, names, remedy)
     await expectOneCluster(cluster, 'kept')
   })
 })
@@ -230,21 +229,14 @@ describe.each([1, 2])('a member from another bootstrap, at start %d', (starts) =
   test('keeps its data', async () => {
     const { cluster, message } = await split()
     const remedy = remedyIn(message, "To keep this member's data and lose theirs")
-    for (const name of ['a', 'b']) {
-      await cluster.stop(name)
-      for (const path of [dataDirectory, '/wal']) erase(cluster, name, path)
-    }
-    await cluster.start('c', remedy.flag('--force-new-cluster'))
-    await addAsNew(cluster, 'c', 'a', 'b')
+    await recoverFrom(cluster, 'cab', remedy)
     await expectOneCluster(cluster, 'kept')
   })
 
   test('takes theirs', async () => {
     const { cluster, message } = await split()
     const remedy = remedyIn(message, "To keep theirs and lose this member's")
-    moveAway(cluster, 'c', remedy)
-    const list = names.map((name) => `${name}=${peerUrlOf(name)}`).join()
-    await cluster.start('c', [...replaceFlag(remedy), ...remedy.flag('--initial-cluster'), list])
+    await recoverAndStart(cluster, 'c', remedy.command('recover'))
     await expectOneCluster(cluster, 'theirs')
   })
 

@@ -85,15 +85,13 @@ async function hintOf(cluster: Cluster, name: string): Promise<string> {
 }
 
 test('two members restore one cluster with their configuration files', async () => {
-  const { cluster, archive } = await lostCluster()
+  const { cluster } = await lostCluster()
   const remaining = ['a', 'b']
   const hints = await Promise.all(remaining.map((name) => hintOf(cluster, name)))
   for (const [at, name] of remaining.entries()) {
-    const command = remedyIn(hints[at], 'If they are gone for good').command('snapshot restore')
-    expect(command).toBe(
-      `snapshot restore --from ${archive} --config-file ${fileOf(cluster, name)}`,
-    )
-    await run(command)
+    const command = remedyIn(hints[at], 'If they are gone for good').command('recover')
+    expect(command).toBe(`recover --config-file ${fileOf(cluster, name)}`)
+    await run(`${command} --yes`)
   }
   await expectOneCluster(cluster, remaining)
 })

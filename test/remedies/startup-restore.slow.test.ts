@@ -1,3 +1,4 @@
+import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { describe, expect, test } from 'vitest'
 import { runRestore } from '../sim/archive/restore-command.js'
 import { put } from '../sim/scenarios/requests.js'
@@ -34,15 +35,9 @@ test.each([
 ])('$remaining restore one cluster that began as $initial', async ({ initial, remaining }) => {
   const cluster = await emptied(automatic, initial)
   for (const name of remaining) cluster.launch(name)
-  const commands = []
-  for (const name of remaining) {
-    const remedy = remedyIn(await hintOf(cluster, name), 'If they are gone for good')
-    commands.push(remedyIn(remedy.text, 'metastore snapshot restore ').command('snapshot restore'))
-  }
-  for (const name of remaining) await cluster.stop(name)
-  for (const [at, name] of remaining.entries()) await restoreAsPrinted(cluster, name, commands[at])
-  for (const name of remaining) cluster.launch(name)
-  await expectOneCluster(cluster, 'kept')
+  const hint = await hintOf(cluster, remaining[0])
+  await recoverInTurn(cluster, remaining, remedyIn(hint, 'If they are gone for good'))
+  await expectOneCluster(cluster, 'kept', remaining)
 })
 
 test('members at new addresses restore one cluster', async () => {
@@ -54,10 +49,9 @@ test('members at new addresses restore one cluster', async () => {
   for (const name of moved) cluster.launch(name)
   for (const name of moved) await cluster.exited(name)
   for (const name of moved) {
-    const remedy = remedyIn(cluster.machine(name).failure.message, 'to choose what to restore')
-    await restoreAsPrinted(cluster, name, remedy.command('snapshot restore'))
+    const remedy = remedyIn(cluster.machine(name).failure.message, 'To choose what to restore')
+    await recoverInTurn(cluster, [name], remedy)
   }
-  for (const name of moved) cluster.launch(name)
   await expectOneCluster(cluster, 'kept', moved)
 })
 
@@ -68,15 +62,9 @@ test('a member that fails to load the backup prints the command that finishes th
   await cluster.until(() => cluster.running.length < names.length)
   const [failed] = names.filter((name) => !cluster.running.includes(name))
   const others = names.filter((name) => name !== failed)
-  const printed = [cluster.machine(failed).failure.message]
-  for (const name of others) printed.push(await hintOf(cluster, name))
+  const remedy = remedyIn(cluster.machine(failed).failure.message, 'To choose what to restore')
   cluster.bucket.readError = () => undefined
-  for (const name of others) await cluster.stop(name)
-  for (const [at, name] of [failed, ...others].entries()) {
-    const command = remedyIn(printed[at], 'For this one, run').command('snapshot restore')
-    await restoreAsPrinted(cluster, name, command)
-  }
-  for (const name of names) cluster.launch(name)
+  await recoverInTurn(cluster, [failed, ...others], remedy)
   await expectOneCluster(cluster, 'kept')
 })
 
@@ -104,20 +92,19 @@ describe('a member that finds no peer with data', () => {
     for (const name of names) await cluster.stop(name)
     cluster.wipeDisk('c')
     const message = await errorOf(cluster, 'c', ['--replace', 'c'])
-    remedyIn(message, 'start a member that has data, or restore a backup')
-    return cluster
+    return { cluster, remedy: remedyIn(message, 'If none is left') }
   }
 
   test('rejoins once the others are started', async () => {
-    const cluster = await waiting()
+    const { cluster } = await waiting()
     for (const name of names) cluster.launch(name, ['--replace', 'c'])
     await expectOneCluster(cluster, 'kept')
   })
 
   test('is restored with the others', async () => {
-    const cluster = await waiting()
+    const { cluster, remedy } = await waiting()
     for (const name of ['a', 'b']) cluster.wipeDisk(name)
-    await restoreAll(cluster)
+    await recoverInTurn(cluster, names, remedy)
     await expectOneCluster(cluster, 'kept')
   })
 })
@@ -128,7 +115,7 @@ describe('an empty first member of a grown cluster', () => {
     for (const name of names) await cluster.stop(name)
     cluster.wipeDisk('a')
     const message = await errorOf(cluster, 'a')
-    return { cluster, remedy: remedyIn(message, 'start them, set --restore-if-empty') }
+    return { cluster, remedy: remedyIn(message, 'If they have lost their data too') }
   }
 
   test('rejoins once the others are started', async () => {
@@ -143,7 +130,7 @@ describe('an empty first member of a grown cluster', () => {
   test('restores the backup if the others are empty too', async () => {
     const { cluster, remedy } = await waiting()
     for (const name of names) cluster.wipeDisk(name)
-    for (const name of names) cluster.launch(name, remedy.flag('--restore-if-empty'))
+    await recoverInTurn(cluster, names, remedy)
     await expectOneCluster(cluster, 'kept')
     expect(cluster.running).toEqual(names)
   })

@@ -37,13 +37,6 @@ export function erase(cluster: SimulatedCluster, name: string, path: string): vo
   disk.erase(path)
 }
 
-/** Runs the arguments of a printed `snapshot restore --from`. */
-export async function restoreAsPrinted(cluster: SimulatedCluster, name: string, command: string) {
-  const [group, verb, from, url, ...flags] = command.split(' ')
-  expect([group, verb, from, url]).toEqual(['snapshot', 'restore', '--from', bucketUrl])
-  await cluster.complete(runRestore(cluster.machine(name), flags))
-}
-
 /** Adds empty members one at a time. */
 export async function addAsNew(cluster: SimulatedCluster, asked: string, ...names: string[]) {
   for (const name of names) {

@@ -83,12 +83,16 @@ export class SimulatedCluster {
    */
   launch(name: string, flags: readonly string[] = []): SimulatedMachine {
     const machine = this.machine(name)
+    machine.start([...this.flagsOf(name), ...flags], { tuning: this.#options.tuning })
+    return machine
+  }
+
+  /** The flags that every start of a member has. */
+  flagsOf(name: string): string[] {
     const own = this.#initialNames.includes(name)
       ? clusterFlags(name, this.#initialNames)
       : [...clusterFlags(name, [...this.#machines.keys()]), '--initial-cluster-state=existing']
-    const { flags: shared = [], tuning } = this.#options
-    machine.start([...own, ...shared, ...flags], { tuning })
-    return machine
+    return [...own, ...(this.#options.flags ?? [])]
   }
 
   /** Like {@link launch}, but waits until the member has started, or throws its startup error. */

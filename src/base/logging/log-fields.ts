@@ -28,7 +28,9 @@ const unchanged: TextFilter = (text) => text
 export function boundFields(fields: LogFields, filter = unchanged, depth = 0): LogFields {
   const entries = Object.entries(fields).map(([name, value]) => {
     const maxBytes = sentenceFields.has(name) ? maxSentenceBytes : maxQuotedBytes
-    return [name, boundValue(value, maxBytes, filter, depth)]
+    // A hint has one step per line.
+    const byLine: TextFilter = (text) => text.split('\n').map(filter).join('\n')
+    return [name, boundValue(value, maxBytes, name === 'hint' ? byLine : filter, depth)]
   })
   return Object.fromEntries(entries)
 }

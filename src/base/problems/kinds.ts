@@ -29,7 +29,7 @@ export interface Problem {
   readonly title: string
   /** What was observed, such as `member b has no leader`. */
   readonly detail: string
-  /** What to do, with commands and flags in backticks. */
+  /** What to do, with commands and flags in backticks. A procedure has one step per line. */
   readonly remedy: string
 }
 
@@ -46,7 +46,11 @@ export function toProblem(reported: Readonly<Record<keyof Problem, string>>): Pr
 
 /** The remedy as a clause, for a log field or the end of a sentence. */
 export function hintFor(id: ProblemId): string {
-  return problemKinds[id].remedy.replace(/^./, (first) => first.toLowerCase()).replace(/`|\.$/g, '')
+  return hintOf(problemKinds[id].remedy)
+}
+
+export function hintOf(remedy: string): string {
+  return remedy.replace(/^./, (first) => first.toLowerCase()).replace(/`|\.$/g, '')
 }
 
 /** Groups problems by kind, so that each remedy is shown once. */

@@ -63,7 +63,7 @@ export async function runStatus(
 function problemLines({ findings = [] }: ClusterStatus): string[] {
   return byKind(findings).flatMap(({ id, severity, title, details, remedy }) => [
     `${severity}: ${title} (${id})`,
-    ...[...details, remedy].map((line) => `  ${line}`),
+    ...[...details, ...remedy.split('\n')].map((line) => `  ${line}`),
   ])
 }
 

@@ -123,13 +123,19 @@ function jsonFormat(json: string): string {
 
 async function consoleFormat(colorize: boolean): Promise<Format> {
   const { prettyFactory } = await import('pino-pretty')
-  return prettyFactory({
+  const pretty = prettyFactory({
     colorize,
     singleLine: true,
     timestampKey: 'ts',
     translateTime: 'SYS:yyyy-mm-dd HH:MM:ss.l',
     ignore: 'caller',
   })
+  return (json) => {
+    const { hint, ...rest } = JSON.parse(json) as LogFields
+    if (typeof hint !== 'string' || !hint.includes('\n')) return pretty(json)
+    // The indent keeps a step from passing for a log line.
+    return `${pretty(rest)}${hint.replace(/^/gm, '    ')}\n`
+  }
 }
 
 function pinoLogger(root: Pino, bound: LogFields, filter: TextFilter): Logger {

@@ -5,9 +5,10 @@ import { startJob } from '../../base/async/jobs.js'
 import { program } from '../../base/caller.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
+import { type Problem, problem } from '../../base/problems/kinds.js'
 import { identityFromFlags } from '../decide/facts.js'
 import type { OpenedData } from '../open/open-data.js'
+import { withOwnCommand } from '../recover-command.js'
 import { startsEmpty } from '../startup.js'
 
 const standbyPollMs = 500
@@ -104,7 +105,7 @@ function describe(data: OpenedData, location: string, rival: Rival): Problem {
   const atMost = (count: number) =>
     count > 0 ? `at most ${count} ${count === 1 ? 'revision' : 'revisions'}` : 'no revisions'
   const costs = `a restore gives up ${atMost(own)} of this cluster, and keeping this cluster gives up ${atMost(lackedRevisions(rival))} of the backup`
-  return rival.isUnused
+  const found = rival.isUnused
     ? problem(
         'backup-unused',
         `this cluster started empty, but its backup at ${location} holds earlier data up to revision ${end.revision}; ${costs}`,
@@ -113,21 +114,16 @@ function describe(data: OpenedData, location: string, rival: Rival): Problem {
         'backup-not-current',
         `this cluster's timeline is not the current one in ${location}, which also holds timeline ${id} up to revision ${end.revision}; ${costs}`,
       )
+  return { ...found, remedy: found.remedy.replace('TIMELINE', id) }
 }
 
 function log(data: OpenedData, location: string, rival: Rival): void {
   const { logger } = data.environment
   const { id: timeline, end } = rival.timeline
-  const { detail } = describe(data, location, rival)
-  const fields = { location, timeline, revision: end.revision, problem: detail }
-  if (rival.isUnused) {
-    const hint = hintFor('backup-unused')
-    logger.error('this cluster started empty, but its backup holds earlier data', {
-      ...fields,
-      hint,
-    })
-  } else {
-    const hint = hintFor('backup-not-current')
-    logger.error("this cluster's timeline is not the backup's current one", { ...fields, hint })
-  }
+  const { detail, remedy } = describe(data, location, rival)
+  const hint = withOwnCommand(data.configuration, remedy)
+  const message = rival.isUnused
+    ? 'this cluster started empty, but its backup holds earlier data'
+    : "this cluster's timeline is not the backup's current one"
+  logger.error(message, { location, timeline, revision: end.revision, problem: detail, hint })
 }

@@ -39,7 +39,7 @@ export interface Configuration extends PlainFields, ListenerConfiguration {
   readonly initialClusterState: 'new' | 'existing'
   /** Whether the member's identity was configured explicitly, so that a mismatch is worth a warning. */
   readonly identityGiven: boolean
-  /** Absolute path of the configuration file, if it alone says which member this is and where its data is. */
+  /** Absolute path of the configuration file, if it alone has the settings that `recover` needs. */
   readonly identityFile?: string | undefined
   /** Policy for rejecting membership changes and promoting learners. */
   readonly memberLimits: MemberLimits

@@ -1,4 +1,5 @@
 import { isAbsolute, resolve } from 'node:path'
+import { isS3Url } from '../../archive/target/index.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { readConfigFile } from './config-file.js'
 import type { Configuration } from './configuration.js'
@@ -74,11 +75,25 @@ export function readConfiguration(sources: ConfigurationSources): ServerSetup {
   return withIdentityFile(setupOf(source, new Map()), file, values)
 }
 
-/** What `snapshot restore` reads. */
-const identitySettings: readonly SettingName[] = [
-  'name',
+/** The paths that `recover` reads. */
+const pathSettings: readonly SettingName[] = [
   'data-dir',
   'wal-dir',
+  'backup-directory',
+  'peer-cert-file',
+  'peer-key-file',
+  'peer-client-cert-file',
+  'peer-client-key-file',
+  'peer-trusted-ca-file',
+  'peer-crl-file',
+]
+
+/** All that `recover` reads. */
+const identitySettings: readonly SettingName[] = [
+  ...pathSettings,
+  'name',
+  'backup-continuous',
+  'peer-auto-tls',
   'engine',
   'initial-advertise-peer-urls',
   'initial-cluster',
@@ -88,8 +103,10 @@ const identitySettings: readonly SettingName[] = [
 /** The file does not suffice if the members are discovered, or a path depends on the working directory. */
 function withIdentityFile(setup: ServerSetup, file: string, values: GivenValues): ServerSetup {
   const { configuration } = setup
-  const paths = [values.get('data-dir')?.text ?? '', values.get('wal-dir')?.text ?? '/']
-  if (configuration.discovery !== undefined || !paths.every(isAbsolute)) return setup
+  const paths = pathSettings.flatMap((name) => values.get(name)?.text || [])
+  const areFixed =
+    !setup.hasDefaultDataDirectory && paths.every((path) => isAbsolute(path) || isS3Url(path))
+  if (configuration.discovery !== undefined || !areFixed) return setup
   return { ...setup, configuration: { ...configuration, identityFile: resolve(file) } }
 }
 

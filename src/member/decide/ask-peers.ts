@@ -14,6 +14,7 @@ import type { Describer, PeerConnections } from '../environment.js'
 import { addCommand } from '../errors.js'
 import { listenForPeers, openPeers, peerConnectionOptions } from '../peers/peer-connections.js'
 import { describeSeed, needsMemberAdd } from '../peers/recovered-peers.js'
+import { recoveryAdvice } from '../recover-command.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import type { PeerFacts } from './facts.js'
 import { cannotJoin, type Replacement, type Wait } from './start-plan.js'
@@ -96,8 +97,7 @@ export async function requestReplacement(
   const hasQuorum = problems.some((problem) => problem.endsWith('be replaced'))
   const hint = hasQuorum
     ? 'the cluster has a quorum; stop the old member if it is running, and wait'
-    : 'start the members that are down. If most have lost their data, stop all members, ' +
-      'start the survivor with the highest revision once with --force-new-cluster, and add the others as new members; writes that it lacks are lost'
+    : `start the members that are down.\nIf most have lost their data, ${recoveryAdvice(startup.configuration)}`
   return cannotJoin(problems, hint)
 }
 

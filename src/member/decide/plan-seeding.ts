@@ -5,6 +5,7 @@ import { SeedOffer } from '../../wire/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import { otherClusterError, restoreError, startError, withManualRestore } from '../errors.js'
 import { problemWithEtcdOffers } from '../etcd/etcd-offers.js'
+import { recoveryAdvice } from '../recover-command.js'
 import { type DiskFacts, identityFromFlags, type StartFacts } from './facts.js'
 import {
   type Addressed,
@@ -15,7 +16,6 @@ import {
   quorumOf,
   votersOf,
 } from './find-members.js'
-import { restoreCommand } from './restore-command.js'
 import { reject, type StartPlan, type Wait } from './start-plan.js'
 
 const newMemberGraceMs = 60_000
@@ -46,10 +46,9 @@ export function planRestore(facts: StartFacts): StartPlan {
   const voters = votersOf(archive.members)
   const members = membersToRestore(facts, voters)
   const self = findSelf(flags, members)
-  const command = restoreCommand(flags, self && members)
   if (archive.kind !== 'restorable' || self === undefined) {
     const cause = 'error' in archive ? archive.error : otherClusterError(flags, voters)
-    const error = restoreError(withManualRestore(cause, command))
+    const error = restoreError(withManualRestore(cause, flags))
     // A peer may return with its data, or see more of the archive and load it.
     const seesNoMore = (offer: SeedOffer | undefined) =>
       (offer?.appliedIndex ?? 0) <= (ownOffer(facts)?.appliedIndex ?? 0)
@@ -62,7 +61,7 @@ export function planRestore(facts: StartFacts): StartPlan {
   // Only etcd's files have a membership ID. They may be newer than the archive.
   const missing = unlessOffering(facts, others, (offer) => !offer?.membershipId)
   if (missing.length > 0) {
-    const hint = `${startThem}. If they are gone for good, stop the remaining members, run on each the command that it prints, and start them again. For this one, run: ${command}`
+    const hint = `${startThem}.\nIf they are gone for good, ${recoveryAdvice(flags)}`
     return awaitAll('loading the backup', missing, hint)
   }
   const identity = {

@@ -7,6 +7,7 @@ import {
   startError,
   unlistedError,
 } from '../errors.js'
+import { recoverCommand, recoveryAdvice } from '../recover-command.js'
 import { identityFromFlags, type PeerWithData, type StartFacts } from './facts.js'
 import {
   factsOf,
@@ -100,7 +101,7 @@ function planJoining(facts: StartFacts, best: PeerWithData, others: PeerWithData
   }
   if (self === undefined) {
     const problem = `${url}: the cluster has no member with these URLs`
-    const hint = `run: ${addCommand(flags)}`
+    const hint = `run: ${addCommand(flags)}\nDuring a recovery, stop this member instead, and before you start it, run: ${recoverCommand(flags)}`
     if (facts.archive.kind === 'unread') return awaitResponses
     const expectsToJoin = flags.initialClusterState === 'existing' || flags.autoReplace
     return expectsToJoin ? cannotJoin([problem], hint) : reject(unlistedError(flags, problem, hint))
@@ -173,14 +174,14 @@ function planCreation(facts: StartFacts): StartPlan {
     const missing = [...facts.peers].map(([url, peer]) =>
       'problem' in peer ? peer.problem : `${url}: has none of the cluster's data`,
     )
-    return cannotJoin(missing, loss?.message ?? 'start a member that has data, or restore a backup')
+    const hint = `start a member that has data.\nIf none is left, ${recoveryAdvice(flags)}`
+    return cannotJoin(missing, loss?.message ?? hint)
   }
   if (loss) return reject(loss)
   if (initialClusterState === 'existing') return reject(noPeersError())
   const voters = votersOf(facts.archive.members)
   if (findSelf(flags, voters) && quorumOf(flags.initialCluster) < quorumOf(voters)) {
-    const hint =
-      'start them, set --restore-if-empty, or give a new cluster its own --backup-directory'
+    const hint = `start them, or give a new cluster its own --backup-directory.\nIf they have lost their data too, ${recoveryAdvice(flags)}`
     return cannotJoin(['the backup lists this member with others that may still be running'], hint)
   }
   const identity = identityFromFlags(flags)

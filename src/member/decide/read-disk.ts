@@ -88,7 +88,7 @@ export async function readDisk(
         ? removedError(configuration, identity)
         : mismatch && recordedMismatchError(configuration, mismatch)
       if (!cause) return { disk: { kind: 'data', ...own } }
-      const error = forced === undefined ? cause : withSpentForce(cause, forced)
+      const error = forced && configuration.forceNewCluster ? withSpentForce(cause, forced) : cause
       return { disk: { kind: 'outvoted', ...own, error } }
     }
   }

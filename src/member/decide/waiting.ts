@@ -1,5 +1,6 @@
 import type { WaitingState } from '../../api/grpc/index.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
+import { anyRecoverCommand } from '../../base/problems/recovery-steps.js'
 import type { Timer } from '../../base/time/clock.js'
 import type { ClientPorts } from '../client-ports.js'
 import type { MemberTls, WaitingListener } from '../environment.js'
@@ -11,8 +12,8 @@ import { awaitResponses, type Wait } from './start-plan.js'
 
 /** Most starts are decided sooner, and so open their ports only when they can serve. */
 const listenAfterMs = 5000
-/** It would not work without its paths. */
-const restoreCommand = /run: metastore .*--from .*/
+/** The rest of its line has the member's paths. */
+const ownCommand = /metastore recover --.*/g
 
 /** Answers probes and `status` once a member has taken long to decide how to start. */
 export class Waiting {
@@ -92,7 +93,7 @@ export function waitProblem(
   const redact = (text: string) =>
     hidden.reduce(
       (rest, [secret, shown]) => (secret ? rest.replaceAll(secret, shown) : rest),
-      text.replace(restoreCommand, "run the command in the member's log"),
+      text.replace(ownCommand, `${anyRecoverCommand} (the exact command is in the member's log)`),
     )
   const obstacles = missing.length > 0 ? ` (${redact(missing.join('; '))})` : ''
   return {

@@ -6,6 +6,7 @@ import { problem } from '../../base/problems/kinds.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { importRecordName } from '../data-directory/entries.js'
 import { removedError, startError } from '../errors.js'
+import { recoveryAdvice } from '../recover-command.js'
 import type { IdentifiedStartup } from '../startup.js'
 
 /**
@@ -47,18 +48,12 @@ async function isFromEtcd({ configuration, environment }: IdentifiedStartup): Pr
 }
 
 function noDataError({ configuration }: IdentifiedStartup, isFromEtcd: boolean): MetastoreError {
-  const isArchived = configuration.backups?.continuous !== undefined
   const text =
-    "--force-new-cluster: this member has never received the cluster's data; start it without the flag, and start a member that has the data. " +
-    `If none is left, stop all members, ${reloadAdvice(isFromEtcd, isArchived)}`
+    "--force-new-cluster: this member has never received the cluster's data; start it without the flag, and start a member that has the data.\n" +
+    `If none is left, ${isFromEtcd ? backToEtcd : recoveryAdvice(configuration)}`
   // A code for lost data would make --auto-replace try to rejoin.
   return startError(configuration, 'data-directory-unusable', text)
 }
 
-function reloadAdvice(isFromEtcd: boolean, isArchived: boolean): string {
-  if (isFromEtcd)
-    return "delete everything but etcd's files from their data directories, including proxy, and start etcd, which still has the data. Remove any lost member there, and migrate again"
-  return isArchived
-    ? 'move their data directories away, and start them with --restore-if-empty'
-    : 'move their data directories away, and restore a backup on each with metastore snapshot restore'
-}
+const backToEtcd =
+  "stop all members, delete everything but etcd's files from their data directories, including proxy, and start etcd, which still has the data. Remove any lost member there, and migrate again"

@@ -1,6 +1,7 @@
 import { toHexId } from '../../base/ids.js'
-import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
+import { hintFor, type Problem, problem, problemKinds } from '../../base/problems/kinds.js'
 import { followerAhead, leaderLacksCommitted } from '../../consensus/driver/index.js'
+import { withOwnCommand } from '../recover-command.js'
 import type { IdentifiedStartup } from '../startup.js'
 import type { PeerHost } from './peer-host.js'
 
@@ -53,12 +54,15 @@ export class LostWrites {
 
   #protect(survivor: bigint): void {
     if (this.#survivors.has(survivor)) return
-    const { identity, environment } = this.#startup
+    const { identity, environment, configuration } = this.#startup
     this.#survivors.add(survivor)
     this.#peers.shutOut(survivor === identity.memberId ? 'all' : survivor)
     environment.logger.error('a member has committed writes that the leader lacks', {
       memberId: toHexId(survivor),
-      hint: hintFor('writes-lost'),
+      hint:
+        survivor === identity.memberId
+          ? withOwnCommand(configuration, problemKinds['writes-lost'].remedy)
+          : hintFor('writes-lost'),
     })
   }
 }

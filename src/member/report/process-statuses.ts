@@ -72,7 +72,9 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
     const memberId = store.getRaftStatus().nodeId
     const findings = problems.current()
     const descriptions = unhealthyKinds.flatMap((kind) =>
-      findings.filter(({ id }) => id === kind).map(({ detail }) => `${detail}; ${hintFor(kind)}`),
+      findings
+        .filter(({ id }) => id === kind)
+        .map(({ detail }) => `${detail}; ${hintFor(kind).replace(/\n */g, ' ')}`),
     )
     const peerIds = peers.members.map(({ id }) => id).filter((id) => id !== memberId)
     const backups = this.backups()

@@ -164,6 +164,12 @@ describe('console', () => {
     expect(line).toMatch(/^\[\d{4}-\d\d-\d\d [0-9:.]+\] INFO: hi \{"a":1\}\n$/)
   })
 
+  test('indents the steps of a hint, and escapes their controls', async () => {
+    const hint = 'recover:\n1. Stop\x1b[2J\r it.'
+    const [line] = await linesOf({ format: 'console' }, (logger) => logger.warn('lost', { hint }))
+    expect(line).toMatch(/WARN: lost\n {4}recover:\n {4}1\. Stop\P{Cc}+ it\.\n$/u)
+  })
+
   test('is the default on a terminal unless json is requested', async () => {
     const say = (logger: Logger) => logger.info('hi')
     expect((await linesOf({ isTTY: true }, say))[0]).toMatch(/^\[/)

@@ -42,7 +42,7 @@ test('a backup is restored only at its own addresses, with a warning of a newer 
   await expect(set.load(set.flagsOf('other', 2))).rejects.toMatchObject({
     code: 'configuration-invalid',
     message: expect.stringMatching(
-      /not among its voters .*127.0.0.1:1.*snapshot restore --from \S+archive --name /,
+      /not among its voters .*127.0.0.1:1.*metastore recover --name .* --backup-directory \S+archive /s,
     ),
   })
   expect(await readdir(set.path)).toEqual(['archive', 'old'])

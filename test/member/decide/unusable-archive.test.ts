@@ -25,7 +25,7 @@ test('an archive that cannot be restored is rejected only once its unlisted memb
   expect(planWith({ kind: 'unreachable', problem: 'down' })).toMatchObject({
     kind: 'wait',
     missing: ['b: down'],
-    hint: expect.stringContaining('snapshot restore --from'),
+    hint: expect.stringContaining('metastore recover --'),
   })
   expect(planWith({ kind: 'empty', clusterId: 1n, offer: undefined }).kind).toBe('reject')
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { resolveConfiguration } from '../../../src/member/configuration/index.js'
-import { restoreCommand } from '../../../src/member/decide/restore-command.js'
+import { recoverCommand } from '../../../src/member/recover-command.js'
 import { waitProblem } from '../../../src/member/decide/waiting.js'
 
 const settings = {
@@ -23,12 +23,12 @@ test('has the reason, what is missing and the hint', () => {
   })
 })
 
-test("leaves paths, the backup's errors and the restore command to the log", () => {
+test("leaves paths, the backup's errors and the recover command to the log", () => {
   const error = new Error('access key PRIVATE is invalid')
   const archive = { kind: 'unreachable', error, members: [] }
   const missing = [error.message, ...Object.values(settings)]
-  const hint = `run: ${restoreCommand(flags)}`
+  const hint = `run: ${recoverCommand(flags)}`
   const found = waitProblem({ ...wait, missing, hint }, { flags, archive })
   expect(JSON.stringify(found)).not.toMatch(/private/i)
-  expect(found.remedy).toBe("Run the command in the member's log")
+  expect(found.remedy).toBe("Run: metastore recover --config-file FILE (the exact command is in the member's log)")
 })

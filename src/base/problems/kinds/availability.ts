@@ -1,3 +1,4 @@
+import { recoverySteps } from '../recovery-steps.js'
 import type { ProblemKind } from './kind.js'
 
 export const availabilityKinds = {
@@ -6,8 +7,7 @@ export const availabilityKinds = {
     scope: 'cluster',
     isTransient: true,
     title: 'No quorum',
-    remedy:
-      'Start or reconnect a majority of the voting members. If they are lost for good, see "Recover from quorum loss" in the manual.',
+    remedy: `Start or reconnect a majority of the voting members.\nIf they are lost for good or have new addresses, recover ${recoverySteps()}`,
   },
   'no-leader': {
     severity: 'warning',

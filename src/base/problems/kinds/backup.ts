@@ -1,4 +1,14 @@
+import { rejoinSteps } from '../recovery-steps.js'
 import type { ProblemKind } from './kind.js'
+
+/** `TIMELINE` is filled in by the member that reports the problem. */
+const chooseHistory = [
+  '1. Stop all members, the leader last, and any other cluster that writes to the backup.',
+  "2. On the leader's machine, choose the data.",
+  "   To restore the backup's revisions, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`",
+  '   To keep this cluster and abandon those revisions, run: `metastore recover --config-file FILE --from local`',
+  rejoinSteps,
+].join('\n')
 
 export const backupKinds = {
   'backup-failing': {
@@ -34,14 +44,12 @@ export const backupKinds = {
     severity: 'critical',
     scope: 'cluster',
     title: 'The cluster started without its data',
-    remedy:
-      'To restore it, stop all members, move their data directories away, and start them with `--restore-if-empty`. To keep the new cluster instead, delete `continuous/current` from the backup while it runs.',
+    remedy: `Restore the earlier data, or keep the new cluster:\n${chooseHistory}`,
   },
   'backup-not-current': {
     severity: 'critical',
     scope: 'cluster',
     title: 'A restore would not choose this cluster',
-    remedy:
-      "If this is only a copy or an unrelated cluster, give it its own `--backup-directory`, which gives up nothing. Otherwise, stop any other cluster that writes there, and choose. To restore the backup's revisions, stop all members, move their data directories away, run `metastore snapshot restore --from BACKUP_URL --timeline TIMELINE --config-file CONFIG_FILE` for each member that its `initial-cluster` lists, and start them. To keep this cluster and abandon those revisions, delete `continuous/current` from the backup while it runs.",
+    remedy: `If this is only a copy or an unrelated cluster, give it its own \`--backup-directory\`, which gives up nothing. Otherwise:\n${chooseHistory}`,
   },
 } as const satisfies Record<string, ProblemKind>

@@ -1,3 +1,4 @@
+import { rejoinSteps } from '../recovery-steps.js'
 import type { ProblemKind } from './kind.js'
 
 export const dataKinds = {
@@ -26,15 +27,28 @@ export const dataKinds = {
     severity: 'critical',
     scope: 'member',
     title: 'A majority has lost acknowledged writes, as by starting on old disks',
-    remedy:
-      "To keep those writes and lose all later ones, stop all members, move the others' data directories away, start the member that has the writes with `--force-new-cluster`, and add the others with `metastore member add NAME --peer-urls URLS`. To give those writes up instead, stop that member, move its data directory away, and start it with `--replace NAME`.",
+    remedy: [
+      'To keep those writes and lose all later ones:',
+      '1. Stop all members.',
+      '2. On the member that has the writes, run: `metastore recover --config-file FILE --from local`',
+      rejoinSteps,
+      'To give those writes up instead:',
+      '1. Stop the member that has the writes.',
+      '2. On its machine, run: `metastore recover --config-file FILE --from cluster`',
+      '3. Start it.',
+    ].join('\n'),
   },
   'data-corrupt': {
     severity: 'critical',
     scope: 'cluster',
     title: "The members' data differs, and writes are rejected",
-    remedy:
-      "Stop all members, start one whose data is right with `--force-new-cluster`, and run `etcdctl alarm disarm`. Then move the others' data directories away, and add them with `metastore member add NAME --peer-urls URLS`.",
+    remedy: [
+      'Continue from one member:',
+      '1. Stop all members.',
+      '2. On one whose data is right, run: `metastore recover --config-file FILE --from local`',
+      rejoinSteps,
+      '6. Run: `etcdctl alarm disarm`',
+    ].join('\n'),
   },
   'partitions-lost': {
     severity: 'critical',

@@ -1,5 +1,4 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
-import { restoreCommand } from '../../decide/restore-command.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../../environment.js'
 import { withManualRestore } from '../../errors.js'
 import { defaultRaise, type Restored } from './restore.js'
@@ -28,8 +27,7 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
     },
   }).catch((error: unknown) => {
     if (!(error instanceof MetastoreError) || error.code === 'backup-unreachable') throw error
-    const command = restoreCommand(options.configuration, options.identity?.initialMembers)
-    throw withManualRestore(error, command)
+    throw withManualRestore(error, options.configuration)
   })
   const { replayed, recordsMs } = restored
   const { timeline, revision, timeMs } = replayed

@@ -417,7 +417,7 @@ function textOf({ sequence, position }: BatchId): string {
 function damaged(folder: string, what: string, cause?: unknown): MetastoreError {
   return new MetastoreError(
     'data-corrupt',
-    `data directory "${folder}" is damaged: ${what}; move this member's data and WAL directories away, and start it with --replace NAME; if it is the only member, restore a backup instead`,
+    `data directory "${folder}" is damaged: ${what}; move this member's data and WAL directories away, and start it with --replace NAME; if it is the only member, run \`metastore recover --config-file FILE\` before you start it, without that flag`,
     { cause },
   )
 }

@@ -1,0 +1,21 @@
+// The two procedures that remedies give for `metastore recover`, with one step per line.
+
+/** For texts that anyone may read, and for other members, whose paths are unknown. */
+export const anyRecoverCommand = 'metastore recover --config-file FILE'
+
+/** Lets `recover` choose the source. The other members keep running, so that it can ask them. */
+export function recoverySteps(command = `\`${anyRecoverCommand}\``): string {
+  return [
+    'on each machine in turn, beginning with any that has data:',
+    '1. Stop the member.',
+    `2. Run: ${command}`,
+    '3. Start the member.',
+  ].join('\n')
+}
+
+/** Follows two steps that stop the members and name the source on one of them. */
+export const rejoinSteps = [
+  '3. Start that member.',
+  `4. On each other machine, run: \`${anyRecoverCommand} --from cluster\``,
+  '5. Start those members.',
+].join('\n')

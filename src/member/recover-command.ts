@@ -1,0 +1,61 @@
+// The `recover` command that a member's errors and hints print.
+
+import { resolve } from 'node:path'
+import { shellWord } from '../base/encoding/quoting.js'
+import { hintOf } from '../base/problems/kinds.js'
+import { anyRecoverCommand, recoverySteps, rejoinSteps } from '../base/problems/recovery-steps.js'
+import type { MemberConfiguration, SettingName } from './configuration/index.js'
+
+type Settings = Partial<Record<SettingName, string | boolean | undefined>>
+
+/** Returns the command with this member's settings. It works in any directory. */
+export function recoverCommand(flags: MemberConfiguration): string {
+  const { identityFile } = flags
+  const settings = identityFile === undefined ? settingsOf(flags) : { 'config-file': identityFile }
+  const words = Object.entries(settings).flatMap(([name, value]) => {
+    if (!value) return []
+    return value === true ? `--${name}=true` : `--${name} ${shellWord(value)}`
+  })
+  return `metastore recover ${words.join(' ')}`
+}
+
+/** Completes a sentence such as "If they are lost, …". */
+export function recoveryAdvice(flags: MemberConfiguration): string {
+  return `recover with each member's own settings, ${recoverySteps(recoverCommand(flags))}`
+}
+
+/** Turns a remedy into a hint for the log, which may have this member's paths. */
+export function withOwnCommand(flags: MemberConfiguration, remedy: string): string {
+  const isForOthers = (line: string) => hintOf(rejoinSteps).includes(line)
+  return hintOf(remedy).replace(/.+/g, (line) =>
+    isForOthers(line) ? line : line.replace(anyRecoverCommand, () => recoverCommand(flags)),
+  )
+}
+
+function settingsOf(flags: MemberConfiguration): Settings {
+  const { peerTls, backups } = flags
+  const pathOf = (file: { readonly path: string } | undefined) => file && resolve(file.path)
+  return {
+    name: flags.name,
+    'data-dir': flags.dataDirectory,
+    'wal-dir': flags.walDirectory,
+    engine: flags.engine !== 'level' && flags.engine,
+    'initial-advertise-peer-urls': flags.initialAdvertisePeerUrls.join(),
+    'initial-cluster': flags.initialCluster
+      .flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
+      .sort()
+      .join(),
+    'initial-cluster-token': flags.initialClusterToken,
+    'backup-directory': backups?.directory,
+    'backup-continuous': backups?.continuous !== undefined,
+    // The TLS settings are checked against these URLs.
+    'listen-peer-urls': peerTls && flags.listenPeerUrls.map(({ text }) => text).join(),
+    'peer-auto-tls': peerTls?.ownCertificate !== undefined,
+    'peer-cert-file': pathOf(peerTls?.files.certificate),
+    'peer-key-file': pathOf(peerTls?.files.key),
+    'peer-client-cert-file': pathOf(peerTls?.files.clientCertificate),
+    'peer-client-key-file': pathOf(peerTls?.files.clientKey),
+    'peer-trusted-ca-file': pathOf(peerTls?.files.authorities),
+    'peer-crl-file': pathOf(peerTls?.files.revocationList),
+  }
+}
