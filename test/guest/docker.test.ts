@@ -65,6 +65,7 @@ test('a Compose cluster recovers from the loss of its quorum', async () => {
     docker compose -f deploy/compose.yaml rm --stop --force metastore-2 metastore-3
     docker volume rm metastore_data-2 metastore_data-3`)
   const steps = confirmed(await block('operations/recover', /docker compose/))
-  for (const number of [1, 2, 3]) await inBundle(steps.replaceAll('metastore-1', `metastore-${number}`))
+  for (const number of [1, 2, 3])
+    await inBundle(steps.replaceAll('metastore-1', `metastore-${number}`))
   for (const port of [2379, 22379, 32379]) expect(await get(port)).toBe('replicated')
 })

@@ -1,7 +1,7 @@
-import { setup } from './configuration/setup.js'
 import { expect, test } from 'vitest'
 import { readConfiguration } from '../../src/member/configuration/index.js'
 import { recoverCommand } from '../../src/member/recover-command.js'
+import { setup } from './configuration/setup.js'
 
 const settings = {
   name: 'a',

@@ -1,13 +1,12 @@
-import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../src/archive/format/index.js'
 import { verifyArchive } from '../../src/archive/replay/index.js'
-import { runRestore } from '../sim/archive/restore-command.js'
 import { put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, readerOf } from '../sim/world/bucket.js'
 import { clusterFlags } from '../sim/world/machine.js'
 import { remedyIn } from './printed.js'
+import { recoverFrom } from './recover-steps.js'
 
 const flags = ['--engine=memory', `--backup-directory=${bucketUrl}`, '--backup-continuous']
 const settleMs = 12_000

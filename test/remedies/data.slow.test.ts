@@ -1,4 +1,3 @@
-import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -10,7 +9,8 @@ import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { remedyIn } from './printed.js'
-import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
+import { recoverAndStart, recoverFrom } from './recover-steps.js'
+import { expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
 
 describe('writes-lost', () => {
   const readLocally = (cluster) => read(cluster, 'a', 'key', { serializable: true })
@@ -163,10 +163,7 @@ describe('data-corrupt', () => {
 
   test('clears without a majority once the right member continues alone', async () => {
     const { cluster } = await withWrongValueOnB(['a', 'b'])
-    const remedy = remedyIn(
-      await remediesOf(cluster, 'a'),
-      'On one whose data is right',
-    )
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'On one whose data is right')
     await recoverFrom(cluster, 'ab', remedy)
     expect(remedy.steps).toContain('`etcdctl alarm disarm`')
     const store = cluster.store('a')

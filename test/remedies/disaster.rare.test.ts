@@ -4,7 +4,6 @@ import { randomInt } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { manual, read } from '../docs/pages.js'
 import { entryPoint } from '../support/member-process.js'
 import { bash, openShell } from '../support/shell-session.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -26,7 +25,8 @@ test('a cluster from init survives the loss of its quorum, and then of all volum
     expect(code, `${line}\n${output}`).toBe(0)
     return output
   }
-  const start = (name: string) => run(`metastore --config-file ${name}/metastore.yaml 2> ${name}.log & pid_${name}=$!`)
+  const start = (name: string) =>
+    run(`metastore --config-file ${name}/metastore.yaml 2> ${name}.log & pid_${name}=$!`)
   const crash = (...names: string[]) =>
     run(names.map((name) => `kill -9 $pid_${name}; wait $pid_${name} || true`).join('; '))
   const statusWith = async (expected: RegExp) => {

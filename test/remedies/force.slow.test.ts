@@ -1,16 +1,14 @@
-import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { toHexId } from '../../src/base/ids.js'
-import { defaultRaise } from '../../src/member/install/restore/restore.js'
-import { restoreFromFile } from '../../src/member/install/restore/restore-file.js'
 import { etcdStartOn } from '../sim/check/etcd-guard.js'
 import { engineFlags, memberNames, put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, peerUrlOf, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
-import { clusterFlags, configurationOf } from '../sim/world/machine.js'
+import { clusterFlags } from '../sim/world/machine.js'
 import { place, writeStoppedEtcd } from '../sim/world/stopped-etcd.js'
 import { remedyIn } from './printed.js'
+import { recoverAndStart, recoverInTurn } from './recover-steps.js'
 import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
 
 const force = ['--force-new-cluster']
@@ -210,10 +208,7 @@ describe('forcing a member that never received its data', () => {
     cluster.network.carry = () => {}
     await cluster.start('b')
     await stopAll(cluster)
-    const remedy = remedyIn(
-      await rejection(cluster, 'b'),
-      'If none is left',
-    )
+    const remedy = remedyIn(await rejection(cluster, 'b'), 'If none is left')
     place(cluster.machine('b').disk, '/backups/saved.db', file)
     await recoverAndStart(cluster, 'b', `${remedy.command('recover')} --from /backups/saved.db`)
     expect(await read(cluster, 'b', 'key')).toBe('saved')

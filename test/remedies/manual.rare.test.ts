@@ -28,7 +28,9 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
     }
   }
   const shows = (line: string, text: string) =>
-    expect.poll(async () => (await shell.run(line, timeout)).output, { timeout, interval: 500 }).toContain(text)
+    expect
+      .poll(async () => (await shell.run(line, timeout)).output, { timeout, interval: 500 })
+      .toContain(text)
   const start = (name: string) => run(`metastore --config-file ${name}/metastore.yaml &`)
   const stopAll = () => run('kill $(jobs -p); wait')
   const expectHealthy = async (value: string) => {
@@ -38,7 +40,9 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   }
 
   await run('PATH="$PWD:$PATH"')
-  await run('metastore init a=127.0.0.11 b=127.0.0.12 c=127.0.0.13 --backup-url backups; . admin/env')
+  await run(
+    'metastore init a=127.0.0.11 b=127.0.0.12 c=127.0.0.13 --backup-url backups; . admin/env',
+  )
   for (const name of names) await start(name)
   await shows('metastore status --check', 'no problems')
   await run('etcdctl put key early')

@@ -7,7 +7,9 @@ import { commandsIn } from '../docs/command-check.js'
  */
 export function remedyIn(printed: string, opening: string) {
   expect(printed).toContain(opening)
-  const [steps, text] = /^(.*)(?:\n(?: *\d\. | {3}).*)*/.exec(printed.slice(printed.indexOf(opening)))
+  const [steps, text] = /^(.*)(?:\n(?: *\d\. | {3}).*)*/.exec(
+    printed.slice(printed.indexOf(opening)),
+  )
   return {
     text,
     /** The same, with the numbered steps that follow it. */

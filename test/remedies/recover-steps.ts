@@ -1,11 +1,10 @@
 // Follows the printed procedures that name `recover`, on a simulated cluster.
 
-import { remedyIn } from './printed.js'
 import { expect } from 'vitest'
 import { recover } from '../../src/member/recover/recover.js'
-import { commandsIn } from '../docs/command-check.js'
 import type { SimulatedCluster } from '../sim/simulated-cluster.js'
 import { configurationOf } from '../sim/world/machine.js'
+import { remedyIn } from './printed.js'
 import { stopAll } from './simulated-operator.js'
 import type { Remedy } from './startup-steps.js'
 
@@ -13,11 +12,14 @@ const anyFile = '--config-file FILE'
 
 /** Runs a printed command, and starts the member. A simulated member has flags in place of a file. */
 export async function recoverAndStart(cluster: SimulatedCluster, name: string, command: string) {
-  const [, settings, from, timeline] = /^recover (.*?)(?: --from (\S+))?(?: --timeline (\S+))?$/.exec(command)
+  const [, settings, from, timeline] =
+    /^recover (.*?)(?: --from (\S+))?(?: --timeline (\S+))?$/.exec(command)
   const flags = settings === anyFile ? cluster.flagsOf(name) : settings.split(' ')
   const request = { from: from?.startsWith('/') ? { file: from } : from, timeline }
   const { plan } = await cluster.complete(
-    cluster.machine(name).runCommand((environment) => recover(configurationOf(flags), environment, request)),
+    cluster
+      .machine(name)
+      .runCommand((environment) => recover(configurationOf(flags), environment, request)),
   )
   expect(['seed', 'join'], `${name}: ${plan.reason}`).toContain(plan.action)
   await cluster.start(name)
@@ -25,17 +27,31 @@ export async function recoverAndStart(cluster: SimulatedCluster, name: string, c
 }
 
 /** Stops, recovers and starts each member. One that did not print the command uses its own settings. */
-export async function recoverInTurn(cluster: SimulatedCluster, names: Iterable<string>, remedy: Remedy) {
-  expect(remedy.steps).toMatch(/in turn.*\n1\. Stop the member\.\n2\. Run: .*\n3\. Start the member/)
+export async function recoverInTurn(
+  cluster: SimulatedCluster,
+  names: Iterable<string>,
+  remedy: Remedy,
+) {
+  expect(remedy.steps).toMatch(
+    /in turn.*\n1\. Stop the member\.\n2\. Run: .*\n3\. Start the member/,
+  )
   const printed = remedy.command('recover')
   for (const name of names) {
     await cluster.stop(name)
-    await recoverAndStart(cluster, name, printed.includes(`--name ${name} `) ? printed : `recover ${anyFile}`)
+    await recoverAndStart(
+      cluster,
+      name,
+      printed.includes(`--name ${name} `) ? printed : `recover ${anyFile}`,
+    )
   }
 }
 
 /** Stops all members, names the source on the first, and has the others join it. */
-export async function recoverFrom(cluster: SimulatedCluster, [first, ...others]: Iterable<string>, remedy: Remedy) {
+export async function recoverFrom(
+  cluster: SimulatedCluster,
+  [first, ...others]: Iterable<string>,
+  remedy: Remedy,
+) {
   const rejoin = remedyIn(remedy.steps, 'On each other machine, run').command('recover')
   await stopAll(cluster)
   await recoverAndStart(cluster, first, remedy.command('recover'))

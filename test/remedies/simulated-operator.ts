@@ -1,7 +1,6 @@
 // What an operator sees of a simulated cluster, and the steps that several remedies share.
 
 import { expect } from 'vitest'
-import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { expectEqualData, memberNames, read } from '../sim/scenarios/requests.js'
 import { peerUrlOf, type SimulatedCluster } from '../sim/simulated-cluster.js'
 

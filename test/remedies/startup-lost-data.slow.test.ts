@@ -1,20 +1,11 @@
-import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { describe, expect, test } from 'vitest'
-import { runRestore } from '../sim/archive/restore-command.js'
 import { put } from '../sim/scenarios/requests.js'
-import { dataDirectory, peerUrlOf, SimulatedCluster } from '../sim/simulated-cluster.js'
+import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
-import { clusterFlags } from '../sim/world/machine.js'
 import { place } from '../sim/world/stopped-etcd.js'
 import { remedyIn } from './printed.js'
-import {
-  addAsNew,
-  erase,
-  errorOf,
-  expectOneCluster,
-  moveAway,
-  replaceFlag,
-} from './startup-steps.js'
+import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
+import { erase, errorOf, expectOneCluster, moveAway, replaceFlag } from './startup-steps.js'
 
 const names = ['a', 'b', 'c']
 const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
@@ -90,7 +81,10 @@ test('a member that started empty under another identity rejoins', async () => {
   cluster.heal()
   const remedy = remedyIn((await cluster.exited('c')).message, "its cluster's data is in")
   moveAway(cluster, 'c', remedy)
-  await cluster.start('c', [...otherIds, ...replaceFlag(remedyIn(remedy.text, ' away, and start it'))])
+  await cluster.start('c', [
+    ...otherIds,
+    ...replaceFlag(remedyIn(remedy.text, ' away, and start it')),
+  ])
   await expectOneCluster(cluster, 'kept')
 })
 

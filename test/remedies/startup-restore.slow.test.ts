@@ -1,4 +1,3 @@
-import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { describe, expect, test } from 'vitest'
 import { runRestore } from '../sim/archive/restore-command.js'
 import { put } from '../sim/scenarios/requests.js'
@@ -6,7 +5,8 @@ import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { clusterFlags } from '../sim/world/machine.js'
 import { remedyIn } from './printed.js'
-import { addAsNew, errorOf, expectOneCluster, hintOf, restoreAsPrinted } from './startup-steps.js'
+import { recoverInTurn } from './recover-steps.js'
+import { addAsNew, errorOf, expectOneCluster, hintOf } from './startup-steps.js'
 
 const names = ['a', 'b', 'c']
 const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']

@@ -1,10 +1,8 @@
 // The steps of a remedy, on a simulated cluster.
 
 import { expect } from 'vitest'
-import { runRestore } from '../sim/archive/restore-command.js'
 import { expectEqualData, memberNames, put, read } from '../sim/scenarios/requests.js'
 import { peerUrlOf, type SimulatedCluster } from '../sim/simulated-cluster.js'
-import { bucketUrl } from '../sim/world/bucket.js'
 import type { remedyIn } from './printed.js'
 
 export type Remedy = ReturnType<typeof remedyIn>

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { resolveConfiguration } from '../../../src/member/configuration/index.js'
-import { recoverCommand } from '../../../src/member/recover-command.js'
 import { waitProblem } from '../../../src/member/decide/waiting.js'
+import { recoverCommand } from '../../../src/member/recover-command.js'
 
 const settings = {
   name: 'a',
@@ -30,5 +30,7 @@ test("leaves paths, the backup's errors and the recover command to the log", () 
   const hint = `run: ${recoverCommand(flags)}`
   const found = waitProblem({ ...wait, missing, hint }, { flags, archive })
   expect(JSON.stringify(found)).not.toMatch(/private/i)
-  expect(found.remedy).toBe("Run: metastore recover --config-file FILE (the exact command is in the member's log)")
+  expect(found.remedy).toBe(
+    "Run: metastore recover --config-file FILE (the exact command is in the member's log)",
+  )
 })
