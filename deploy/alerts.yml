@@ -42,7 +42,12 @@ groups:
           problem: no-quorum
         annotations:
           summary: No quorum
-          description: Start or reconnect a majority of the voting members. If they are lost for good, see "Recover from quorum loss" in the manual.
+          description: |-
+            Start or reconnect a majority of the voting members.
+            If they are lost for good or have new addresses, recover on each machine in turn, beginning with any that has data:
+            1. Stop the member.
+            2. Run: `metastore recover --config-file FILE`
+            3. Start the member.
       - alert: MetastoreNoLeader
         expr: |-
           max by (job, namespace) (metastore_problem{problem="no-leader"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
@@ -161,7 +166,17 @@ groups:
           problem: writes-lost
         annotations:
           summary: A majority has lost acknowledged writes, as by starting on old disks{{ range $i, $s := printf "metastore_problem{problem='writes-lost',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: To keep those writes and lose all later ones, stop all members, move the others' data directories away, start the member that has the writes with `--force-new-cluster`, and add the others with `metastore member add NAME --peer-urls URLS`. To give those writes up instead, stop that member, move its data directory away, and start it with `--replace NAME`.
+          description: |-
+            To keep those writes and lose all later ones:
+            1. Stop all members.
+            2. On the member that has the writes, run: `metastore recover --config-file FILE --from local`
+            3. Start that member.
+            4. On each other machine, run: `metastore recover --config-file FILE --from cluster`
+            5. Start those members.
+            To give those writes up instead:
+            1. Stop the member that has the writes.
+            2. On its machine, run: `metastore recover --config-file FILE --from cluster`
+            3. Start it.
       - alert: MetastoreDataCorrupt
         expr: max by (job, namespace) (metastore_problem{problem="data-corrupt"} == 1)
         for: 1m
@@ -170,7 +185,14 @@ groups:
           problem: data-corrupt
         annotations:
           summary: The members' data differs, and writes are rejected
-          description: Stop all members, start one whose data is right with `--force-new-cluster`, and run `etcdctl alarm disarm`. Then move the others' data directories away, and add them with `metastore member add NAME --peer-urls URLS`.
+          description: |-
+            Continue from one member:
+            1. Stop all members.
+            2. On one whose data is right, run: `metastore recover --config-file FILE --from local`
+            3. Start that member.
+            4. On each other machine, run: `metastore recover --config-file FILE --from cluster`
+            5. Start those members.
+            6. Run: `etcdctl alarm disarm`
       - alert: MetastorePartitionsLost
         expr: max by (job, namespace) (metastore_problem{problem="partitions-lost"} == 1)
         for: 1m
@@ -260,7 +282,15 @@ groups:
           problem: backup-unused
         annotations:
           summary: The cluster started without its data
-          description: To restore it, stop all members, move their data directories away, and start them with `--restore-if-empty`. To keep the new cluster instead, delete `continuous/current` from the backup while it runs.
+          description: |-
+            Restore the earlier data, or keep the new cluster:
+            1. Stop all members, the leader last, and any other cluster that writes to the backup.
+            2. On the leader's machine, choose the data.
+               To restore the backup's revisions, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`
+               To keep this cluster and abandon those revisions, run: `metastore recover --config-file FILE --from local`
+            3. Start that member.
+            4. On each other machine, run: `metastore recover --config-file FILE --from cluster`
+            5. Start those members.
       - alert: MetastoreBackupNotCurrent
         expr: max by (job, namespace) (metastore_problem{problem="backup-not-current"} == 1)
         for: 1m
@@ -269,7 +299,15 @@ groups:
           problem: backup-not-current
         annotations:
           summary: A restore would not choose this cluster
-          description: If this is only a copy or an unrelated cluster, give it its own `--backup-directory`, which gives up nothing. Otherwise, stop any other cluster that writes there, and choose. To restore the backup's revisions, stop all members, move their data directories away, run `metastore snapshot restore --from BACKUP_URL --timeline TIMELINE --config-file CONFIG_FILE` for each member that its `initial-cluster` lists, and start them. To keep this cluster and abandon those revisions, delete `continuous/current` from the backup while it runs.
+          description: |-
+            If this is only a copy or an unrelated cluster, give it its own `--backup-directory`, which gives up nothing. Otherwise:
+            1. Stop all members, the leader last, and any other cluster that writes to the backup.
+            2. On the leader's machine, choose the data.
+               To restore the backup's revisions, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`
+               To keep this cluster and abandon those revisions, run: `metastore recover --config-file FILE --from local`
+            3. Start that member.
+            4. On each other machine, run: `metastore recover --config-file FILE --from cluster`
+            5. Start those members.
       - alert: MetastoreCertificateExpired
         expr: max by (job, namespace) (metastore_problem{problem="certificate-expired"} == 1)
         for: 1m

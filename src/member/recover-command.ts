@@ -5,6 +5,7 @@ import { shellWord } from '../base/encoding/quoting.js'
 import { hintOf } from '../base/problems/kinds.js'
 import { anyRecoverCommand, recoverySteps, rejoinSteps } from '../base/problems/recovery-steps.js'
 import type { MemberConfiguration, SettingName } from './configuration/index.js'
+import { advertisedPeerUrls } from './decide/find-members.js'
 
 type Settings = Partial<Record<SettingName, string | boolean | undefined>>
 
@@ -40,7 +41,7 @@ function settingsOf(flags: MemberConfiguration): Settings {
     'data-dir': flags.dataDirectory,
     'wal-dir': flags.walDirectory,
     engine: flags.engine !== 'level' && flags.engine,
-    'initial-advertise-peer-urls': flags.initialAdvertisePeerUrls.join(),
+    'initial-advertise-peer-urls': advertisedPeerUrls(flags).join(),
     'initial-cluster': flags.initialCluster
       .flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
       .sort()

@@ -10,6 +10,7 @@ import { block, confirmed } from '../guest/manual.js'
 import { entryPoint } from '../support/member-process.js'
 import { bash, openShell } from '../support/shell-session.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
+import { remedyIn } from './printed.js'
 
 const timeout = 60_000
 const names = ['a', 'b', 'c']
@@ -53,6 +54,14 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   await run('moment=$(date -u +%FT%T.%3NZ); mkdir rehearsal; cd rehearsal')
   await run((await example(/trial=/)).replace('/mnt/backups', '../backups'))
   await shows('. admin/env; etcdctl get key', 'early')
+  await run('mkdir copy; cp ../a/*.* copy')
+  const { output } = await shell.run(
+    'metastore recover --yes --config-file copy/metastore.yaml',
+    timeout,
+  )
+  await run(
+    `metastore ${remedyIn(output, 'to rehearse, restore a separate copy').command('snapshot restore')}`,
+  )
   await run('cd ..; . admin/env')
   expect(await shell.run(files, timeout)).toEqual(before)
   await run('etcdctl put key late')

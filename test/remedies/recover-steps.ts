@@ -10,8 +10,8 @@ import type { Remedy } from './startup-steps.js'
 
 const anyFile = '--config-file FILE'
 
-/** Runs a printed command, and starts the member. A simulated member has flags in place of a file. */
-export async function recoverAndStart(cluster: SimulatedCluster, name: string, command: string) {
+/** Runs a printed command. A simulated member has flags in place of a file. */
+export async function runRecover(cluster: SimulatedCluster, name: string, command: string) {
   const [, settings, from, timeline] =
     /^recover (.*?)(?: --from (\S+))?(?: --timeline (\S+))?$/.exec(command)
   const flags = settings === anyFile ? cluster.flagsOf(name) : settings.split(' ')
@@ -21,6 +21,11 @@ export async function recoverAndStart(cluster: SimulatedCluster, name: string, c
       .machine(name)
       .runCommand((environment) => recover(configurationOf(flags), environment, request)),
   )
+  return plan
+}
+
+export async function recoverAndStart(cluster: SimulatedCluster, name: string, command: string) {
+  const plan = await runRecover(cluster, name, command)
   expect(['seed', 'join'], `${name}: ${plan.reason}`).toContain(plan.action)
   await cluster.start(name)
   await cluster.advance(3000)

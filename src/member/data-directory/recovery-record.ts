@@ -124,7 +124,7 @@ export class RecoveryFile {
     if (parsed.success) return parsed.output
     throw unusable(
       this.#location,
-      `${recoveryRecordName} is damaged; delete it, and run metastore recover again`,
+      `${recoveryRecordName} is damaged; delete it, and run "metastore recover" again`,
     )
   }
 

@@ -9,6 +9,7 @@ import {
   type SeedRecord,
 } from '../data-directory/recovery-record.js'
 import { startError } from '../errors.js'
+import { recoverCommand } from '../recover-command.js'
 import { canServe, type PeerWithData, type StartFacts } from './facts.js'
 import { advertisedPeerUrls, haveAllResponded, listedPeers } from './find-members.js'
 import { awaitResponses, type Rejection, reject, type StartPlan, type Wait } from './start-plan.js'
@@ -68,7 +69,7 @@ function planSeed(facts: StartFacts, seed: SeedRecord, identity: MemberIdentity)
     const problem = 'error' in archive ? archive.error.message : 'the backup has not responded yet'
     return awaitProof(
       [problem],
-      'make the backup reachable, or stop this member and run metastore recover --from local',
+      `make the backup reachable.\nTo continue without it, stop this member, and before you start it, run: ${recoverCommand(flags)} --from local`,
     )
   }
   if (obstacles.length > 0) return awaitProof(obstacles, 'stop those members if this persists')
@@ -115,8 +116,7 @@ function planJoin(facts: StartFacts, { clusterId }: JoinRecord): StartPlan {
     const missing = [...facts.peers].map(([url, peer]) =>
       'problem' in peer ? peer.problem : `${url}: does not serve that cluster`,
     )
-    const hint =
-      'start the member that was recovered first. If it is lost, stop this one and run metastore recover again'
+    const hint = `start the member that was recovered first.\nIf it is lost, stop this one, and run: ${recoverCommand(facts.flags)}`
     return { kind: 'wait', reason: 'waiting for the recovered cluster', missing, hint }
   }
   const { members, initialMembers, aliasId, url } = best
@@ -149,6 +149,10 @@ function planJoin(facts: StartFacts, { clusterId }: JoinRecord): StartPlan {
 
 function recoverAgain({ flags }: StartFacts, problem: string): Rejection {
   return reject(
-    startError(flags, 'data-directory-unusable', `${problem}; run metastore recover again`),
+    startError(
+      flags,
+      'data-directory-unusable',
+      `${problem}\n1. Run: ${recoverCommand(flags)}\n2. Start the member.`,
+    ),
   )
 }

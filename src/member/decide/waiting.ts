@@ -12,8 +12,8 @@ import { awaitResponses, type Wait } from './start-plan.js'
 
 /** Most starts are decided sooner, and so open their ports only when they can serve. */
 const listenAfterMs = 5000
-/** The rest of its line has the member's paths. */
-const ownCommand = /metastore recover --.*/g
+/** Its flags have the member's paths. */
+const ownCommand = /metastore recover --.*?( --from local)?$/gm
 
 /** Answers probes and `status` once a member has taken long to decide how to start. */
 export class Waiting {
@@ -93,7 +93,7 @@ export function waitProblem(
   const redact = (text: string) =>
     hidden.reduce(
       (rest, [secret, shown]) => (secret ? rest.replaceAll(secret, shown) : rest),
-      text.replace(ownCommand, `${anyRecoverCommand} (the exact command is in the member's log)`),
+      text.replace(ownCommand, `${anyRecoverCommand}$1 (the exact command is in the member's log)`),
     )
   const obstacles = missing.length > 0 ? ` (${redact(missing.join('; '))})` : ''
   return {
