@@ -50,7 +50,7 @@ function settingsOf(flags: MemberConfiguration): Settings {
     'backup-directory': backups?.directory,
     'backup-continuous': backups?.continuous !== undefined,
     // The TLS settings are checked against these URLs.
-    'listen-peer-urls': peerTls && flags.listenPeerUrls.map(({ text }) => text).join(),
+    'listen-peer-urls': peerTls && flags.listenPeerUrls?.map(({ text }) => text).join(),
     'peer-auto-tls': peerTls?.ownCertificate !== undefined,
     'peer-cert-file': pathOf(peerTls?.files.certificate),
     'peer-key-file': pathOf(peerTls?.files.key),
