@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
+import { enableAuth } from '../../../src/store/index.js'
 import { dataDirectory, peerUrlOf } from '../simulated-cluster.js'
 import { Site } from './site.js'
 
 async function seeded(): Promise<Site> {
-  const site = await Site.start(['--bcrypt-cost=4'])
+  const site = await Site.start()
   site.killAll()
   await site.seed('a', 'local')
   await site.serve('a')
@@ -14,9 +15,7 @@ test('with authentication and no peer certificates, only former members join, an
   const site = await seeded()
   const { cluster } = site
   const store = cluster.store('a')
-  await cluster.complete(store.auth.userAdd({ name: 'root', options: { noPassword: true } }))
-  await cluster.complete(store.auth.userGrantRole({ user: 'root', role: 'root' }))
-  await cluster.complete(store.auth.enable())
+  await cluster.complete(enableAuth(store, { users: {} }))
   await site.join('a', 'b', 'c')
   await site.expectVoters()
   const id = cluster.idOf('c')
@@ -66,4 +65,24 @@ test('an incomplete data directory is set aside, and a foreign one is left alone
   disk.restore(path, new Map([[path, Buffer.from('mine')]]))
   await expect(site.join('a', 'c')).rejects.toThrow('not a metastore directory')
   expect([...disk.filesUnder(dataDirectory)]).toEqual([path])
+})
+
+test('a waiting member exits if its record has changed meanwhile', async () => {
+  const site = await seeded()
+  const { cluster } = site
+  cluster.partition('b')
+  await site.join('a', 'b')
+  await cluster.advance(1000)
+  cluster.machine('b').disk.erase(`${dataDirectory}/recovery.json`)
+  cluster.heal()
+  expect((await cluster.exited('b')).message).toContain('ran while this member was starting')
+})
+
+test('at most eight members join at a time, and an outdated request adds none', async () => {
+  const { cluster } = await seeded()
+  const add = (name: string, membershipId = 0n) =>
+    cluster.complete(cluster.store('a').cluster.readmitMember([peerUrlOf(name)], membershipId))
+  await expect(add('b', 1n)).rejects.toThrow('the membership has changed')
+  for (const name of 'bcdefghi') await add(name)
+  await expect(add('j')).rejects.toMatchObject({ code: 'too-many-learners' })
 })

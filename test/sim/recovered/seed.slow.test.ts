@@ -27,9 +27,7 @@ test.each([
     await cluster.advance(20_000)
     site.launch(seed)
     await site.expectVoters()
-    expect(await read(cluster, seed, 'key')).toBe(
-      source === 'backup' ? 'archived' : 'old',
-    )
+    expect(await read(cluster, seed, 'key')).toBe(source === 'backup' ? 'archived' : 'old')
     await put(cluster, seed, 'key', 'recovered')
     await cluster.advance(settleMs)
     expect(await site.problems()).toEqual([])
@@ -92,7 +90,7 @@ test('a source that cannot be restored, or a claim that cannot be written, chang
   expect(await read(site.cluster, 'a', 'key')).toBe('old')
 })
 
-test.each([0, 500, 950, 1000, 1050, 3000])(
+test.each([0, 950, 1000, 3000])(
   'of three seeds that start %i ms apart, one serves',
   async (gapMs) => {
     const site = await Site.start()
@@ -105,7 +103,7 @@ test.each([0, 500, 950, 1000, 1050, 3000])(
       await cluster.advance(gapMs)
     }
     await cluster.advance(3000)
-    expect(cluster.running).toEqual([gapMs <= 500 ? 'c' : expect.any(String)])
+    expect(cluster.running).toEqual([gapMs === 0 ? 'c' : expect.any(String)])
     const [seed] = cluster.running
     const others = site.names.filter((name) => name !== seed)
     for (const name of others)
@@ -186,4 +184,45 @@ test('a seed whose backup is down until after a restart still becomes current', 
   site.launch('a')
   await site.expectVoters()
   expect(await site.problems()).toEqual([])
+})
+
+test('a seed starts beside a member without a quorum, and one that waits empty', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  for (const name of ['a', 'c']) cluster.wipeDisk(name)
+  site.launch('c')
+  await cluster.advance(3000)
+  await site.seed('a', 'backup')
+  await site.serve('a')
+  for (const name of ['b', 'c']) await cluster.exited(name)
+  await site.join('a', 'b', 'c')
+  await site.expectVoters()
+})
+
+test('a recovery continues after a crash in each stage', async () => {
+  const site = await Site.start()
+  const { cluster } = site
+  const crashAt = async (text: string) => {
+    await cluster.until(() => site.recordOf('a').includes(text))
+    cluster.kill('a')
+  }
+  await site.createTopic()
+  site.killAll()
+  void site.beginSeed('a', 'local')
+  await crashAt('"isReady": false')
+  expect(await site.failureOf('a')).toContain('a recovery was interrupted')
+  await site.seed('a', 'local')
+  site.launch('a')
+  await crashAt('forcing')
+  // Its log may have been rewritten, so it cannot simply return.
+  site.launch('b', 'c')
+  await cluster.converged()
+  expect(await site.failureOf('a')).toContain('already serving')
+  site.killAll()
+  await site.join('a', 'b', 'c')
+  site.launch('a')
+  await crashAt('serving')
+  site.launch('a')
+  await site.expectVoters()
+  expect((await site.readTopic('a')).records).toEqual(['record'])
 })

@@ -13,13 +13,14 @@ import {
   ReadRequest,
 } from '../../../src/wire/index.js'
 import { expectEqualData, put } from '../scenarios/requests.js'
-import { peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
+import { dataDirectory, peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
 
 export const backupFlags = [
   `--backup-directory=${bucketUrl}`,
   '--backup-continuous',
+  '--backup-segment-interval=1s',
   '--restore-if-empty',
   '--auto-replace',
 ]
@@ -51,6 +52,13 @@ export class Site {
       highest: { revision, term },
       isDeliberate: false,
     })
+  }
+
+  /** The text of a member's recovery record. */
+  recordOf(name: string): string {
+    const { disk } = this.cluster.machine(name)
+    const path = `${dataDirectory}/recovery.json`
+    return disk.has(path) ? String(disk.file(path).read(Infinity, 0)) : ''
   }
 
   killAll(): void {

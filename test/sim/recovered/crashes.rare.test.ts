@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { crashesOf, layoutFlags, sweep } from '../scenarios/crash-points.js'
 import { read } from '../scenarios/requests.js'
-import { dataDirectory } from '../simulated-cluster.js'
 import { backupFlags, Site } from './site.js'
 
 const crashes = (['local', 'backup', 'join'] as const).flatMap((action) =>
@@ -32,12 +31,7 @@ test.each(crashes)('$action survives a $how crash with the $engine engine', (cra
     cluster.kill(name, how)
     let wasInterrupted = (await preparing) === undefined
     if (wasInterrupted) {
-      const path = `${dataDirectory}/recovery.json`
-      if (
-        machine.disk.has(path) &&
-        !machine.disk.has(`${dataDirectory}/member.json`) &&
-        action !== 'join'
-      ) {
+      if (site.recordOf(name).includes('"isReady": false')) {
         expect(await site.failureOf(name)).toContain('a recovery was interrupted')
       }
       await cluster.complete(prepare())
