@@ -1,5 +1,4 @@
 import { join } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
 import * as v from 'valibot'
 import { positionSchema } from '../../archive/format/index.js'
 import { Mutex } from '../../base/async/mutex.js'
@@ -94,7 +93,8 @@ export class RecoveryFile {
   /** A member that waits holds no lock, so `recover` may have run meanwhile. */
   async requireUnchanged(): Promise<void> {
     const { record } = await RecoveryFile.open(this.#location)
-    if (isDeepStrictEqual(record, this.record)) return
+    const [now, before] = [record, this.record].map((each) => each && encode(each).toString())
+    if (now === before) return
     throw unusable(
       this.#location,
       'metastore recover ran while this member was starting; start it again',

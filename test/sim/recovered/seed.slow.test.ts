@@ -24,7 +24,8 @@ test.each([
     if (source === 'local') cluster.machine(seed).disk = cluster.machine('a').disk
     await site.seed(seed, source)
     await site.join(seed, ...others)
-    await cluster.advance(20_000)
+    // Longer than an ordinary start waits to join.
+    if (source === 'snapshot') await cluster.advance(20_000)
     site.launch(seed)
     await site.expectVoters()
     expect(await read(cluster, seed, 'key')).toBe(source === 'backup' ? 'archived' : 'old')
