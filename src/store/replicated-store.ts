@@ -71,7 +71,7 @@ import { reportedAlarms } from './maintenance/memory-alarms.js'
 import type { MemoryGuard } from './maintenance/memory-guard.js'
 import { PrefixSizes } from './maintenance/prefix-sizes.js'
 import { Snapshots } from './maintenance/snapshots.js'
-import { type BootstrapRecord, recordedBootstrap } from './membership/bootstrap-record.js'
+import { type RecordedHistory, recordedBootstrap } from './membership/bootstrap-record.js'
 import type { ClusterService } from './membership/cluster.js'
 import type { MemberAttributes, MemberInfo } from './membership/members.js'
 import { requireRecordedUrls } from './membership/replacement-urls.js'
@@ -96,15 +96,6 @@ import type {
   WatchStatus,
 } from './store.js'
 import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
-
-export interface RecordedHistory {
-  readonly bootstrap: BootstrapRecord | undefined
-  /** The data directory of each member that has published one. */
-  readonly directories: ReadonlyMap<bigint, bigint>
-  readonly revision: number
-  /** 0 if it is unknown. */
-  readonly lastWriteMs: number
-}
 
 export interface ReplicatedStoreParts
   extends Omit<StoreContext, 'random' | 'onOwnWrite' | 'logger'> {
@@ -357,12 +348,13 @@ export class ReplicatedStore implements Store {
 
   /** Which history the locally applied state belongs to, and how far it goes. */
   get recorded(): RecordedHistory {
-    const { engine, members, state } = this.#parts
+    const { engine, members, node, state } = this.#parts
     return {
       bootstrap: recordedBootstrap(engine),
       directories: members.directories(),
       revision: state.revision,
       lastWriteMs: state.keyValues.lastTimeMs,
+      logEnd: { index: node.lastIndex, term: node.lastTerm },
     }
   }
 
@@ -419,12 +411,6 @@ export class ReplicatedStore implements Store {
 
   getRaftStatus(): RaftStatus {
     return this.#parts.node.status()
-  }
-
-  /** The last local log entry, committed or not. */
-  get logEnd(): { readonly index: number; readonly term: number } {
-    const { lastIndex: index, lastTerm: term } = this.#parts.node
-    return { index, term }
   }
 
   /** See {@link EarlyCompactor.historySeconds}. */

@@ -133,6 +133,7 @@ const memberLayers = [
   'report',
   'decide',
   'install',
+  'recover',
   'open',
   'backup',
   'serve',

@@ -15,12 +15,12 @@ export function describeHistory(
   members: readonly { readonly id: bigint; readonly isLearner: boolean }[],
   isConnected: (id: bigint) => boolean,
 ): PeerHistory {
-  const { bootstrap, revision, lastWriteMs } = store.recorded
+  const { bootstrap, revision, lastWriteMs, logEnd } = store.recorded
   return PeerHistory.create({
     memberId,
     origin: bootstrap ? originOf(clusterId, bootstrap) : '',
-    lastIndex: store.logEnd.index,
-    term: store.logEnd.term,
+    lastIndex: logEnd.index,
+    term: logEnd.term,
     revision,
     timeMs: lastWriteMs,
     hasTopics: store.isPrefixReserved,

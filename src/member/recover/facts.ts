@@ -1,6 +1,7 @@
 // What `metastore recover` knows when it decides.
 
 import type { ArchivedMember, Point, Position } from '../../archive/format/index.js'
+import type { JoinRecord, SeedRecord } from '../data-directory/recovery-record.js'
 import type { History } from './compare.js'
 
 export type SourceKind = 'local' | 'backup' | 'snapshot'
@@ -40,18 +41,8 @@ export interface LocalData {
 
 /** No member starts while one is not ready. */
 export type Preparation =
-  | {
-      readonly kind: 'join'
-      readonly peerUrls: readonly string[]
-      readonly clusterId: bigint
-      readonly isReady: boolean
-    }
-  | {
-      readonly kind: 'seed'
-      readonly id: string
-      readonly isReady: boolean
-      readonly isDeliberate: boolean
-    }
+  | JoinRecord
+  | Pick<SeedRecord, 'kind' | 'id' | 'stage' | 'isReady' | 'isClaimed' | 'isDeliberate'>
 
 /** What the first member of a recovered cluster began with. */
 export interface Seeding {
@@ -108,9 +99,8 @@ export interface NamedSource {
   readonly location: string
   readonly members: readonly ArchivedMember[]
   readonly clusterId?: bigint
-  readonly timeline?: string
   readonly point: Point
-  /** The restore ends here at the latest. A snapshot has only a revision. */
+  /** Where the restore ends. Whatever is unknown is 0. */
   readonly position: Position
 }
 

@@ -3,6 +3,7 @@ import {
   type Catalogue,
   hasWrites,
   latestTimelines,
+  type Point,
   pendingClaim,
   pendingSuccessor,
   planRestore,
@@ -13,6 +14,7 @@ import {
   unforkedId,
   writeCurrent,
 } from '../../archive/format/index.js'
+import { timeAfterEnd } from '../../archive/replay/index.js'
 import { openObject, type Target } from '../../archive/target/index.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import { hasCode, messageOf } from '../../base/errors/errors.js'
@@ -78,15 +80,17 @@ export async function lookAtPoint(
   request: Pick<PointRequest, 'target' | 'point' | 'timeline'>,
   { clock, signal }: Environment,
 ): Promise<NamedSource> {
-  const { target, point } = request
+  const { target } = request
   const catalogue = await readCatalogue(target, signal)
-  const { timeline, through } = planWithin(catalogue, request, clock.dateMs())
+  const plan = planWithin(catalogue, request, clock.dateMs())
+  const { timeline, through } = plan
+  // Writes between the backup's end and a later time are given up too.
+  const point: Point = timeAfterEnd(plan) === undefined ? plan.point : { kind: 'latest' }
   return {
     kind: 'backup',
     location: target.locate(),
     members: await latestMembers(target, catalogue, signal),
     clusterId: clusterIdOf(timeline),
-    timeline: timeline.id,
     point,
     // Only the replay finds an earlier point's entry, and a later one would vouch for writes that are given up.
     position:

@@ -29,11 +29,12 @@ export async function lookAtLocal(
   const place = locationOf(configuration, environment.disk)
   const location = place.dataDirectory
   const prepared = await readRecoveryRecord(place)
+  const withoutData = prepared?.kind === 'seed' ? { ...prepared, isReady: false } : prepared
   let clusterId: bigint | undefined
   try {
     const state = await inspectDisk(place)
     if (state.kind === 'etcd') throw unusable(place, `contains etcd data; ${migrationAdvice}`)
-    if (state.kind !== 'data') return { local: { kind: 'empty', location }, prepared }
+    if (state.kind !== 'data') return { local: { kind: 'empty', location }, prepared: withoutData }
     clusterId = state.identity.clusterId
     const local = await readData(place, environment)
     // Restored data that has never served has no write of its own.
@@ -43,7 +44,7 @@ export async function lookAtLocal(
     const problem = messageOf(error)
     if (problem.endsWith(inUse)) return { local: { kind: 'running', location } }
     if (!hasCode(error, 'data-corrupt', 'log-corrupt') && !lostFiles.test(problem)) throw error
-    return { local: { kind: 'damaged', location, problem, clusterId } }
+    return { local: { kind: 'damaged', location, problem, clusterId }, prepared: withoutData }
   }
 }
 

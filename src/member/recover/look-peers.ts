@@ -74,7 +74,9 @@ async function ask(
     if (cluster.seedOffer !== undefined || cluster.isEmpty) return { kind: 'empty', name, url }
     return runningPeer(name, url, cluster)
   } catch (error) {
-    const problem = messageOf(error).replace(`${url}: `, '')
+    const problem = messageOf(error)
+      .replace(`${url}: `, '')
+      .replace(/^.*\(caused by: (.*)\)$/, '$1')
     if (problem.endsWith(errorCatalogue['no-leader'].message))
       return { kind: 'starting', name, url }
     return { kind: 'unreachable', name, url, problem }

@@ -47,8 +47,10 @@ interface Cluster {
 }
 
 export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
-  const { local, from, backup, name } = facts
-  const isWaiting = facts.peers.some(({ kind, url }) => kind === 'empty' && isAt(facts, [url]))
+  const { local, name } = facts
+  const isWaiting = facts.peers.some(
+    ({ kind, url }) => (kind === 'empty' || kind === 'starting') && isAt(facts, [url]),
+  )
   if (local.kind === 'running' || isWaiting) {
     return stop('reject', `member ${name} is running`, [
       'to see whether the cluster needs recovery: metastore status',
@@ -73,12 +75,16 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
       rehearsal(facts),
     ])
   }
+  const plan = planWithoutCluster(facts)
   const starting = facts.peers.find(({ kind }) => kind === 'starting')
-  if (starting !== undefined) {
-    return stop('reject', `member ${starting.name} is starting, and has not said what it holds`, [
-      'wait for it or stop it, and run this command again',
-    ])
-  }
+  if (plan.action !== 'seed' || starting === undefined) return plan
+  return stop('reject', `member ${starting.name} is starting, and has not said what it holds`, [
+    'wait for it or stop it, and run this command again',
+  ])
+}
+
+function planWithoutCluster(facts: RecoveryFacts): RecoveryPlan {
+  const { from, backup, name } = facts
   if (from !== undefined && from !== 'cluster') return planNamed(facts, from)
   const claim = backup?.claim
   if (claim?.isPending && claim.name !== name)
@@ -114,8 +120,7 @@ function planBesideCluster(
       ],
     )
   }
-  const listed =
-    local.kind === 'data' && facts.prepared?.isReady !== false ? findListed(local, live) : undefined
+  const listed = local.kind === 'data' && mayRestart(facts) ? findListed(local, live) : undefined
   if (listed !== undefined && isAt(listed, facts.peerUrls)) {
     return stop('nothing', 'the cluster is running, and this member still belongs to it')
   }
@@ -137,6 +142,14 @@ function planBesideCluster(
   })
 }
 
+/** A start drops a preparation only if that has left the data as it was. */
+function mayRestart({ prepared }: RecoveryFacts): boolean {
+  return (
+    prepared === undefined ||
+    (prepared.kind === 'seed' && prepared.isReady && prepared.stage === 'prepared')
+  )
+}
+
 /** This member's entry in a running cluster that can simply catch it up. */
 function findListed(
   { memberId, history: own, isRemoved }: LocalData,
@@ -155,9 +168,7 @@ function findListed(
 function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   const { local, from, command } = facts
   const { name, peerUrls, clusterId, histories, seeding } = cluster
-  const reason = seeding?.isPending
-    ? `member ${name} was recovered first`
-    : `member ${name} is running in it`
+  const reason = seeding?.isPending ? `member ${name} was recovered first` : 'it is already running'
   const next = seeding?.isPending ? [`start member ${name}, if you have not yet`] : []
   const join = { action: 'join', peerUrls, clusterId, reason, next } as const
   if (local.kind !== 'data') return { ...join, givesUp: damageLosses(facts) }
@@ -211,7 +222,8 @@ function planRepeated(facts: RecoveryFacts): RecoveryPlan | undefined {
     )
   }
   const seed = prepared?.kind === 'seed' ? prepared : undefined
-  if (seed?.isReady && (claim === undefined || claim.id === seed.id)) {
+  const holdsClaim = claim?.isPending ? claim.id === seed?.id : !seed?.isClaimed
+  if (seed?.isReady && holdsClaim) {
     return stop('nothing', 'this member is already prepared to start the recovered cluster')
   }
   if (!seed?.isDeliberate && !(claim?.isPending && claim.isDeliberate)) return undefined

@@ -1,4 +1,5 @@
 import { toHexId } from '../../base/ids.js'
+import type { LogPosition } from '../../consensus/driver/index.js'
 import { PublishMember } from '../../wire/index.js'
 import type { Engine } from '../engine/index.js'
 import { recordedMember } from '../mvcc/index.js'
@@ -12,6 +13,17 @@ export interface BootstrapRecord {
   readonly restoredHash: number
   /** Whether the cluster started without history and with `--early-compaction`. 0.5.0 ignores it. */
   readonly compactsEarly?: boolean
+}
+
+export interface RecordedHistory {
+  readonly bootstrap: BootstrapRecord | undefined
+  /** The data directory of each member that has published one. */
+  readonly directories: ReadonlyMap<bigint, bigint>
+  readonly revision: number
+  /** 0 if it is unknown. */
+  readonly lastWriteMs: number
+  /** The last local log entry, committed or not. */
+  readonly logEnd: LogPosition
 }
 
 /** No member has this ID. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { type RecoveryRequest, recover } from '../../../src/member/recover/recover.js'
+import { runRestore } from '../archive/restore-command.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
@@ -147,6 +148,10 @@ test.each(['peers', 'backup'])(
       expect(await planOf('a', { from }, copy)).toMatchObject({ action: 'reject' })
     }
     expect(cluster.bucket.objects).toEqual(before)
+    expect((await planOf('a', {}, copy)).next.at(-1)).toContain(
+      `snapshot restore --from ${bucketUrl}`,
+    )
+    await cluster.complete(runRestore(copy, [`--data-dir=${dataDirectory}`]))
     await expectOneCluster('old')
   },
 )
@@ -173,4 +178,16 @@ test('an unreachable backup needs a named source, and damaged data is only a fin
   })
   await cluster.start('a')
   expect(await read(cluster, 'a', 'key')).toBe('old')
+})
+
+test('a time after the end of the backup says that it gives up the writes in between', async () => {
+  const { cluster, run, killAll } = await start(backupFlags)
+  cluster.bucket.isUnreachable = () => true
+  await put(cluster, 'a', 'key', 'new')
+  await cluster.advance(settleMs)
+  killAll()
+  cluster.bucket.isUnreachable = () => false
+  const { timeMs } = (await run('a', { isDryRun: true })).plan.position
+  const { plan } = await run('a', { to: { kind: 'time', timeMs: timeMs + 1 }, isDryRun: true })
+  expect(plan.givesUp).toEqual([expect.stringContaining('every write after revision 2 ')])
 })
