@@ -105,7 +105,7 @@ function report(
   const next = [...plan.next]
   if (isDone || action === 'nothing') next.push(`start member ${facts.name} as usual`)
   if (isDone && action === 'seed')
-    next.push('on each other machine in turn, run metastore recover and start the member')
+    next.push('on each other machine in turn: run metastore recover, and start the member')
   if (isDone) next.push('when all have started: metastore status --check')
   const lines = wasShown ? [] : findingLines(facts)
   if (isDone) lines.push(`Member ${facts.name} is ready to start.`)

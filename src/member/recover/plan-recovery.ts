@@ -281,7 +281,7 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
   if (old !== undefined) {
     return choose(
       `member ${old.name} runs an earlier release, which does not report its last write`,
-      `to see it, stop member ${old.name} and run there: metastore recover --dry-run`,
+      `to see it, stop member ${old.name} and run there, with its settings: metastore recover --dry-run`,
     )
   }
   const copies = copiesOf(facts)
@@ -309,7 +309,7 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
   }
   if (best.kind === 'peer') {
     return stop('begin-elsewhere', `${best.label} has data that this member lacks`, [
-      `stop ${best.label}, run metastore recover there, and start it`,
+      `on the machine of ${best.label}: stop it, run metastore recover, and start it`,
       'run this command again',
     ])
   }
@@ -407,7 +407,7 @@ function choices(facts: RecoveryFacts): string[] {
   const { command, backup } = facts
   const lines = copiesOf(facts).map(({ kind, label }) =>
     kind === 'peer'
-      ? `to keep the data of ${label}, stop it and run metastore recover there with --from local`
+      ? `to keep the data of ${label}, stop it and run there, with its settings: metastore recover --from local`
       : `to keep ${label}: ${command} --from ${kind}`,
   )
   if (backup?.snapshot)
