@@ -59,7 +59,8 @@ export function listedPeers({ initialCluster, name }: MemberConfiguration): Addr
 /** The listed members, and those of every member list that this member is in. */
 export function peersToAsk(facts: StartFacts): Addressed[] {
   const { flags, disk, archive, recovery } = facts
-  const isOther = (each: Addressed) => !isAt(each, advertisedPeerUrls(flags))
+  const isOther = (each: Addressed) =>
+    each.peerUrls.length > 0 && !isAt(each, advertisedPeerUrls(flags))
   if (recovery?.kind === 'join') return membersToJoin(facts, recovery).filter(isOther)
   if (isUnstartedSeed(recovery))
     return [...recovery.formerMembers, ...listedPeers(flags)].filter(isOther)

@@ -59,8 +59,9 @@ function planSeed(facts: StartFacts, seed: SeedRecord, identity: MemberIdentity)
     }
     obstacles.push(peer.problem)
   }
-  // Listening for that long lets two seeds that start together see each other.
-  if (!haveAllResponded(facts) || facts.waitedMs < flags.electionTimeoutMs) return awaitResponses
+  // Of seeds that start together, the best should continue, and not the fastest.
+  const isEarly = seed.stage === 'prepared' && facts.waitedMs < flags.electionTimeoutMs
+  if (!haveAllResponded(facts) || isEarly) return awaitResponses
   if (archive.claimId && !holdsClaim)
     return recoverAgain(facts, 'another member has been chosen to recover the cluster')
   if (seed.isClaimed && !holdsClaim && flags.backups?.continuous) {

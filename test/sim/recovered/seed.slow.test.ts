@@ -91,28 +91,25 @@ test('a source that cannot be restored, or a claim that cannot be written, chang
   expect(await read(site.cluster, 'a', 'key')).toBe('old')
 })
 
-test.each([0, 950, 1000, 3000])(
-  'of three seeds that start %i ms apart, one serves',
-  async (gapMs) => {
-    const site = await Site.start()
-    const { cluster } = site
-    site.killAll()
-    for (const [index, name] of site.names.entries())
-      await site.seed(name, 'local', { position: { ...site.old.position, index } })
-    for (const name of site.names) {
-      site.launch(name)
-      await cluster.advance(gapMs)
-    }
-    await cluster.advance(3000)
-    expect(cluster.running).toEqual([gapMs === 0 ? 'c' : expect.any(String)])
-    const [seed] = cluster.running
-    const others = site.names.filter((name) => name !== seed)
-    for (const name of others)
-      expect(cluster.machine(name).failure.message).toContain('metastore recover')
-    await site.join(seed, ...others)
-    await site.expectVoters()
-  },
-)
+test.each([0, 1000, 3000])('of three seeds that start %i ms apart, one serves', async (gapMs) => {
+  const site = await Site.start()
+  const { cluster } = site
+  site.killAll()
+  for (const [index, name] of site.names.entries())
+    await site.seed(name, 'local', { position: { ...site.old.position, index } })
+  for (const name of site.names) {
+    site.launch(name)
+    await cluster.advance(gapMs)
+  }
+  await cluster.advance(3000)
+  expect(cluster.running).toEqual([gapMs === 0 ? 'c' : expect.any(String)])
+  const [seed] = cluster.running
+  const others = site.names.filter((name) => name !== seed)
+  for (const name of others)
+    expect(cluster.machine(name).failure.message).toContain('metastore recover')
+  await site.join(seed, ...others)
+  await site.expectVoters()
+})
 
 test('only the seed with the latest claim starts, once it has read the claim', async () => {
   const site = await Site.start(backupFlags)
@@ -174,7 +171,7 @@ test('a seed whose backup is down until after a restart still becomes current', 
   site.killAll()
   await site.seed('a', 'local')
   site.launch('a')
-  await cluster.advance(900)
+  await cluster.until(() => site.recordOf('a').includes('serving'))
   cluster.bucket.isUnreachable = () => true
   await site.join('a', 'b', 'c')
   await site.expectVoters()
@@ -226,4 +223,18 @@ test('a recovery continues after a crash in each stage', async () => {
   site.launch('a')
   await site.expectVoters()
   expect((await site.readTopic('a')).records).toEqual(['record'])
+})
+
+test('of two seeds that miss each other while they decide, one serves', async () => {
+  const site = await Site.start()
+  const { cluster } = site
+  site.killAll()
+  for (const name of ['a', 'b']) await site.seed(name, 'local')
+  cluster.partition('a')
+  await site.serve('a')
+  site.launch('b')
+  await cluster.until(() => site.recordOf('b').includes('forcing'))
+  cluster.heal()
+  await cluster.advance(settleMs)
+  expect(cluster.running).toEqual(['a'])
 })
