@@ -95,10 +95,7 @@ export class RecoveryFile {
     const { record } = await RecoveryFile.open(this.#location)
     const [now, before] = [record, this.record].map((each) => each && encode(each).toString())
     if (now === before) return
-    throw unusable(
-      this.#location,
-      'metastore recover ran while this member was starting; start it again',
-    )
+    throw unusable(this.#location, 'a recovery ran while this member was starting; start it again')
   }
 
   /** Takes effect once it is durable. Undefined removes the file. */

@@ -74,7 +74,7 @@ function planSeed(facts: StartFacts, seed: SeedRecord, identity: MemberIdentity)
     )
   }
   if (obstacles.length > 0) return awaitProof(obstacles, 'stop those members if this persists')
-  return { kind: 'force', reason: 'metastore recover chose this member as the seed', identity }
+  return { kind: 'force', reason: 'the recovery chose this member as the seed', identity }
 }
 
 /** Whether the other members were merely stopped, and this one's data is still theirs. */
@@ -122,7 +122,7 @@ function planJoin(facts: StartFacts, { clusterId }: JoinRecord): StartPlan {
   }
   const { members, initialMembers, aliasId, url } = best
   const peerUrls = advertisedPeerUrls(facts.flags)
-  const reason = `metastore recover chose the cluster at ${url}`
+  const reason = `the recovery chose the cluster at ${url}`
   const added = members.find(
     (each) => each.name === '' && (isAt(each, peerUrls) || each.id === aliasId),
   )
