@@ -5,6 +5,7 @@ import { configurationError } from '../../base/errors/errors.js'
 import { silentLogger } from '../../base/logging/logger.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { readConfigText, readConfiguration } from '../../member/configuration/index.js'
+import { hasUnusedRestore } from '../../member/recover/facts.js'
 import { type Recovery, type RecoveryRequest, recover } from '../../member/recover/recover.js'
 import { chooseDefaultDirectory } from '../../member/system/default-directory.js'
 import { system } from '../../member/system/index.js'
@@ -117,7 +118,8 @@ function report(
   if (dryRun && action === 'seed' && facts.backup?.kind === 'data') {
     lines.push('A real run first checks that no member still writes to the backup.')
   }
-  if (result?.setAside) lines.push(`Its old data is in ${result.setAside}`)
+  const old = hasUnusedRestore(facts) ? "The earlier run's unused restore" : 'Its old data'
+  if (result?.setAside) lines.push(`${old} is in ${result.setAside}`)
   for (const warning of result?.warnings ?? []) printProblem(process.stderr, warning)
   const source = plan.action === 'seed' ? plan.source : undefined
   const json = {

@@ -1,5 +1,5 @@
 import type { Position } from '../../archive/format/index.js'
-import type { PeerFacts, RecoveryFacts } from '../../member/recover/facts.js'
+import { hasUnusedRestore, type PeerFacts, type RecoveryFacts } from '../../member/recover/facts.js'
 import type { RecoveryPlan } from '../../member/recover/plan-recovery.js'
 import { formatTable } from './printing.js'
 
@@ -16,22 +16,15 @@ export interface SourceRow {
 
 type Finding = RecoveryFacts['local'] | PeerFacts | NonNullable<RecoveryFacts['backup']>
 
-export function sourceRows({
-  name,
-  local,
-  prepared,
-  peers,
-  backup,
-  named,
-}: RecoveryFacts): SourceRow[] {
-  const isRestored = local.kind === 'empty' && prepared?.kind === 'seed' && prepared.isReady
+export function sourceRows(facts: RecoveryFacts): SourceRow[] {
+  const { name, local, peers, backup, named } = facts
   const rows: SourceRow[] = [
     {
       kind: 'local',
       name,
       location: local.location,
       ...describe(local),
-      ...(isRestored && { state: 'restored' }),
+      ...(hasUnusedRestore(facts) && { state: 'restored' }),
     },
     ...peers.map(
       (peer): SourceRow => ({

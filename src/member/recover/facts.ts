@@ -84,6 +84,8 @@ export type BackupFacts = {
   readonly location: string
   readonly members: readonly ArchivedMember[]
   readonly claim?: Claim | undefined
+  /** Whether any snapshot was saved with topic records. */
+  readonly hasRecords?: boolean
   /** The newest snapshot that is not part of the continuous backup. */
   readonly snapshot?:
     | { readonly location: string; readonly revision: number; readonly dateMs: number }
@@ -99,9 +101,15 @@ export interface NamedSource {
   readonly location: string
   readonly members: readonly ArchivedMember[]
   readonly clusterId?: bigint
+  readonly hasRecords: boolean
   readonly point: Point
   /** Where the restore ends. Whatever is unknown is 0. */
   readonly position: Position
+}
+
+/** Whether the data directory holds an earlier run's restore, which has never served. */
+export function hasUnusedRestore({ local, prepared }: RecoveryFacts): boolean {
+  return local.kind === 'empty' && prepared?.kind === 'seed' && prepared.isReady
 }
 
 export function runningPeers({ peers }: Pick<RecoveryFacts, 'peers'>): RunningPeer[] {

@@ -20,10 +20,12 @@ import type { FileSystem } from '../../base/disk/file-system.js'
 import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
+import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
 import { mountProblem } from '../decide/read-archive.js'
 import type { MemberEnvironment } from '../environment.js'
 import { nameFile, withSnapshot } from '../install/restore/restore.js'
 import { type PointRequest, planWithin } from '../install/restore/restore-point.js'
+import { findRecords } from '../install/restore/restore-topics.js'
 import type { BackupFacts, NamedSource } from './facts.js'
 
 type Environment = Pick<MemberEnvironment, 'clock' | 'disk' | 'signal'>
@@ -46,6 +48,7 @@ export async function lookAtBackup(
       ...found,
       claim: claim && { ...claim, isPending: pendingClaim(catalogue) !== undefined },
       members: await latestMembers(target, catalogue, signal),
+      hasRecords: await hasRecords(target, signal),
       snapshot: await newestSnapshot(target, catalogue, signal),
     }
     if (
@@ -91,6 +94,7 @@ export async function lookAtPoint(
     location: target.locate(),
     members: await latestMembers(target, catalogue, signal),
     clusterId: clusterIdOf(timeline),
+    hasRecords: await hasRecords(target, signal),
     point,
     // Only the replay finds an earlier point's entry, and a later one would vouch for writes that are given up.
     position:
@@ -111,7 +115,15 @@ export function lookAtSnapshot(
     await snapshot.check(() => {}).catch(nameFile(location))
     const { members } = await snapshot.cluster()
     const position = { ...unknownPosition, revision: snapshot.revision }
-    return { kind: 'snapshot', location, members, point: { kind: 'latest' }, position }
+    const records = await findRecords(location, snapshot, await SavedTopics.read(snapshot), files)
+    return {
+      kind: 'snapshot',
+      location,
+      members,
+      hasRecords: records !== undefined,
+      point: { kind: 'latest' },
+      position,
+    }
   }
   return withSnapshot(location, read, files)
 }
@@ -134,6 +146,11 @@ export async function provokeWriter(
   }
   // The mark stays: another run would take its removal for a writer's response.
   return false
+}
+
+async function hasRecords(target: Target, signal: AbortSignal | undefined): Promise<boolean> {
+  const names = new Set(await target.list('', { signal }))
+  return [...names].some((name) => names.has(recordsPathOf(name)))
 }
 
 async function latestMembers(

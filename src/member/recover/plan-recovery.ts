@@ -168,7 +168,9 @@ function findListed(
 function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   const { local, from, command } = facts
   const { name, peerUrls, clusterId, histories, seeding } = cluster
-  const reason = seeding?.isPending ? `member ${name} was recovered first` : 'it is already running'
+  const reason = seeding?.isPending
+    ? `member ${name} was chosen to start it`
+    : 'it is already running'
   const next = seeding?.isPending ? [`start member ${name}, if you have not yet`] : []
   const join = { action: 'join', peerUrls, clusterId, reason, next } as const
   if (local.kind !== 'data') return { ...join, givesUp: damageLosses(facts) }
@@ -239,7 +241,8 @@ function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
   if (named !== undefined) {
     const givesUp = [
       `every write after ${describeEnd(named)}`,
-      ...copies.flatMap(({ label, history }) => (history.hasTopics ? recordsOf(label) : [])),
+      ...recordLosses(facts, named.kind, named.hasRecords),
+      ...claimLosses(facts),
     ]
     return {
       action: 'seed',
@@ -384,12 +387,13 @@ function seedFrom(facts: RecoveryFacts, chosen: Copy, reason: string): RecoveryP
   const givesUp = damageLosses(facts)
   for (const { label, history } of copiesOf(facts)) {
     if (!hasWritesOf(chosen.history, history)) givesUp.push(writesOf(label, history))
-    if (history.hasTopics && history !== chosen.history) givesUp.push(recordsOf(label))
+    if (chosen.kind === 'local' && history.hasTopics && history !== chosen.history)
+      givesUp.push(recordsOf(label))
   }
   if (hasNewerSnapshot(facts, chosen)) givesUp.push('the later writes in the newest snapshot')
   if (backup && 'problem' in backup) givesUp.push('any later writes in the backup')
-  if (backup?.claim?.isPending && backup.claim.name !== name)
-    givesUp.push(`the recovery that member ${backup.claim.name} began`)
+  if (chosen.kind === 'backup') givesUp.push(...recordLosses(facts, 'backup', backup?.hasRecords))
+  givesUp.push(...claimLosses(facts))
   const unread = peers.filter((peer) =>
     peer.kind === 'data' ? !peer.history : peer.kind === 'unreachable' && peer.name !== name,
   )
@@ -427,6 +431,23 @@ function rehearsal({ backup }: RecoveryFacts): string {
 function describeEnd({ point, position }: NamedSource): string {
   if (point.kind === 'time') return new Date(point.timeMs).toISOString()
   return point.kind === 'revision' ? `revision ${point.revision}` : describePosition(position)
+}
+
+function recordLosses(facts: RecoveryFacts, source: SourceKind, hasRecords = false): string[] {
+  if (!copiesOf(facts).some(({ history }) => history.hasTopics)) return []
+  return [
+    hasRecords
+      ? 'the topic records since the last restored snapshot that includes records'
+      : `all topic records: the ${source} has none, so every partition starts empty`,
+  ]
+}
+
+function claimLosses({ backup, name }: RecoveryFacts): string[] {
+  const claim = backup?.claim
+  if (!claim?.isPending || claim.name === name) return []
+  return [
+    `the recovery that member ${claim.name} began. To join that instead, omit --from and --to`,
+  ]
 }
 
 function damageLosses({ local }: RecoveryFacts): string[] {

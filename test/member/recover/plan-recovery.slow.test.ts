@@ -220,6 +220,14 @@ test.each<[Case, string]>([
   expect(plan.action === 'seed' ? `seed ${plan.source}` : plan.action).toBe(expected)
 })
 
+test.each(['backup', 'snapshot'] as const)(
+  'a restore from a %s says beforehand what else it gives up',
+  (from) => {
+    const { givesUp } = decide({ from, local: 'topics', backup: 'claimed' }).plan
+    expect(givesUp.join('\n')).toMatch(/^all topic records.*\nthe recovery that member c began/m)
+  },
+)
+
 function brokenRules(given: Case): string[] {
   const { values, plan } = decide(given)
   const { local, peer, backup, from, hasLiveWriter } = values
