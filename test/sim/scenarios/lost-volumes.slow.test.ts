@@ -47,7 +47,7 @@ test('the only intact member exits, and its error says how to keep its data', as
   expect(await cluster.exited('c')).toMatchObject({
     code: 'bootstrap-mismatch',
     message: expect.stringMatching(
-      /This member is at revision 2 \(last write: \d{4}-.*Z\); member \w+ is at revision 2 .*--force-new-cluster.*--replace/,
+      /This member is at revision 2 \(last write: \d{4}-.*Z\); member \w+ is at revision 2 .*--from local.*--from cluster/s,
     ),
   })
   expect(await read(cluster, 'a', 'key')).toBe('new')

@@ -95,12 +95,12 @@ test('the others neither serve nor bootstrap while the loader is down', async ()
   expect(await values()).toEqual(kept)
 })
 
-test('without the flag, an empty cluster reports its backup, and the remedy works', async () => {
+test('without the flag, an empty cluster reports its backup, which the flag then restores', async () => {
   const { cluster, comeBackEmpty, run, values, problems } = await backedUp()
   expect(problems()).toEqual([])
   comeBackEmpty(names, ['--restore-if-empty=false'])
   await run(10_000)
-  expect(problems()).toEqual([expect.stringMatching(/up to revision 2; .* --restore-if-empty\./)])
+  expect(problems()).toEqual([expect.stringMatching(/up to revision 2; .* metastore recover .* --from backup/)])
   const logs = names.flatMap((name) => cluster.logs(name))
   expect(logs.filter(({ level }) => level === 'error')).toHaveLength(1)
   comeBackEmpty()
