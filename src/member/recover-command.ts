@@ -17,7 +17,7 @@ export function recoverCommand(flags: MemberConfiguration): string {
     if (!value) return []
     return value === true ? `--${name}=true` : `--${name} ${shellWord(value)}`
   })
-  return `metastore recover ${words.join(' ')}`
+  return ['metastore recover', ...words].join(' ')
 }
 
 /** Completes a sentence such as "If they are lost, …". */
