@@ -5,7 +5,7 @@ import { shellWord } from '../base/encoding/quoting.js'
 import { hintOf } from '../base/problems/kinds.js'
 import { anyRecoverCommand, recoverySteps, rejoinSteps } from '../base/problems/recovery-steps.js'
 import type { MemberConfiguration, SettingName } from './configuration/index.js'
-import { advertisedPeerUrls } from './decide/find-members.js'
+import { advertisedPeerUrls } from './configuration/index.js'
 
 type Settings = Partial<Record<SettingName, string | boolean | undefined>>
 

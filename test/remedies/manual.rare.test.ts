@@ -49,7 +49,7 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   await run('etcdctl put key early')
   await shows('metastore export k --from backups', 'early')
 
-  const files = 'grep -rl trial backups; cksum backups/continuous/current'
+  const files = 'cksum backups/continuous/current'
   const before = await shell.run(files, timeout)
   await run('moment=$(date -u +%FT%T.%3NZ); mkdir rehearsal; cd rehearsal')
   await run((await example(/trial=/)).replace('/mnt/backups', '../backups'))

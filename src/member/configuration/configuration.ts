@@ -91,3 +91,11 @@ export interface MemberConfiguration
   > {
   readonly dataDirectory: string | undefined
 }
+
+/** Where the member is now. Its entry in `--initial-cluster` may be outdated, and counts only in place of the default. */
+export function advertisedPeerUrls({
+  givenPeerUrls,
+  initialAdvertisePeerUrls,
+}: MemberConfiguration): readonly string[] {
+  return givenPeerUrls.join() === 'http://localhost:2380' ? initialAdvertisePeerUrls : givenPeerUrls
+}

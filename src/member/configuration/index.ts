@@ -6,6 +6,7 @@ export type {
   CorruptionCheckConfiguration,
   MemberConfiguration,
 } from './configuration.js'
+export { advertisedPeerUrls } from './configuration.js'
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { obsoleteFlagNames, otherFlagNames } from './etcd-flags.js'
 export type { LogRotation } from './log-rotation.js'

@@ -3,6 +3,7 @@
 import { type ArchivedMember, isAt } from '../../archive/format/index.js'
 import { initialMemberId } from '../../base/ids.js'
 import type { MemberConfiguration } from '../configuration/index.js'
+import { advertisedPeerUrls } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import { isUnstartedSeed, type JoinRecord } from '../data-directory/recovery-record.js'
 import type { PeerFacts, PeerWithData, StartFacts } from './facts.js'
@@ -82,14 +83,6 @@ function membersToJoin({ peers }: StartFacts, { peerUrls, clusterId }: JoinRecor
     peer.kind === 'data' && peer.clusterId === clusterId && peer.isServing ? peer.members : [],
   )
   return [...peerUrls.map((url) => ({ name: url, peerUrls: [url] })), ...reported]
-}
-
-/** Where the member is now. Its entry in `--initial-cluster` may be outdated, and counts only in place of the default. */
-export function advertisedPeerUrls({
-  givenPeerUrls,
-  initialAdvertisePeerUrls,
-}: MemberConfiguration): readonly string[] {
-  return givenPeerUrls.join() === 'http://localhost:2380' ? initialAdvertisePeerUrls : givenPeerUrls
 }
 
 /** Undefined until one of the member's URLs has responded, or all have failed. */

@@ -2,6 +2,7 @@
 
 import { isAt } from '../../archive/format/index.js'
 import type { PeerRecovery } from '../../wire/index.js'
+import { advertisedPeerUrls } from '../configuration/index.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'
 import {
   isUnstartedSeed,
@@ -11,7 +12,7 @@ import {
 import { startError } from '../errors.js'
 import { recoverCommand } from '../recover-command.js'
 import { canServe, type PeerWithData, type StartFacts } from './facts.js'
-import { advertisedPeerUrls, haveAllResponded, listedPeers } from './find-members.js'
+import { haveAllResponded, listedPeers } from './find-members.js'
 import { awaitResponses, type Rejection, reject, type StartPlan, type Wait } from './start-plan.js'
 
 /** Returns undefined unless the recovery record decides how the member starts. */

@@ -3,8 +3,8 @@
 import { CancelSource } from '../../base/async/cancel-signal.js'
 import { pause } from '../../base/time/clock.js'
 import type { Topics } from '../../topics/controller/index.js'
+import { advertisedPeerUrls } from '../configuration/index.js'
 import { isUnstartedSeed } from '../data-directory/recovery-record.js'
-import { advertisedPeerUrls } from '../decide/find-members.js'
 import type { OpenedData } from '../open/open-data.js'
 import { clusterWaitOf } from './cluster-wait.js'
 
