@@ -35,15 +35,19 @@ export async function runStatus(
   command: Subcommand<'status'>,
   process: CommandProcess,
 ): Promise<number> {
-  const { status, notes } = await withStore(command, process, async (rpc, flags) => {
+  const { json, check = false } = command.flags
+  const { status, notes, strangers } = await withStore(command, process, async (rpc, flags) => {
     const timeoutMs = flags.duration('command-timeout') ?? flags.duration('dial-timeout')
-    const { status, reports } = await surveyMembers({ rpc, clock: systemClock }, { timeoutMs })
+    const { status, reports, strangers } = await surveyMembers(
+      { rpc, clock: systemClock },
+      { timeoutMs },
+      check,
+    )
     const rotation = checkRotation(flags.get('cacert'), reports)
     const findings = [...(status.findings ?? []), ...rotation.problems]
-    return { status: { ...status, findings }, notes: rotation.notes }
+    return { status: { ...status, findings }, notes: rotation.notes, strangers }
   })
-  const { json, check = false } = command.flags
-  const problems = problemLines(status)
+  const problems = [...strangerLines(strangers), ...problemLines(status)]
   const lines = json
     ? [JSON.stringify(status)]
     : [...tableOf(status, check), ...archiveLines(status), ...(check ? historyNotes(status) : [])]
@@ -55,9 +59,20 @@ export async function runStatus(
     for (const line of [...problems, ...certificateNotes(status), ...historyNotes(status)])
       printProblem(process.stderr, line)
   }
-  for (const line of notes) printProblem(process.stderr, line)
+  for (const line of [...notes, ...(json ? strangerLines(strangers) : [])])
+    printProblem(process.stderr, line)
   await drained(process.stdout)
   return status.healthy && !(check && problems.length > 0) ? 0 : 1
+}
+
+/** No member can report this, because only the caller knows these endpoints. */
+function strangerLines(endpoints: readonly string[]): string[] {
+  if (endpoints.length === 0) return []
+  return [
+    'critical: The endpoints belong to separate clusters',
+    ...endpoints.map((each) => `  ${each} has a leader that is not among these members`),
+    '  Correct --endpoints. If these should be one cluster, stop the members whose data you give up.',
+  ]
 }
 
 function problemLines({ findings = [] }: ClusterStatus): string[] {

@@ -38,6 +38,8 @@ export interface SurveyResult {
   readonly status: ClusterStatus
   /** The responses that `status` summarizes. */
   readonly reports: readonly MemberReport[]
+  /** The client's endpoints that belong to another cluster with a leader. Empty unless they were looked for. */
+  readonly strangers: readonly string[]
 }
 
 /** Returns the summary of {@link surveyMembers}. */
@@ -50,11 +52,13 @@ export async function readStatus(
 
 /**
  * Asks all members for their status in parallel. It needs no leader.
+ * @param findsStrangers whether to wait also for the endpoints that are not members
  * @throws MetastoreError only if none of the client's endpoints returns the member list
  */
 export async function surveyMembers(
   { rpc, clock }: Connection,
   options: StatusOptions = {},
+  findsStrangers = false,
 ): Promise<SurveyResult> {
   checkOptions(options, 'timeoutMs', 'signal')
   const { timeoutMs = defaultTimeoutMs, signal } = options
@@ -64,7 +68,7 @@ export async function surveyMembers(
   signal?.addEventListener('abort', stop)
   try {
     if (signal?.aborted) stop()
-    const result = await query.run()
+    const result = await query.run(findsStrangers)
     if (!signal?.aborted) return result
   } catch (error) {
     if (!signal?.aborted) throw error
@@ -95,7 +99,7 @@ class StatusQuery {
     this.#timeoutMs = timeoutMs
   }
 
-  async run(): Promise<SurveyResult> {
+  async run(findsStrangers: boolean): Promise<SurveyResult> {
     const { endpoints } = this.#rpc
     // Started now, so that explaining a failure takes no second timeout.
     const responder = firstOf(endpoints.map((each) => this.#statusAt(each).then(() => each))).catch(
@@ -124,7 +128,20 @@ class StatusQuery {
       .flatMap(({ view }) => view?.problems?.findings ?? [])
       .find(({ id }) => id === 'clock-skew')
     const skew = clockSkew && toProblem(clockSkew)
-    return { status: clusterStatusOf(clusterId, reports, Date.now(), skew), reports }
+    const strangers = findsStrangers ? await this.#strangers(members) : []
+    return { status: clusterStatusOf(clusterId, reports, Date.now(), skew), reports, strangers }
+  }
+
+  /** A member that is joining, or was just removed, has no leader or follows one of `members`. */
+  async #strangers(members: readonly Member[]): Promise<string[]> {
+    const { endpoints } = this.#rpc
+    const statuses = await Promise.all(
+      endpoints.map((each) => this.#statusAt(each).catch(() => undefined)),
+    )
+    return endpoints.filter((_endpoint, at) => {
+      const { leader = 0n, header } = statuses[at] ?? {}
+      return leader !== 0n && members.every(({ id }) => id !== leader && id !== header?.memberId)
+    })
   }
 
   stop(): void {
