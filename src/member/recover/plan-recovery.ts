@@ -186,8 +186,9 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   // The operator's choice says nothing about what was written after that recovery.
   const isLater =
     source && mayBeRecoveredSince(own, source) && histories.some((each) => isRelated(each, own))
-  const isAccepted =
-    from === 'cluster' || (seeding?.isDeliberate && clusterId === own.clusterId && !isLater)
+  // Only a moment or a snapshot, which has no log position, gives up writes that nobody has seen.
+  const isGivenUp = seeding?.isDeliberate && seeding.position.index === 0
+  const isAccepted = from === 'cluster' || (isGivenUp && clusterId === own.clusterId && !isLater)
   if (givesUp.length === 0 || isAccepted) return { ...join, givesUp }
   return stop(
     'choose',

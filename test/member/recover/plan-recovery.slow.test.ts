@@ -90,7 +90,7 @@ const seed = (isDeliberate: boolean) =>
   peer('o', history(at(12, 500, 10), { memberIds: [2n] }), {
     isServing: true,
     members: [members[1]],
-    seeding: { position: at(10), isDeliberate },
+    seeding: { position: at(isDeliberate ? 0 : 10), isDeliberate },
   })
 const claim = (name: string, isDeliberate = false) => ({
   id: '1',
@@ -238,7 +238,8 @@ function brokenRules(given: Case): string[] {
     plan.action === 'seed'
       ? lacks(values[plan.source]?.holds ?? '', local, peer, backup)
       : joins && lacks(peer.isServing ? peer.holds : 'o', local)
-  const isNamed = from !== undefined || (joins && (peer.seeding ?? backup?.claim)?.isDeliberate)
+  const isNamed =
+    from !== undefined || (joins && (peer.seeding ?? backup?.claim)?.position.index === 0)
   const rules = {
     'acts beside its running self':
       (given.local === 'running' || given.peer === 'twin') && plan.action !== 'reject',
