@@ -42,6 +42,10 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   ],
   'consensus/wal/segment.ts': ['2 remove, 1 rename', 'a preallocated segment without entries'],
   'consensus/wal/shared-log.ts': ['1 remove', 'replays a removal in memory'],
+  'member/data-directory/recovery-record.ts': [
+    '1 remove, 1 replaceFile',
+    'The recovery record holds no data.',
+  ],
   'member/install/restore/restore.ts': [
     '1 remove, 1 rename',
     'an empty folder of an unfinished install',
