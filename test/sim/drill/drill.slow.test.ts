@@ -23,9 +23,9 @@ async function drill(seeds: number, changes: Partial<Plan>): Promise<void> {
 }
 
 test.for([1, 123_456])(
-  '500 seeds from %i cover every pair of procedures with every loss',
+  '600 seeds from %i cover every pair of procedures with every loss',
   (first) => {
-    const plans = Array.from({ length: 500 }, (_, at) => planOf(first + at))
+    const plans = Array.from({ length: 600 }, (_, at) => planOf(first + at))
     const sequences = new Set(plans.map(({ steps }) => steps.join()))
     expect(sequences.size).toBe(Object.keys(procedures).length ** 2 * Object.keys(losses).length)
     const setups = plans.map(
@@ -52,6 +52,7 @@ const samples: Partial<Plan>[] = [
   { steps: ['grow', total], hazard: small, machines: ['a'] },
   { steps: ['restore a file', total, 'restore', total, total], ...slow },
   { steps: [total, total], hazard: leftover },
+  { steps: ['recover', 'recover at other addresses', total], source: 'init' },
 ]
 
 test('the samples have every procedure, loss and hazard', () => {
@@ -115,12 +116,12 @@ test('a list of mostly removed members is reported, and the member restores once
   expect(await workload.put()).toBeGreaterThan(backup.revision)
 })
 
-test('a replacement beside a quorum does not recommend forcing a new cluster', async () => {
+test('a replacement beside a quorum does not recommend a recovery', async () => {
   const { site } = await startSite({ ...three, source: 'init' })
   site.loseVolume('a')
   await site.ready('a')
   expect(site.recommends('a', 'the cluster has a quorum')).toBe(true)
-  expect(site.recommends('a', '--force-new-cluster')).toBe(false)
+  expect(site.recommends('a', 'metastore recover')).toBe(false)
 })
 
 test('a replacement that has not published its name is not ready', async () => {

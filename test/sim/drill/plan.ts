@@ -21,7 +21,7 @@ const sequences = names.flatMap((first) =>
   names.flatMap((second) => Object.keys(losses).map((loss) => [first, second, loss])),
 )
 /** A prime, so that consecutive seeds visit every sequence. Neighbours differ in all three steps. */
-const stride = 41
+const stride = 47
 
 export function planOf(seed: number): Plan {
   const { below } = seededRandom(seed ^ 0x51ed270b)

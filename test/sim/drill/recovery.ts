@@ -3,14 +3,14 @@ import { Violation } from '../check/violation.js'
 import { fullyArchived, readArchived, recoveryProblems } from './archived.js'
 import { hazards, injectHazard } from './hazards.js'
 import { add, updateOutdatedLists } from './membership.js'
-import { restoreBackup } from './restore.js'
+import { recoverEach } from './recover-command.js'
 import type { Site } from './site.js'
 import type { Kept, Workload } from './workload.js'
 
 const commands = {
   add: 'metastore member add',
   force: '--force-new-cluster',
-  restore: 'metastore snapshot restore --from',
+  recover: 'metastore recover',
 }
 /** The last outlasts `--auto-replace-after`. */
 const isolationsMs = [1000, 4000, 7000, 12_000, 42_000]
@@ -64,12 +64,14 @@ async function loseQuorum(
   const kept = await workload.heldBy(survivor)
   wipe(site, lost)
   await isolateSometimes(site, lost)
-  await recommended(site, lost, commands.force)
+  await recommended(site, lost, commands.recover)
   const others = [...site.names].filter((name) => name !== survivor)
   for (const name of others) {
     if (lost.includes(name)) site.unlisted.add(name)
     else site.discard(name)
   }
+  if (site.below(3) > 0) return recoverEach(site, workload, [survivor, ...others], kept)
+  // An operator who knows etcd forces the survivor instead.
   await stopSurvivor(site, workload, survivor, kept)
   await startAlone(site, workload, survivor)
   await recommended(site, lost, commands.add)
@@ -101,7 +103,8 @@ async function loseEveryVolume(site: Site, workload: Workload): Promise<void> {
   await isolateSometimes(site, [site.pick(names)])
   site.risk()
   if (problems.length > 0 && (await needsManualRestore(site))) {
-    await restoreBackup(site, workload, await readArchived(site, workload))
+    for (const name of names.slice(1)) site.unlisted.add(name)
+    await recoverEach(site, workload, names, undefined)
   }
   for (const name of names) await site.ready(name)
   if (undo === undefined) return
@@ -113,8 +116,8 @@ async function loseEveryVolume(site: Site, workload: Workload): Promise<void> {
 function needsManualRestore(site: Site): Promise<boolean> {
   const { names, cluster } = site
   const endMs = cluster.clock.nowMs() + hesitationMs
-  return site.retry('the members are ready or recommend a restore', async () => {
-    const isAdvised = [...names].some((name) => site.recommends(name, commands.restore))
+  return site.retry('the members are ready or recommend recover', async () => {
+    const isAdvised = [...names].some((name) => site.recommends(name, commands.recover))
     if (isAdvised && site.intact.size === 0 && cluster.clock.nowMs() > endMs) return true
     await Promise.all([...names].map((name) => site.checkReady(name)))
     return false

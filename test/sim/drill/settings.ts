@@ -88,6 +88,14 @@ export class Settings {
     return machine
   }
 
+  /** Sets up another machine for every member. Each gets a list with all the new addresses. */
+  moveAll(members: readonly string[]): string[] {
+    const machines = members.map((from) => this.addMachine(members, from))
+    const plan = this.setup.source === 'init' ? this.#plan : planOf(machines)
+    for (const machine of machines) this.#install(machine, plan)
+    return machines
+  }
+
   membersChanged(members: ReadonlySet<string>): void {
     if (!this.setup.isEdited) return
     for (const machine of members) this.updateList(machine, members)

@@ -200,7 +200,7 @@ export class Site {
     if (failure !== undefined) {
       const isExpected =
         hasCode(failure, 'data-lost', 'member-removed') ||
-        /^cannot join a cluster|timed out asking member|run: metastore member add/.test(
+        /^cannot join a cluster|timed out asking member|run: metastore member add|has been chosen to recover/.test(
           failure.message,
         )
       if (!isExpected) throw new Violation(`${name} failed: ${failure.stack}`)

@@ -24,7 +24,7 @@ export class Watcher {
 
   resume(): void {
     if (this.#problem !== undefined) throw new Violation(`a watcher ${this.#problem}`)
-    if (this.#watch?.isOpen()) return
+    if (this.#watch?.isOpen() || this.#site.names.size === 0) return
     const machine = this.#site.cluster.machine(this.#site.pick(this.#site.names))
     const { port } = machine
     if (!port?.isOpen) return

@@ -1,0 +1,149 @@
+import {
+  type Recovery,
+  type RecoveryRequest,
+  recover,
+} from '../../../src/member/recover/recover.js'
+import { Violation } from '../check/violation.js'
+import { configurationOf, dataDirectory } from '../world/machine.js'
+import { fullyArchived, readArchived } from './archived.js'
+import type { Site } from './site.js'
+import type { Kept, Workload } from './workload.js'
+
+/** Loses every volume, or all but one. That one may be behind the backup. */
+export async function recoverInPlace(site: Site, workload: Workload): Promise<void> {
+  const names = inAnyOrder(site)
+  const [first] = names
+  const survives = names.length > 1 && site.below(4) > 0
+  const local = survives ? await workload.heldBy(first) : undefined
+  if (survives && names.length > 2 && site.below(2) === 0) await fallBehind(site, workload, first)
+  for (const name of names.slice(survives ? 1 : 0)) site.discard(name)
+  await recoverEach(site, workload, names, local)
+}
+
+/** Moves every member to another machine at once, with or without the volumes. */
+export async function recoverElsewhere(site: Site, workload: Workload): Promise<void> {
+  const { cluster } = site
+  const former = inAnyOrder(site)
+  const local = site.below(2) === 0 ? await workload.heldBy(former[0]) : undefined
+  const names = site.settings.moveAll(former)
+  site.note(`${former} move to ${names}, ${local ? 'with' : 'without'} their volumes`)
+  for (const [at, name] of former.entries()) {
+    cluster.kill(name, site.pick(['process', 'power']))
+    if (local) cluster.machine(names[at]).disk = cluster.machine(name).disk
+    site.discard(name)
+  }
+  await recoverEach(site, workload, names, local)
+}
+
+function inAnyOrder(site: Site): string[] {
+  return [...new Set([site.pick(site.names), ...site.names])]
+}
+
+async function fallBehind(site: Site, workload: Workload, name: string): Promise<void> {
+  await site.settle()
+  site.note(`${name} stops, and falls behind the backup`)
+  site.down.add(name)
+  await site.cluster.stop(name)
+  await fullyArchived(site, workload)
+}
+
+/**
+ * Runs `recover` on each machine and starts its member, sometimes only after the last `recover`.
+ * Members in `site.unlisted` keep running until their turn.
+ * @param local what the first machine holds, if it has its volume
+ */
+export async function recoverEach(
+  site: Site,
+  workload: Workload,
+  names: readonly string[],
+  local: Kept | undefined,
+): Promise<void> {
+  const [first, ...others] = names
+  for (const set of [site.names, site.down, site.intact]) set.clear()
+  await site.cluster.stop(first)
+  workload.acceptLoss(await seed(site, workload, first, local))
+  const isPreparedFirst = site.below(3) === 0
+  if (isPreparedFirst) for (const name of others) await join(site, name)
+  site.names.add(first)
+  await site.ready(first)
+  await workload.restartLostPartitions()
+  for (const name of others) {
+    if (!isPreparedFirst) await join(site, name)
+    site.names.add(name)
+    site.risk()
+    await site.ready(name)
+  }
+}
+
+/** Returns what must survive: everything in either source, unless the operator had to name one. */
+async function seed(site: Site, workload: Workload, name: string, local?: Kept): Promise<Kept> {
+  const backup = await readArchived(site, workload)
+  const plan = await runRecover(site, name)
+  // Until a recovered cluster has a snapshot, the backup has another history and awaits that cluster.
+  const needsSource = backup.isPrevious
+    ? ['choose', 'join'].includes(plan.action)
+    : plan.action === 'choose' && local && workload.hasTopic
+  if (needsSource) {
+    const from = local && site.below(2) === 0 ? 'local' : 'backup'
+    expectAction(name, await runRecover(site, name, { from }), 'seed')
+    return from === 'local' ? local : backup
+  }
+  expectAction(name, plan, 'seed')
+  const sources = local ? [local, backup] : [backup]
+  return {
+    revision: Math.max(...sources.map(({ revision }) => revision)),
+    isCompacted: plan.source !== 'local',
+    hasRecord: (record) => sources.some(({ hasRecord }) => hasRecord(record)),
+  }
+}
+
+/** A member that kept its volume may have more than the first, which could not ask it. */
+async function join(site: Site, name: string): Promise<void> {
+  await site.settle()
+  site.unlisted.delete(name)
+  await site.cluster.stop(name)
+  const hasData = site.cluster.machine(name).disk.has(`${dataDirectory}/member.json`)
+  let plan = await runRecover(site, name)
+  if (hasData && plan.action === 'choose') plan = await runRecover(site, name, { from: 'cluster' })
+  expectAction(name, plan, 'join')
+}
+
+function expectAction(name: string, plan: Recovery['plan'], action: string): void {
+  if (plan.action === action) return
+  throw new Violation(
+    `recover on ${name} decides "${plan.action}", not "${action}": ${plan.reason}`,
+  )
+}
+
+/** Runs `recover --yes`, and again if a crash interrupts it after it has decided. */
+async function runRecover(site: Site, name: string, request: RecoveryRequest = {}) {
+  const { cluster } = site
+  const machine = cluster.machine(name)
+  const configuration = configurationOf(site.flagsOf(name))
+  let result: Recovery | undefined
+  while (result === undefined) {
+    let crash: { cancel(): void } | undefined
+    const confirm = async () => {
+      if (site.below(3) > 0) return true
+      crash = cluster.clock.schedule(site.below(site.pick([20, 200, 2000])), () => {
+        site.note(`recover on ${name} is interrupted`)
+        machine.kill(site.pick(['process', 'power']))
+      })
+      return true
+    }
+    let isOver = false
+    const running = machine.runCommand((environment) =>
+      recover(configuration, environment, { ...request, confirm }),
+    )
+    void Promise.allSettled([running]).then(() => {
+      crash?.cancel()
+      isOver = true
+    })
+    await site.retry(`recover exits on ${name}`, async () => {
+      if (!isOver) throw new Error('it is running')
+    })
+    result = await running
+  }
+  site.note(`recover on ${name} decides "${result.plan.action}": ${result.plan.reason}`)
+  return result.plan
+}
