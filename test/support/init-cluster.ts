@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { rmSync } from 'node:fs'
+import { existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
@@ -19,12 +19,13 @@ export async function createCluster(names: readonly string[], hasBackup = false)
   const running = new Map<string, Promise<Member>>()
   const closing = new AbortController()
   const lines: Line[] = []
+  const moved = new Set<string>()
   const [network, port] = [`127.${randomInt(1, 255)}.${randomInt(1, 255)}`, await freePort()]
   const cluster = {
     port,
     lines,
     path: (name: string) => join(folder.path, name),
-    host: (name: string) => `${network}.${name.charCodeAt(0)}`,
+    host: (name: string) => `${network}.${name.charCodeAt(0) + (moved.has(name) ? 100 : 0)}`,
     async setUp(line: string) {
       const { code, out, err } = await runLine(`${line} --dir ${folder.path}`, {})
       expect(code, err).toBe(0)
@@ -42,6 +43,15 @@ export async function createCluster(names: readonly string[], hasBackup = false)
       await Promise.allSettled(stopped.map(async (name) => (await running.get(name)).close()))
     },
     wipe: (name: string) => rmSync(cluster.path(`${name}/data`), { recursive: true }),
+    /** Issues a stopped member's folder for its second address, and takes any data there. */
+    async move(name: string) {
+      await using old = await temporaryFolder('moved')
+      renameSync(cluster.path(name), join(old.path, name))
+      moved.add(name)
+      await cluster.setUp(`cert member ${name}=${cluster.host(name)}:${port}`)
+      const data = join(old.path, name, 'data')
+      if (existsSync(data)) renameSync(data, cluster.path(`${name}/data`))
+    },
     /** Runs a command with the variables of a folder's env file, and returns all its output. */
     async as(user: string, line: string) {
       const { out, err } = await runLine(line, sourced('sh', cluster.path(`${user}/env`)))

@@ -7,8 +7,8 @@ import { StartedProcess } from '../../support/started-process.js'
 import type { Access } from './bystander.js'
 import { type Bystanders, prefix } from './bystanders.js'
 
-const names = ['a', 'b', 'c']
-const patience = { timeout: 60_000, interval: 200 }
+export const names = ['a', 'b', 'c']
+export const patience = { timeout: 60_000, interval: 200 }
 
 /** Like etcd, a member that stops ends all its streams, including one that has only just arrived. */
 const cutWatch = /^grpc-js watch: .*server stopped/
@@ -31,7 +31,7 @@ export class Operator {
       await Promise.all([...operator.#members.values()].map((member) => member.kill()))
     })
     await Promise.all(names.map((name) => operator.startMember(name, [], program)))
-    await operator.#untilPasses('status --check')
+    await operator.untilPasses('status --check')
     await operator.run(`user add shop --cert-only --write ${prefix}`)
     await operator.folders.setUp('cert client shop')
     return operator
@@ -48,7 +48,7 @@ export class Operator {
   }
 
   async leader(): Promise<string> {
-    await this.#untilPasses('status')
+    await this.untilPasses('status')
     const { members } = JSON.parse(await this.run('status --json'))
     return members.find(({ role }) => role === 'leader').name
   }
@@ -62,7 +62,15 @@ export class Operator {
 
   /** Starts a member from its folder, and waits for its `/readyz`. */
   async startMember(name: string, flags: string[] = [], program = entryPoint): Promise<void> {
-    const { path, host, port } = this.folders
+    const { host, port } = this.folders
+    await this.launch(name, flags, program)
+    const readiness = async () => (await fetch(`http://${host(name)}:${port + 2}/readyz`)).status
+    await expect.poll(readiness, patience).toBe(200)
+  }
+
+  /** Starts a member that may never become ready. */
+  async launch(name: string, flags: string[] = [], program = entryPoint): Promise<StartedProcess> {
+    const { path } = this.folders
     const member = await StartedProcess.start({
       command: process.execPath,
       args: [program, '--config-file', path(`${name}/metastore.yaml`), ...hostFlags(), ...flags],
@@ -71,8 +79,7 @@ export class Operator {
     })
     this.#members.set(name, member)
     onTestFailed(() => console.error(`the log of ${name}:\n${member.output}`))
-    const readiness = async () => (await fetch(`http://${host(name)}:${port + 2}/readyz`)).status
-    await expect.poll(readiness, patience).toBe(200)
+    return member
   }
 
   /** Follows "Upgrade one member at a time". Every member runs the current build afterwards. */
@@ -83,12 +90,12 @@ export class Operator {
         expect(await this.member(name).stop('SIGTERM', patience.timeout)).toMatchObject({ code: 0 })
       })
       await this.startMember(name)
-      await this.#untilPasses('status')
+      await this.untilPasses('status')
       await bystanders.reconnected()
     }
   }
 
-  async #untilPasses(line: string): Promise<void> {
+  async untilPasses(line: string): Promise<void> {
     await expect.poll(() => this.run(line), patience).toBeDefined()
   }
 }
