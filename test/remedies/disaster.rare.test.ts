@@ -70,7 +70,7 @@ test('a cluster from init survives the loss of its quorum, and then of all volum
     await run(`metastore ${noQuorum.command('recover', { FILE: `${name}/metastore.yaml` })} --yes`)
     await start(name)
   }
-  await statusWith(/no problems/)
+  await statusWith(/ follower .* follower .*no problems/s)
   await expectEveryKey('a', 'b', 'c')
   await write('second')
   await statusWith(new RegExp(`up to date, revision ${keys.length + 1}\\b`))
