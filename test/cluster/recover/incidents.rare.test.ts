@@ -51,7 +51,9 @@ test.for(['recover', '--force-new-cluster'])(
     await expectRemoved()
     await operator.startMember('a')
 
-    for (const name of lost) await incident.recover(name)
+    // The flag does not record where the histories parted, so these members may have more.
+    const flags = command === 'recover' ? [] : ['--from=cluster']
+    for (const name of lost) await incident.recover(name, ...flags)
     await incident.expectRecovered()
   },
 )
