@@ -100,7 +100,9 @@ test('without the flag, an empty cluster reports its backup, which the flag then
   expect(problems()).toEqual([])
   comeBackEmpty(names, ['--restore-if-empty=false'])
   await run(10_000)
-  expect(problems()).toEqual([expect.stringMatching(/up to revision 2; .* metastore recover .* --from backup/)])
+  expect(problems()).toEqual([
+    expect.stringMatching(/up to revision 2; .* metastore recover .* --from backup/),
+  ])
   const logs = names.flatMap((name) => cluster.logs(name))
   expect(logs.filter(({ level }) => level === 'error')).toHaveLength(1)
   comeBackEmpty()
