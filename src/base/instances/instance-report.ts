@@ -48,6 +48,8 @@ export interface InstanceReport {
   /** Absent until the instance uses a state from the cluster, as opposed to its cache. */
   readonly running?: SettingsState | undefined
   readonly rejected?: Rejection | undefined
+  /** The instance has stopped, and has left the report for the sake of its rejection. */
+  readonly exited?: boolean | undefined
 }
 
 export type ParsedReport = { readonly report: InstanceReport } | { readonly problem: string }
@@ -97,7 +99,7 @@ export function parseReport(text: string): ParsedReport {
 
 /** Keeps the known fields, in a fixed order and within their limits. */
 function normalized(report: InstanceReport): InstanceReport {
-  const { host, pid, prefixes, exact, running, rejected } = report
+  const { host, pid, prefixes, exact, running, rejected, exited } = report
   const state = ({ revision, marks }: SettingsState): SettingsState => ({
     revision,
     marks: marks.map(({ keys, modRevision }) => ({ keys, modRevision })),
@@ -114,13 +116,14 @@ function normalized(report: InstanceReport): InstanceReport {
       reason: abridge(rejected.reason, reportLimits.reasonBytes),
       cause: rejected.cause,
     },
+    exited: exited || undefined,
   }
 }
 
 type Fields = Readonly<Record<string, unknown>>
 
 function isReport(json: Fields): json is Fields & InstanceReport {
-  const { host, pid, prefixes, exact, running, rejected } = json
+  const { host, pid, prefixes, exact, running, rejected, exited } = json
   return (
     typeof host === 'string' &&
     isCount(pid) &&
@@ -129,6 +132,7 @@ function isReport(json: Fields): json is Fields & InstanceReport {
     prefixes.length <= reportLimits.prefixes &&
     prefixes.every((each) => typeof each === 'string' && (each !== '' || !exact)) &&
     (exact === undefined || typeof exact === 'boolean') &&
+    (exited === undefined || typeof exited === 'boolean') &&
     (running === undefined || isState(running, prefixes.length)) &&
     (rejected === undefined || isRejection(rejected, prefixes.length))
   )

@@ -2,7 +2,7 @@
 
 import type { InstanceReport, PrefixMark, SettingsState } from './instance-report.js'
 
-/** `unknown` means that the reader may not read one of the instance's prefixes. */
+/** `unknown` means that the reader may read none of the instance's prefixes. */
 export type InstanceState = 'current' | 'behind' | 'rejecting' | 'unknown'
 
 /** One of an instance's prefixes, as it is stored now. */
@@ -16,22 +16,24 @@ export interface StoredPrefix {
  * Leased keys can change faster than instances report. So for them, it is enough that an instance
  * has reached the reader's first read.
  * @param writtenAt the revision at which the report was stored
- * @param stored one per prefix of the report, read at the same revision as the report
+ * @param stored one per prefix of the report, read at the same revision as the report, or
+ * undefined for one that may not be read, about which the report is believed
  */
 export function judgeInstance(
   { running, rejected }: InstanceReport,
   writtenAt: number,
   stored: readonly (StoredPrefix | undefined)[],
 ): InstanceState {
-  if (!stored.every((each) => each !== undefined)) return 'unknown'
+  const readable = stored.flatMap((each, at) => (each ? { ...each, at } : []))
+  if (readable.length === 0) return 'unknown'
   // The rejection of an earlier state is about to be withdrawn or renewed.
-  if (rejected && stored.every(({ mark }, at) => hasMark(rejected, at, mark))) return 'rejecting'
+  if (rejected && readable.every(({ mark, at }) => hasMark(rejected, at, mark))) return 'rejecting'
   if (running === undefined) return 'behind'
   // A revision that the cluster had not reached yet is from before a restore.
   const hasReached = (revision: number) =>
     running.revision >= revision && running.revision < writtenAt
-  const isCurrent = stored.every(
-    ({ mark, settledAt }, at) => hasMark(running, at, mark) || hasReached(settledAt),
+  const isCurrent = readable.every(
+    ({ mark, settledAt, at }) => hasMark(running, at, mark) || hasReached(settledAt),
   )
   return isCurrent ? 'current' : 'behind'
 }

@@ -34,6 +34,8 @@ export interface Instance {
   readonly key: string
   readonly report: InstanceReport
   readonly state: InstanceState
+  /** Those of its prefixes that the reader may not read. */
+  readonly unreadable: readonly string[]
 }
 
 /** The instances at one revision. */
@@ -117,11 +119,35 @@ export class Surveyor {
         before && isSameMark(unleased, before.unleased) ? before.settledAt : revision
       observed.set(id, { mark: markOf(entries), unleased, settledAt })
     }
-    const instances = found.map(({ key, report, writtenAt }) => {
+    const judged = found.map(({ key, report, writtenAt }) => {
       const stored = scopesOf(report).map((scope) => observed.get(idOf(scope)))
-      return { key, report, state: judgeInstance(report, writtenAt, stored) }
+      const unreadable = report.prefixes.filter((_, at) => stored[at] === undefined)
+      const state = judgeInstance(report, writtenAt, stored)
+      return { instance: { key, report, state, unreadable }, writtenAt }
     })
     this.#previous = observed
-    return { revision, instances, skipped }
+    return { revision, instances: withoutPastFailures(judged), skipped }
   }
+}
+
+/**
+ * An instance that has exited counts until the settings change, or until they work for an instance
+ * that loaded them after the exit, which shows that they were not at fault.
+ */
+function withoutPastFailures(
+  judged: readonly { readonly instance: Instance; readonly writtenAt: number }[],
+): Instance[] {
+  const worksSince = ({ prefixes }: InstanceReport, revision: number): boolean =>
+    judged.some(
+      ({ instance: { state, report } }) =>
+        state === 'current' &&
+        (report.running?.revision ?? 0) >= revision &&
+        JSON.stringify(report.prefixes) === JSON.stringify(prefixes),
+    )
+  return judged
+    .filter(
+      ({ instance: { state, report }, writtenAt }) =>
+        !report.exited || (state === 'rejecting' && !worksSince(report, writtenAt)),
+    )
+    .map(({ instance }) => instance)
 }

@@ -9,6 +9,7 @@ import type { LiveOptions } from '../live/live.js'
 import { LiveEmitter, notify, report } from '../live/live-emitter.js'
 import { type StandardSchema, type Validator, validatorOf } from '../schema.js'
 import { checkOptions, textBytes, type UnreadableValueError } from '../values.js'
+import { ChangeAttempt } from './change-attempt.js'
 import { frozenCopy, mergeSettings, type Setting, settingsOf } from './config-tree.js'
 import { LivePrefixes } from './live-prefixes.js'
 import { folderOf, type PrefixSnapshot } from './prefix-snapshot.js'
@@ -44,6 +45,9 @@ export interface ConfigChange<Value> {
   readonly revision: number
 }
 
+/** Leaves out the exception, any part of which can quote a value. */
+const listenerFailure: Objection = { reason: 'a change listener failed; see the log' }
+
 interface Validated<Value> {
   readonly settings: readonly Setting[]
   readonly input: unknown
@@ -66,6 +70,8 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
   /** Becomes current together with its revision. */
   #staged: Validated<Value> | undefined
   #revision = 0
+  /** What the listeners make of the current value. */
+  #attempt = new ChangeAttempt()
 
   private constructor(
     context: ClientContext<unknown>,
@@ -112,10 +118,10 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       nameOf: (key) => context.keys.decode(key),
       accept: (snapshot) => config.#stage(snapshot),
       reporter,
-      onCurrent: (snapshot) => {
-        config.#publish(snapshot.revision)
+      awaitsVerdict: true,
+      onCurrent: (snapshot, live) => {
         reporter?.accept(snapshot)
-        reporter?.run(snapshot)
+        config.#publish(snapshot, live)
       },
       onRejected: (error, snapshot) => {
         reporter?.reject(snapshot, config.#objectionTo(error))
@@ -203,12 +209,22 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     return this.#objections.get(error as Error) ?? objectionOf(error, (key) => keys.encode(key))
   }
 
-  #publish(revision: number): void {
+  #publish(snapshot: PrefixSnapshot, live: LivePrefixes): void {
+    const { revision } = snapshot
     const previous = this.#current
     this.#current = this.#staged
     this.#revision = revision
-    if (previous === undefined || Object.is(previous.value, this.value)) return
-    notify(this, 'change', { value: this.value, previous: previous.value, revision })
+    const judge = (works: boolean): void =>
+      works ? live.works(snapshot) : live.failed(snapshot, listenerFailure)
+    if (previous === undefined || Object.is(previous.value, this.value)) {
+      this.#attempt.reportTo(judge)
+      return
+    }
+    this.#attempt.reportTo(undefined)
+    this.#attempt = new ChangeAttempt(judge)
+    const change = { value: this.value, previous: previous.value, revision }
+    const calls = this.rawListeners('change').map((listener) => () => listener(change))
+    this.#attempt.run(calls, (error) => report(this, error))
   }
 }
 

@@ -22,6 +22,7 @@ import {
   type PrefixSnapshot,
 } from './prefix-snapshot.js'
 import { PrefixesSession } from './prefixes-session.js'
+import type { Objection } from './report-tracker.js'
 import type { Reporter } from './reporter.js'
 import { SnapshotCache } from './snapshot-cache.js'
 
@@ -42,19 +43,21 @@ export interface LivePrefixesOptions {
   /** Rejects the deletion of the last key, for a consumer that has no defaults to return to. */
   readonly keepsLastKeys?: boolean | undefined
   readonly cacheFile?: string | undefined
+  /** An accepted snapshot is cached only once {@link LivePrefixes.works} is called for it. */
+  readonly awaitsVerdict?: boolean | undefined
   /** Aborting cancels the first load, or closes. */
   readonly signal?: CancelSignal | undefined
   /** Returns a stored key as the user spells it. */
   nameOf?(key: Buffer): string
   /** Hears of each snapshot from the cluster, ahead of the callbacks below, and of denied reads. */
-  readonly reporter?: Pick<Reporter, 'read' | 'responded'> | undefined
+  readonly reporter?: Pick<Reporter, 'read' | 'responded' | 'run' | 'fail'> | undefined
   /**
    * Receives each snapshot that differs from the one before, never concurrently. It throws to
    * reject the snapshot, which then is not cached.
    */
   accept(snapshot: PrefixSnapshot): unknown
   /** Called when a snapshot has been accepted, or found unchanged at another revision. */
-  onCurrent?(snapshot: PrefixSnapshot): void
+  onCurrent?(snapshot: PrefixSnapshot, live: LivePrefixes): void
   /** Called when the last accepted snapshot stays in use instead of a newer one. */
   onRejected(error: unknown, snapshot: PrefixSnapshot): void
   /** Called after accepting a snapshot that empties a prefix. */
@@ -78,6 +81,9 @@ export class LivePrefixes {
   readonly #cache: SnapshotCache | undefined
   readonly #cached: Promise<PrefixSnapshot | undefined> | undefined
   #accepted: PrefixSnapshot | undefined
+  #lastGood: PrefixSnapshot | undefined
+  /** After a load, the same contents may have the revisions of another history. */
+  #hasLoadedSinceSave = false
   /** Set while the newest snapshot is one that was rejected. */
   #rejected: { snapshot: PrefixSnapshot; error: unknown; isLoss: boolean } | undefined
   readonly #turns = new Mutex()
@@ -89,7 +95,10 @@ export class LivePrefixes {
     const { cacheFile, prefixes, onError } = options
     this.#options = options
     if (cacheFile !== undefined) this.#cache = new SnapshotCache(cacheFile, prefixes, onError)
-    this.#cached = this.#cache?.read()
+    this.#cached = this.#cache?.read().then((snapshot) => {
+      this.#lastGood = snapshot
+      return snapshot
+    })
   }
 
   /**
@@ -121,9 +130,37 @@ export class LivePrefixes {
     return this.#rejected?.error
   }
 
+  /** The last snapshot that was kept, or else the cache file's, which `accept` may not have seen. */
+  get lastGood(): PrefixSnapshot | undefined {
+    return this.#lastGood
+  }
+
+  /** The service has applied this snapshot. The failure of a different one stays in the report. */
+  works(snapshot: PrefixSnapshot): void {
+    this.keep(snapshot)
+    this.#options.reporter?.run(snapshot)
+  }
+
+  /** The service could not apply this accepted snapshot, and so rejects it. */
+  failed(snapshot: PrefixSnapshot, objection: Objection): void {
+    this.#options.reporter?.fail(snapshot, objection, this.#lastGood)
+  }
+
+  /** Caches a snapshot, without reporting that the service uses it. */
+  keep(snapshot: PrefixSnapshot): void {
+    const newest = hasSameContents(snapshot, this.snapshot) ? this.snapshot : snapshot
+    const isNew = this.#lastGood === undefined || !hasSameContents(newest, this.#lastGood)
+    this.#lastGood = newest
+    if (newest.fromCache || !(isNew || this.#hasLoadedSinceSave || this.#cache?.hasFailed)) return
+    this.#hasLoadedSinceSave = false
+    this.#cache?.save(newest)
+  }
+
   /** Resolves once the cache file is written. Idempotent. */
   async close(): Promise<void> {
     this.#stop(undefined)
+    // A listener that closes has yet to return, and its change is saved only then.
+    await Promise.resolve()
     await this.#cache?.flush()
   }
 
@@ -233,9 +270,10 @@ export class LivePrefixes {
     if (this.#closed.aborted) return
     this.#accepted = snapshot
     this.#rejected = undefined
-    // After a load, the same contents may have the revisions of another history.
-    if (isNew || isLoad || this.#cache?.hasFailed) this.#cache?.save(snapshot)
-    this.#options.onCurrent?.(snapshot)
+    this.#hasLoadedSinceSave ||= isLoad
+    const hasWorked = this.#lastGood !== undefined && hasSameContents(snapshot, this.#lastGood)
+    if (hasWorked || !this.#options.awaitsVerdict) this.keep(snapshot)
+    this.#options.onCurrent?.(snapshot, this)
     for (const prefix of this.#options.exact ? [] : this.#emptied(snapshot, previous)) {
       this.#options.onWarning(`no keys are left under ${this.#list([prefix])}`)
     }
@@ -294,7 +332,7 @@ export class LivePrefixes {
       return false
     }
     this.#accepted = snapshot
-    this.#options.onCurrent?.(snapshot)
+    this.#options.onCurrent?.(snapshot, this)
     return true
   }
 

@@ -21,6 +21,14 @@ interface Cause {
   readonly revision: number | undefined
 }
 
+interface Rejected {
+  snapshot: PrefixSnapshot
+  readonly reason: string
+  readonly cause: Cause
+  /** It was accepted, and the service then failed to apply it. */
+  readonly isFailure: boolean
+}
+
 /**
  * Combines the snapshots that an instance reads with the verdicts on them, which may come later.
  * A verdict also holds for the following snapshots, as long as they have the same contents.
@@ -30,8 +38,12 @@ export class ReportTracker {
   /** The last snapshot that passed, which may not be in use yet. */
   #accepted: PrefixSnapshot | undefined
   #running: PrefixSnapshot | undefined
-  #rejected: { snapshot: PrefixSnapshot; reason: string; cause: Cause } | undefined
-  /** When each key last changed. It has the keys of `#latest`, and those that `#accepted` has too. */
+  /** The last snapshot that was in use, even if the service has stopped since. */
+  #worked: PrefixSnapshot | undefined
+  #rejected: Rejected | undefined
+  /** The cause of the last failure, until the stored settings work. */
+  #failureCause: Cause | undefined
+  /** When each key of `#latest`, `#accepted` and `#worked` last changed. */
   #changedAt = new Map<ByteString, number>()
 
   /** Takes each snapshot from the cluster, before any verdict on it. */
@@ -52,12 +64,15 @@ export class ReportTracker {
 
   accept(snapshot: PrefixSnapshot): void {
     this.#accepted = snapshot
-    this.#rejected = undefined
+    if (!this.#hasFailedOn(snapshot)) this.#rejected = undefined
   }
 
   /** Call once the service uses an accepted snapshot. */
   run(snapshot: PrefixSnapshot): void {
     const newest = this.#newest(snapshot)
+    this.#worked = newest
+    if (newest === this.#latest) this.#failureCause = undefined
+    if (this.#hasFailedOn(snapshot)) this.#rejected = undefined
     this.#running = mayFollow(this.#latest ?? newest, newest) ? newest : undefined
   }
 
@@ -65,12 +80,22 @@ export class ReportTracker {
     this.#running = undefined
   }
 
-  reject(snapshot: PrefixSnapshot, { key, reason }: Objection): void {
-    const named = key && toByteString(key)
-    const cause = this.#causeOf(snapshot, named)
-    const subject = key === undefined || named === cause.key ? '' : `${quote(key.toString())}: `
-    const since = cause.revision === undefined ? '' : ` (since revision ${cause.revision})`
-    this.#rejected = { snapshot: this.#newest(snapshot), reason: subject + reason + since, cause }
+  reject(snapshot: PrefixSnapshot, objection: Objection): void {
+    this.#rejected = { ...this.#explain(snapshot, objection, this.#accepted), isFailure: false }
+  }
+
+  /** `cached` is what to compare with if no snapshot has been in use yet. */
+  fail(snapshot: PrefixSnapshot, objection: Objection, cached?: PrefixSnapshot): void {
+    // A late verdict must not displace the one on the stored settings.
+    if (this.#newest(snapshot) !== this.#latest) return
+    const good = this.#worked ?? cached
+    this.#rejected = { ...this.#explain(snapshot, objection, good), isFailure: true }
+    this.#failureCause = this.#rejected.cause
+  }
+
+  /** Whether the service has failed to apply the stored settings. */
+  get hasFailed(): boolean {
+    return this.#latest !== undefined && this.#hasFailedOn(this.#latest)
   }
 
   get summary(): Pick<InstanceReport, 'running' | 'rejected'> {
@@ -81,6 +106,23 @@ export class ReportTracker {
     return { running, rejected: { ...stateOf(snapshot), key, reason, cause: cause.revision } }
   }
 
+  #hasFailedOn(snapshot: PrefixSnapshot): boolean {
+    const rejected = this.#rejected
+    return rejected?.isFailure === true && hasSameContents(snapshot, rejected.snapshot)
+  }
+
+  #explain(
+    snapshot: PrefixSnapshot,
+    { key, reason }: Objection,
+    baseline: PrefixSnapshot | undefined,
+  ): Omit<Rejected, 'isFailure'> {
+    const named = key && toByteString(key)
+    const cause = this.#causeOf(snapshot, named, baseline)
+    const subject = key === undefined || named === cause.key ? '' : `${quote(key.toString())}: `
+    const since = cause.revision === undefined ? '' : ` (since revision ${cause.revision})`
+    return { snapshot: this.#newest(snapshot), reason: subject + reason + since, cause }
+  }
+
   #newest(snapshot: PrefixSnapshot): PrefixSnapshot {
     const latest = this.#latest
     return latest && hasSameContents(latest, snapshot) ? latest : snapshot
@@ -89,7 +131,8 @@ export class ReportTracker {
   #noteChanges(snapshot: PrefixSnapshot, previous: PrefixSnapshot | undefined): void {
     const [now, before] = [entriesOf(snapshot), entriesOf(previous)]
     const changedAt = new Map<ByteString, number>()
-    for (const key of [...now.keys(), ...entriesOf(this.#accepted).keys()]) {
+    const baselines = [...new Set([this.#accepted, this.#worked])]
+    for (const key of [now, ...baselines.map(entriesOf)].flatMap((each) => [...each.keys()])) {
       const known = hasSameValue(now.get(key), before.get(key)) && this.#changedAt.get(key)
       changedAt.set(key, known || (now.get(key)?.modRevision ?? snapshot.revision))
     }
@@ -97,22 +140,26 @@ export class ReportTracker {
   }
 
   /**
-   * Only a key that differs from the accepted snapshot can be at fault, so a key that has become
+   * Only a key that differs from the baseline can be at fault, so a key that has become
    * required yields to the change that made it so. A cause stays until it is undone, or the
    * objection names another changed key.
    */
-  #causeOf(snapshot: PrefixSnapshot, named: ByteString | undefined): Cause {
-    const [now, good] = [entriesOf(snapshot), entriesOf(this.#accepted)]
+  #causeOf(
+    snapshot: PrefixSnapshot,
+    named: ByteString | undefined,
+    baseline: PrefixSnapshot | undefined,
+  ): Cause {
+    const [now, good] = [entriesOf(snapshot), entriesOf(baseline)]
     const changed = [...new Set([...now.keys(), ...good.keys()])].filter(
       (key) => !hasSameValue(now.get(key), good.get(key)),
     )
     const blamed = changed.filter((key) => key === named)
     const suspects = blamed.length > 0 ? blamed : changed
-    if (this.#accepted === undefined && blamed.length === 0) {
+    if (baseline === undefined && blamed.length === 0) {
       return { key: named, revision: undefined }
     }
     const revisionOf = (key: ByteString) => this.#changedAt.get(key) ?? snapshot.revision
-    const last = this.#rejected?.cause
+    const last = this.#rejected?.cause ?? this.#failureCause
     const remains = (key: ByteString) =>
       last?.key === undefined
         ? blamed.length === 0 && revisionOf(key) === last?.revision

@@ -16,6 +16,8 @@ import { type Objection, ReportTracker } from './report-tracker.js'
 const backoff = { firstMs: 1000, maxMs: 30_000 }
 /** How often to look whether the registration has lost its key. It takes no request. */
 const recheckMs = 5000
+/** How long a failure outlasts its instance. It is less than the default timeout of a wait. */
+const exitedTtlSeconds = 30
 
 export interface ReporterOptions {
   readonly connection: ClientConnection
@@ -59,6 +61,9 @@ export class Reporter {
   #registration: Registration<string> | undefined
   #writing: Promise<void> | undefined
   #closing: Promise<void> | undefined
+  /** Keeps a closing client connected until it has left the failure. */
+  readonly #closeWithClient = (): void =>
+    void this.#options.connection.closing?.waitFor(this.close())
 
   /** @throws MetastoreError `configuration-invalid` if the report would be among the watched keys */
   constructor(options: ReporterOptions) {
@@ -92,7 +97,7 @@ export class Reporter {
     this.#wake()
   }
 
-  /** The snapshot is valid, which clears a rejection. */
+  /** The snapshot is valid, which clears a rejection, but not a failure of the same contents. */
   accept(snapshot: PrefixSnapshot): void {
     this.#state.accept(snapshot)
     this.#publish()
@@ -115,17 +120,45 @@ export class Reporter {
     this.#publish()
   }
 
-  /** Deletes the report. After 2 s, it leaves that to the lease. Idempotent. */
+  /** The service could not apply this accepted snapshot. See {@link ReportTracker.fail}. */
+  fail(snapshot: PrefixSnapshot, objection: Objection, cached?: PrefixSnapshot): void {
+    if (this.#closed.aborted) return
+    this.#state.fail(snapshot, objection, cached)
+    this.#options.connection.closing?.signal.addEventListener('abort', this.#closeWithClient)
+    this.#publish()
+  }
+
+  /**
+   * Deletes the report, unless it tells of a failure. After 2 s, it leaves that to the lease.
+   * Idempotent.
+   */
   close(): Promise<void> {
+    this.#options.connection.closing?.signal.removeEventListener('abort', this.#closeWithClient)
     this.#closed.abort(undefined)
     this.#wake()
     const deleted = async (): Promise<void> => {
+      if (this.#state.hasFailed) await awaitCleanup(this.#clock, this.#leaveFailure())
       // Closing cancels an update. A registration that was still opening exists only afterward.
       await Promise.all([this.#registration?.close(), this.#writing])
       await this.#registration?.close()
     }
     this.#closing ??= awaitCleanup(this.#clock, deleted())
     return this.#closing
+  }
+
+  /** Moves the report to a lease that nobody renews, with no gap in which a wait could pass. */
+  async #leaveFailure(): Promise<void> {
+    const { connection, under, onWarning } = this.#options
+    const { rejected } = this.#state.summary
+    try {
+      const value = Buffer.from(encodeReport({ ...this.#identity, rejected, exited: true }))
+      await this.#writing
+      const { id: lease } = await connection.calls.leaseGrant({ ttl: exitedTtlSeconds })
+      await connection.calls.put({ key: Buffer.from(this.#key), value, lease })
+    } catch (error) {
+      if (hasCode(error, 'client-closed', 'server-stopped')) return
+      onWarning(`cannot leave the rejection under ${quote(under)}: ${messageOf(error)}`)
+    }
   }
 
   #publish(): void {

@@ -36,7 +36,13 @@ test.each([
   expect(judgeInstance(report, writtenAt, stored)).toBe(state)
 })
 
-test('the state is unknown if one prefix is unreadable', () => {
-  const report = { ...instance, running: { revision: 10, marks: [first, second] } }
-  expect(judgeInstance(report, writtenAt, [stored[0], undefined])).toBe('unknown')
+test('only the readable prefixes are judged, and a rejection counts in any', () => {
+  const judge = (fields, known = [stored[0], undefined]) =>
+    judgeInstance({ ...instance, ...fields }, writtenAt, known)
+  const running = { revision: 8, marks: [first, older] }
+  const rejected = { revision: 9, marks: [first, second], reason: 'too short' }
+  expect(judge({ running })).toBe('current')
+  expect(judge({ running: { revision: 8, marks: [older, second] } })).toBe('behind')
+  expect(judge({ running, rejected })).toBe('rejecting')
+  expect(judge({ running }, [undefined, undefined])).toBe('unknown')
 })

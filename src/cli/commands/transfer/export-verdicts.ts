@@ -30,6 +30,10 @@ export class ExportVerdicts implements Verdicts {
     if (this.#rendered) this.#reporter.run(this.#rendered)
   }
 
+  reloadFailed({ message }: HookError): void {
+    if (this.#rendered) this.#reporter.fail(this.#rendered, { reason: message })
+  }
+
   /** Leaves out the output of `--check` and the message of a format, which can quote a value. */
   rejected(error: unknown): void {
     const isPublic = error instanceof HookError || error instanceof MissingKeysError

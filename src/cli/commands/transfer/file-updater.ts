@@ -27,6 +27,8 @@ export interface Verdicts {
   inUse(): void
   /** The keys cannot be rendered, or fail the check. A failure of the disk is no verdict. */
   rejected(error: unknown): void
+  /** The file holds the keys, and the reload command has failed. */
+  reloadFailed?(error: HookError): void
 }
 
 export interface UpdaterOptions {
@@ -164,6 +166,8 @@ export class FileUpdater {
       this.#options.onEvent({ state: 'reloaded', revision })
     } catch (error) {
       this.#report('reload-failed', error)
+      if (this.#isCurrent && error instanceof HookError)
+        this.#options.verdicts?.reloadFailed?.(error)
     }
   }
 
