@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { instancesCases, openFleet } from '../cli/commands/instances/instances-cases.js'
 import { startEtcd } from '../support/member-process.js'
+import { runLine } from '../support/run-command.js'
 
 let endpoint = ''
 
@@ -17,7 +18,7 @@ beforeAll(async () => {
   }
 })
 
-instancesCases(() => endpoint)
+instancesCases(() => endpoint, { hasUndo: false })
 
 test('undo says what to do instead, also through instances', async () => {
   const { client, read, reject, run } = await openFleet(endpoint)
@@ -27,7 +28,9 @@ test('undo says what to do instead, also through instances', async () => {
   await reject('a', running, undefined)
   const { code, err } = await run(`undo ${bad} --yes`)
   expect([code, err]).toEqual([1, expect.stringContaining('needs metastore 0.7.0 or later')])
-  const [advice, words] = /"metastore (get .*)" and put/.exec(err)
-  expect((await run('instances live')).out).toContain(advice)
+  const [, words] = /"metastore (get .*)" and put/.exec(err)
+  expect((await run('instances live')).out).toContain('import it again')
   expect((await run(words.replace('KEY', 'app/x'))).out.trim()).toBe('good')
+  await runLine('import - --prefix app/', { ETCDCTL_ENDPOINTS: endpoint }, '{"x":"good"}')
+  expect((await run('instances live')).out).not.toContain('rejecting')
 })

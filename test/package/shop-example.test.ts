@@ -29,11 +29,22 @@ describe.concurrent('on a developer machine', () => {
   })
 })
 
+test.each([
+  ['the tarball', 'true'],
+  ['node_modules', 'cd node_modules/metastore-server/examples/shop; mv .npmignore .gitignore'],
+])('git ignores the cache in a copy from %s', async (_, prepare) => {
+  await succeeds(shop.run(`${prepare}; git init -q; git check-ignore settings.cache`))
+})
+
 test('one command runs it, and Ctrl-C stops it', async () => {
   const dev = await shop.startService('exec npm run dev')
   onTestFinished(async () => void (await dev.kill()))
   expect(await dev.get('/quote')).toMatchObject({ cents: 8000, currency: 'EUR' })
+  const settings = readFileSync(at('settings.yaml'), 'utf8')
+  onTestFinished(() => writeFileSync(at('settings.yaml'), settings))
+  writeFileSync(at('settings.yaml'), settings.replace(/^staging:\n.*/m, 'staging:'))
   await succeeds(shop.run(/again: (.*)/.exec(dev.output)[1]))
+  expect(await dev.get('/quote'), 'with an empty layer').toMatchObject({ cents: 10_000 })
   // A terminal signals the whole process group.
   process.kill(-dev.pid, 'SIGINT')
   await dev.ended

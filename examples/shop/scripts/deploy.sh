@@ -1,5 +1,6 @@
 #!/bin/sh
 # Imports settings.yaml in one revision, and waits until every instance runs with it.
+# INSTANCES is how many there must be, in staging and production together.
 # Pass --no-wait the first time, when no instance is running yet.
 set -eu
 
@@ -12,5 +13,5 @@ metastore import settings.yaml --prefix shop/settings/ --typed --prune \
   --schema settings.schema.json --reason "${REASON:-deploy}"
 
 if [ "$*" != --no-wait ]; then
-  metastore instances shop/instances/ --wait --timeout 60s
+  metastore instances shop/instances/ --wait --expect "${INSTANCES:-1}" --timeout 60s
 fi

@@ -1,16 +1,16 @@
 import { createHmac } from 'node:crypto'
 import type { RequestListener } from 'node:http'
 import type { Config } from 'metastore-server/client'
-import type { Secrets, Settings } from './settings.js'
+import type { SettingsAndSecrets } from './settings.js'
 
 const listPriceCents = 10_000
 
 /** Reading `value` makes no request, so every response uses the current settings. */
-export function routes(settings: Config<Settings>, secrets: Config<Secrets>): RequestListener {
+export function routes(settings: Config<SettingsAndSecrets>): RequestListener {
   function quote() {
-    const { currency, discountPercent } = settings.value
+    const { currency, discountPercent, signingKey } = settings.value
     const cents = Math.round((listPriceCents * (100 - discountPercent)) / 100)
-    const hmac = createHmac('sha256', secrets.value.signingKey)
+    const hmac = createHmac('sha256', signingKey)
     return { cents, currency, signature: hmac.update(`${cents} ${currency}`).digest('hex') }
   }
 
@@ -19,8 +19,8 @@ export function routes(settings: Config<Settings>, secrets: Config<Secrets>): Re
   function health() {
     return {
       revision: settings.revision,
-      inSync: settings.inSync && secrets.inSync,
-      rejectedKey: (settings.error ?? secrets.error)?.key,
+      inSync: settings.inSync,
+      rejectedKey: settings.error?.key,
     }
   }
 

@@ -8,8 +8,8 @@ export const Settings = z.object({
 })
 export type Settings = z.infer<typeof Settings>
 
-export const Secrets = z.object({ signingKey: z.string().min(16) })
-export type Secrets = z.infer<typeof Secrets>
+export const SettingsAndSecrets = Settings.extend({ signingKey: z.string().min(16) })
+export type SettingsAndSecrets = z.infer<typeof SettingsAndSecrets>
 
 export const Environment = z.enum(['staging', 'production'])
 export type Environment = z.infer<typeof Environment>
@@ -17,6 +17,7 @@ export type Environment = z.infer<typeof Environment>
 /** The shape of settings.yaml. `npm test -- --update` writes it to settings.schema.json. */
 export const SettingsFile = z.object({
   defaults: Settings,
-  staging: Settings.partial().optional(),
-  production: Settings.partial().optional(),
+  // YAML reads a layer without settings as null.
+  staging: Settings.partial().nullish(),
+  production: Settings.partial().nullish(),
 })

@@ -7,7 +7,7 @@ import { sendInvoices, stayRegistered } from './background.js'
 import { keysOf } from './keys.js'
 import type { Log } from './log.js'
 import { routes } from './routes.js'
-import { type Environment, Secrets, Settings } from './settings.js'
+import { type Environment, SettingsAndSecrets } from './settings.js'
 
 export interface ShopOptions {
   environment: Environment
@@ -26,22 +26,15 @@ export interface ShopOptions {
 export async function runShop(client: Client, options: ShopOptions): Promise<void> {
   const { environment, host, port, cacheDirectory, log } = options
   const keys = keysOf(environment)
-  const cacheFile = (name: string) => cacheDirectory && join(cacheDirectory, `${name}.cache`)
 
-  await using settings = await client.config(keys.settings, Settings, {
+  await using settings = await client.config([...keys.settings, keys.secrets], SettingsAndSecrets, {
     report: keys.instances,
-    cacheFile: cacheFile('settings'),
+    cacheFile: cacheDirectory && join(cacheDirectory, 'settings.cache'),
     onError: (error) => log('settings not updated', { error: String(error) }),
   })
   settings.on('change', ({ revision }) => log('settings changed', { revision }))
 
-  // Secrets are not reported, so that a deploy can wait without permission to read them.
-  await using secrets = await client.config(keys.secrets, Secrets, {
-    cacheFile: cacheFile('secrets'),
-    onError: (error) => log('secrets not updated', { error: String(error) }),
-  })
-
-  await using server = createServer(routes(settings, secrets)).listen(port, host)
+  await using server = createServer(routes(settings)).listen(port, host)
   await once(server, 'listening')
   const url = `http://${host}:${(server.address() as AddressInfo).port}`
   options.onListening(url)

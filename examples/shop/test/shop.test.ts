@@ -60,6 +60,14 @@ test('signs with a new key without a restart', async () => {
   await expect.poll(() => shop.get('/quote')).not.toEqual(before)
 })
 
+test('reports a rejected secret', async () => {
+  await startShop()
+  await client.put(`${keys.secrets}signingKey`, 'short')
+  await expect
+    .poll(async () => (await client.list(keys.instances))[0]?.value)
+    .toContain('signingKey')
+})
+
 test('does not start without its secret', async () => {
   await client.deletePrefix(keys.secrets)
   await expect(startShop()).rejects.toThrow('signingKey')

@@ -162,6 +162,7 @@ const instances = {
       '--wait',
       'Wait until there are instances and all are current; exit with code 1 as soon as one rejects',
     ),
+    flag('--expect <count>', 'With --wait, require at least this many instances (default: 1)'),
     flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 1m)'),
     resultJsonFlag,
     ...clientFlags,

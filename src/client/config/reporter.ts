@@ -61,9 +61,6 @@ export class Reporter {
   #registration: Registration<string> | undefined
   #writing: Promise<void> | undefined
   #closing: Promise<void> | undefined
-  /** Keeps a closing client connected until it has left the failure. */
-  readonly #closeWithClient = (): void =>
-    void this.#options.connection.closing?.waitFor(this.close())
 
   /** @throws MetastoreError `configuration-invalid` if the report would be among the watched keys */
   constructor(options: ReporterOptions) {
@@ -124,7 +121,6 @@ export class Reporter {
   fail(snapshot: PrefixSnapshot, objection: Objection, cached?: PrefixSnapshot): void {
     if (this.#closed.aborted) return
     this.#state.fail(snapshot, objection, cached)
-    this.#options.connection.closing?.signal.addEventListener('abort', this.#closeWithClient)
     this.#publish()
   }
 
@@ -133,7 +129,6 @@ export class Reporter {
    * Idempotent.
    */
   close(): Promise<void> {
-    this.#options.connection.closing?.signal.removeEventListener('abort', this.#closeWithClient)
     this.#closed.abort(undefined)
     this.#wake()
     const deleted = async (): Promise<void> => {

@@ -117,6 +117,20 @@ test('export reports a failed check without its output, also at the start', asyn
   expect(await client.list('instances/')).toEqual([])
 })
 
+test('export rejects a change whose reload fails, until a retry succeeds', async () => {
+  const { client, launch, file } = await start()
+  const line = 'export web/port --format raw --watch --report instances/ --output'
+  launch(line, file, '--reload', `grep -q 1 ${file} || [ -e ${file}.ok ]`)
+  await reportOf(client, isRunning)
+  const cause = await client.put('web/port', '2')
+  expect((await reportOf(client, rejects(cause))).rejected).toMatchObject({
+    key: 'web/port',
+    reason: `--reload exited with code 1 (since revision ${cause})`,
+  })
+  writeFileSync(`${file}.ok`, '')
+  expect((await reportOf(client, runs(cause))).rejected).toBeUndefined()
+})
+
 test('export reports keys that the format cannot hold, without a part of the value', async () => {
   const { client, launch, file } = await start()
   launch('export web/ --format toml --typed --watch --report instances/ --output', file)

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import * as v from 'valibot'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
@@ -62,6 +63,51 @@ test.each([
 ])('watching %j rules out a report under %j', async (prefix, report) => {
   const { client } = await setUp()
   await expect(client.config(prefix, v.unknown(), { report })).rejects.toThrow(/report: .*overlaps/)
+})
+
+function apply({ value }) {
+  if (value.zip.startsWith('hunter')) throw new Error(`no such zip: ${value.zip}`)
+}
+
+test.each([
+  ['throws', apply],
+  ['rejects', async (change) => apply(await change)],
+])('a change whose listener %s is rejected, and is not cached', async (_, listener) => {
+  const { client, cacheFile, namespace } = await setUp()
+  await using config = await client.config('shop', Shop, { ...options, cacheFile })
+  config.on('change', listener).on('change', async () => {})
+  await reportOf(client, rejects(await client.put('shop/zip', 'hunter1')))
+  const good = await client.put('shop/zip', 'CD2')
+  expect((await reportOf(client, runs(good))).rejected).toBeUndefined()
+  const cause = await client.put('shop/zip', 'hunter2')
+  await reportOf(client, rejects(cause))
+  // The last two call no listener, as the object stays the same.
+  for (const key of ['zip', 'zip', 'unused']) {
+    const report = await reportOf(client, rejects(await client.put(`shop/${key}`, 'hunter3')))
+    expect(report).toMatchObject({
+      running: { revision: good },
+      rejected: { key: `${namespace}shop/zip`, cause },
+    })
+    expect(JSON.stringify(report)).not.toContain('hunter')
+  }
+  expect([config.value.zip, config.error]).toEqual(['hunter3', undefined])
+  await config.close()
+  expect(readFileSync(cacheFile, 'utf8')).toContain('CD2')
+})
+
+test('a listener that finishes after a later change does not replace it in the cache', async () => {
+  const { client, cacheFile } = await setUp()
+  await using config = await client.config('shop', Shop, { ...options, cacheFile })
+  const finishes = []
+  config.on('change', () => new Promise((resolve) => finishes.push(resolve)))
+  await client.put('shop/zip', 'CD2')
+  const last = await client.put('shop/zip', 'EF3')
+  await waitFor('both changes', () => finishes.length === 2)
+  expect(readFileSync(cacheFile, 'utf8')).toContain('AB1')
+  for (const finish of finishes.reverse()) finish()
+  await reportOf(client, runs(last))
+  await config.close()
+  expect(readFileSync(cacheFile, 'utf8')).toContain('EF3')
 })
 
 test('a prefix that only starts like a watched one can hold the report', async () => {

@@ -13,6 +13,28 @@ export interface Exception {
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
   b60abb0: [
     {
+      file: 'cli/commands/instances/instances-command.slow.test.ts',
+      test: 'a key that a shell would cut short',
+      reason: 'It expects a wrong result: an undo to a value that the instance never ran with.',
+    },
+    {
+      file: 'cli/commands/instances/instances-command.slow.test.ts',
+      test: 'the key alone is written',
+      reason:
+        'It expects a wrong result: a command for one key, which can put half of a rejected change into use.',
+    },
+    {
+      file: 'cli/commands/instances/instances-command.slow.test.ts',
+      test: 'a cause that changed none of the settings',
+      reason:
+        'It expects a wrong result: a command for one key, which can put half of a rejected change into use.',
+    },
+    {
+      file: 'cli/commands/instances/instances-command.slow.test.ts',
+      test: 'the wait follows the settings and the instances',
+      reason: 'It matches the whole text of a warning, which now also names `--expect`.',
+    },
+    {
       file: 'client/operations/mirror.test.ts',
       test: 'after a proxy has moved to another cluster',
       reason: 'It expects a wrong result: an unrelated source overwrites the only copy.',

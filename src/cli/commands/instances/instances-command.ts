@@ -1,4 +1,5 @@
 import { CancelSource } from '../../../base/async/cancel-signal.js'
+import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import type { Instance, InstanceSurvey } from '../../../base/instances/survey.js'
 import { systemClock } from '../../../base/time/clock.js'
@@ -17,6 +18,12 @@ const defaultTimeoutMs = 60_000
 /** Each takes several reads. */
 const maxUndos = 20
 
+interface Wait {
+  readonly timeoutMs: number
+  /** The fewest instances that must be current. */
+  readonly expected: number
+}
+
 interface Outcome {
   readonly survey: InstanceSurvey
   readonly disappeared: readonly Instance[]
@@ -31,29 +38,39 @@ export function runInstances(
 ): Promise<number> {
   const { flags, operands } = command
   const prefix = folderOf(operands[0] ?? '')
-  const timeoutMs = new ClientFlags<'timeout'>(flags, {}).duration('timeout')
-  if (timeoutMs !== undefined && !flags.wait) throw configurationError('--timeout: requires --wait')
+  const wait = waitOf(flags)
   return withStore(command, process, async (store) => {
-    const { survey, disappeared, outage } = await observe(
-      store,
-      prefix,
-      flags.wait ? (timeoutMs ?? defaultTimeoutMs) : undefined,
-    )
+    const { survey, disappeared, outage } = await observe(store, prefix, wait)
     const rejections = await rejectionsOf(survey, { store, endpoints: flags.endpoints[0] })
     const json = jsonOf(survey, rejections, disappeared)
     await printResult(linesOf(survey, rejections), json, command, process)
-    const failure = flags.wait ? failureOf(survey) : undefined
+    const failure = wait && failureOf(survey, wait)
     const problems = [...warningsOf(survey, prefix, disappeared), outage, failure]
     for (const problem of problems) if (problem !== undefined) printProblem(process.stderr, problem)
     return failure === undefined ? 0 : 1
   })
 }
 
-/** Without a timeout, it returns the first survey. */
-async function observe(store: RemoteStore, prefix: string, timeoutMs?: number): Promise<Outcome> {
-  const isWaiting = timeoutMs !== undefined
+function waitOf(flags: Subcommand<'instances'>['flags']): Wait | undefined {
+  const timeoutMs = new ClientFlags<'timeout'>(flags, {}).duration('timeout') ?? defaultTimeoutMs
+  const { expect = '1' } = flags
+  if (!/^[1-9]\d{0,8}$/.test(expect)) {
+    throw configurationError(`--expect: must be a positive integer, not ${quote(expect)}`)
+  }
+  if (flags.wait) return { timeoutMs, expected: Number(expect) }
+  for (const name of ['timeout', 'expect'] as const) {
+    if (flags[name] !== undefined) throw configurationError(`--${name}: requires --wait`)
+  }
+  return undefined
+}
+
+/** Without a wait, it returns the first survey. */
+async function observe(store: RemoteStore, prefix: string, wait?: Wait): Promise<Outcome> {
+  const isWaiting = wait !== undefined
   const timedOut = new CancelSource()
-  const timer = isWaiting ? systemClock.schedule(timeoutMs, () => timedOut.abort(undefined)) : null
+  const timer = isWaiting
+    ? systemClock.schedule(wait.timeoutMs, () => timedOut.abort(undefined))
+    : null
   const missing = new Map<string, Instance>()
   let last: InstanceSurvey | undefined
   let outage: string | undefined
@@ -71,7 +88,7 @@ async function observe(store: RemoteStore, prefix: string, timeoutMs?: number): 
         for (const { key } of survey.instances) missing.delete(key)
         last = survey
         outage = undefined
-        return !isWaiting || isDecided(survey)
+        return !isWaiting || isDecided(survey, wait)
       },
     })
   } finally {
@@ -87,14 +104,14 @@ async function observe(store: RemoteStore, prefix: string, timeoutMs?: number): 
   }
 }
 
-function isDecided({ instances }: InstanceSurvey): boolean {
+function isDecided({ instances }: InstanceSurvey, { expected }: Wait): boolean {
   return (
     instances.some(({ state }) => state === 'rejecting' || state === 'unknown') ||
-    (instances.length > 0 && instances.every(({ state }) => state === 'current'))
+    (instances.length >= expected && instances.every(({ state }) => state === 'current'))
   )
 }
 
-function failureOf({ instances }: InstanceSurvey): string | undefined {
+function failureOf({ instances }: InstanceSurvey, { expected }: Wait): string | undefined {
   if (instances.length === 0) return 'timed out waiting for an instance'
   const failures = [
     ['rejecting', 'the settings are rejected by'],
@@ -106,7 +123,8 @@ function failureOf({ instances }: InstanceSurvey): string | undefined {
     if (failed.length === 0) continue
     return `${problem} ${failed.length} of ${counted(instances.length, 'instance')}: ${namesOf(failed)}`
   }
-  return undefined
+  if (instances.length >= expected) return undefined
+  return `timed out with ${instances.length} of ${expected} expected instances current`
 }
 
 /** Groups the instances that reject one key, and finds the undo from the most advanced of them. */

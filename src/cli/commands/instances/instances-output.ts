@@ -85,7 +85,9 @@ export function warningsOf(
     warnings.push(`skipped ${skipped.length} keys in all; --json lists them`)
   }
   for (const instance of disappeared) {
-    warnings.push(`${nameOf(instance)} disappeared during the wait, while ${instance.state}`)
+    warnings.push(
+      `${nameOf(instance)} disappeared during the wait, while ${instance.state}; --expect N requires N current instances`,
+    )
   }
   const unknown = instances.filter(({ state }) => state === 'unknown')
   if (unknown.length > 0) {
@@ -94,6 +96,16 @@ export function warningsOf(
       `permission denied: checking ${namesOf(unknown)} requires read access to ${prefixes.map(quote).join(', ')}`,
     )
   }
+  const unchecked = new Set(
+    instances.flatMap((each) => (each.state === 'unknown' ? [] : each.unreadable)),
+  )
+  if (unchecked.size > 0) {
+    warnings.push(
+      `no read access to ${[...unchecked].map(quote).join(', ')}, so only rejections are detected there`,
+    )
+  }
+  const exited = instances.filter(({ report }) => report.exited)
+  if (exited.length > 0) warnings.push(`${namesOf(exited)} exited after rejecting the settings`)
   if (instances.length === 0) warnings.push(`no instance reports under ${quote(prefix)}`)
   return warnings.map((warning) => `warning: ${warning}`)
 }

@@ -1,16 +1,10 @@
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { encodeReport, stateOf } from '../../../../src/base/instances/instance-report.js'
 import { Surveyor } from '../../../../src/base/instances/survey.js'
 import { systemClock } from '../../../../src/base/time/clock.js'
 import { connect } from '../../../../src/client.js'
-import { entryPoint } from '../../../support/member-process.js'
 import { runLine } from '../../../support/run-command.js'
 import { waitFor } from '../../../support/wait-for.js'
-
-const bash = (script, env = {}) =>
-  promisify(execFile)('bash', ['-ec', script], { env: { ...process.env, ...env } })
 
 /** Empties the server, and plays instances whose every report the test decides. */
 export async function openFleet(endpoint: string) {
@@ -51,11 +45,11 @@ export async function openFleet(endpoint: string) {
       JSON.parse((await run('instances live --json')).out).instances.map(({ state }) => state),
 
     /** `seen` resolves once the command has judged all writes so far. */
-    async wait() {
+    async wait(flags = '') {
       const spy = vi.spyOn(Surveyor.prototype, 'survey')
       const timers = vi.spyOn(systemClock, 'schedule')
       onTestFinished(() => void vi.restoreAllMocks())
-      const result = run('instances live/ --wait --timeout 7m')
+      const result = run(`instances live/ --wait --timeout 7m ${flags}`.trim())
       const timeOut = () => timers.mock.calls.findLast(([delayMs]) => delayMs === 420_000)?.[1]()
       const seen = async () => {
         const { revision } = await read()
@@ -66,19 +60,11 @@ export async function openFleet(endpoint: string) {
       return { result, seen, timeOut }
     },
 
-    /** Passes the printed command through a shell, and confirms an undo as a person would. */
+    /** Runs the printed command, and confirms it as a person would. */
     async undo() {
       const { code, out } = await run('instances live/ --wait')
       const command = /^To undo: (.*)$/m.exec(out)?.[1] ?? ''
       expect([code, command]).toEqual([1, expect.stringMatching(/^metastore /)])
-      if (!command.startsWith('metastore undo')) {
-        await bash(`metastore() { "$NODE" "$MAIN" "$@"; }; ${command}`, {
-          ...env,
-          NODE: process.execPath,
-          MAIN: entryPoint,
-        })
-        return command
-      }
       expect((await runLine(command.split(' ').slice(1), env, 'y\n', true)).code).toBe(0)
       return command
     },
@@ -86,7 +72,7 @@ export async function openFleet(endpoint: string) {
 }
 
 /** The behavior that is the same on metastore and etcd. */
-export function instancesCases(endpoint: () => string): void {
+export function instancesCases(endpoint: () => string, { hasUndo = true } = {}): void {
   test('lists instances with different prefixes, and changes nothing', async () => {
     const { client, read, report, reject, run, list } = await openFleet(endpoint())
     await client.put('app/zip', '1')
@@ -102,7 +88,8 @@ export function instancesCases(endpoint: () => string): void {
     const { code, out, err } = await run('instances live')
     expect([code, err]).toEqual([0, ''])
     expect(out).toMatch(/a +7 +behind.*\n.*b +7 +current.*\n.*c +7 +rejecting.*\n.*d +7 +behind +-/)
-    expect(out).toMatch(/"c" \(pid 7\) rejected "app\/zip" at revision \d+: is wrong\nTo undo: /)
+    expect(out).toMatch(/"c" \(pid 7\) rejected "app\/zip" at revision \d+: is wrong\n/)
+    expect(out).toContain(hasUndo ? 'To undo: ' : 'import it again')
     expect(out).not.toContain('99999')
     expect((await list()).instances[2]).toEqual({
       key: 'live/c',
@@ -112,7 +99,7 @@ export function instancesCases(endpoint: () => string): void {
       prefixes: ['app/'],
       revision: running.revision,
       rejected: { revision: running.revision + 3, key: 'app/zip', reason: 'is wrong', cause },
-      undo: expect.stringMatching(/^metastore /),
+      undo: hasUndo ? `metastore undo ${cause}` : undefined,
     })
     expect((await read()).revision).toBe(revision)
   })
@@ -144,7 +131,7 @@ export function instancesCases(endpoint: () => string): void {
     await report('a', { running: await read() })
     expect(await result).toMatchObject({
       code: 0,
-      err: 'metastore: warning: "gone" (pid 7) disappeared during the wait, while behind\n',
+      err: 'metastore: warning: "gone" (pid 7) disappeared during the wait, while behind; --expect N requires N current instances\n',
     })
   })
 
@@ -164,25 +151,5 @@ export function instancesCases(endpoint: () => string): void {
       code: 1,
       err: 'metastore: the settings are rejected by 1 of 2 instances: "a" (pid 7)\n',
     })
-  })
-
-  test.each([
-    ['a changed key', `app/it's $(a) "key"\n`, 'good', 'bad'],
-    ['an emptied key', 'app/x', '', 'bad'],
-    ['an added key', 'app/x', undefined, 'bad'],
-    ['a deleted key', 'app/x', 'good\n', undefined],
-  ])('the printed command undoes %s, and spares its neighbors', async (_, key, good, bad) => {
-    const { client, read, reject, compact, undo } = await openFleet(endpoint())
-    if (good !== undefined) await client.put(key, good)
-    const running = await read()
-    await client.put('elsewhere', '1')
-    await client.put('elsewhere', '2')
-    await compact()
-    const cause = await client.put(key, 'bad at first')
-    await (bad === undefined ? client.delete(key) : client.put(key, bad))
-    await client.put(`${key}2`, 'kept')
-    await reject('a', running, key, cause)
-    await undo()
-    expect([await client.get(key), await client.get(`${key}2`)]).toEqual([good, 'kept'])
   })
 }

@@ -35,9 +35,15 @@ test('no instances is no success, and a timeout names those that are behind', as
   })
 })
 
-test.each(['live/ --timeout 1s', 'live/ --wait --timeout 0', ''])(
-  'rejects "instances %s"',
-  async (words) => expect((await runLine(`instances ${words}`, {})).code).toBe(2),
+test.each([
+  'live/ --timeout 1s',
+  'live/ --wait --timeout 0',
+  'live/ --expect 2',
+  'live/ --wait --expect 0',
+  'live/ --wait --expect x',
+  '',
+])('rejects "instances %s"', async (words) =>
+  expect((await runLine(`instances ${words}`, {})).code).toBe(2),
 )
 
 test('waits for a leased key from before the wait, but not for later ones', async () => {
@@ -152,14 +158,13 @@ test.each([
 test('a key that a shell would cut short is never an argument', async () => {
   const { client, read, reject, undo } = await openFleet(endpoint)
   const running = await read()
-  await client.put('app/x\0y', 'first')
-  const cause = await client.put('app/x\0y', 'second')
+  const cause = await client.put('app/x\0y', 'bad')
   await reject('a', running, 'app/x\0y')
   expect(await undo()).toBe(`metastore undo ${cause}`)
 })
 
 test('a cause that changed none of the settings is not undone', async () => {
-  const { client, read, reject, run, undo } = await openFleet(endpoint)
+  const { client, read, reject, run } = await openFleet(endpoint)
   await client.put('app/x', 'good')
   const running = await read()
   await client.delete('app/x')
@@ -167,36 +172,96 @@ test('a cause that changed none of the settings is not undone', async () => {
   await reject('a', running, undefined, wrong)
   expect((await run('instances live/')).out).toMatch(/\nNo earlier valid state/)
   await reject('a', running, 'app/x', wrong)
-  await undo()
-  expect([await client.get('app/x'), await client.get('elsewhere')]).toEqual(['good', 'kept'])
+  expect((await run('instances live/')).out).toMatch(/\nNo earlier valid state/)
 })
 
-test('the key alone is written if an undo would restore another bad value', async () => {
-  const { client, read, reject, undo } = await openFleet(endpoint)
+test('no undo is offered that would restore another bad value', async () => {
+  const { client, read, reject, run } = await openFleet(endpoint)
   await client.put('app/x', 'good')
   const running = await read()
   await client.put('app/x', 'bad')
   await client.put('app/x', 'worse')
   await reject('a', running, 'app/x')
-  await undo()
-  expect(await client.get('app/x')).toBe('good')
+  expect((await run('instances live/')).out).not.toContain('To undo')
 })
 
-test('the key alone is written if an undo would overwrite a later change to another', async () => {
+test('the whole change is undone, even after a later change to one of its keys', async () => {
   const { client, read, reject, undo } = await openFleet(endpoint)
   const running = await read()
   await runLine('import - --prefix app/', { ETCDCTL_ENDPOINTS: endpoint }, '{"x":"bad","y":1}')
   const { revision: cause } = await read()
-  await client.put('app/y', 'kept')
+  await client.put('app/y', 'later')
   await reject('a', running, 'app/x', cause)
-  expect(await undo()).toBe('metastore del app/x')
-  expect([await client.get('app/x'), await client.get('app/y')]).toEqual([undefined, 'kept'])
+  expect(await undo()).toBe(`metastore undo ${cause}`)
+  expect([await client.get('app/x'), await client.get('app/y')]).toEqual([undefined, undefined])
 })
+
+test.each([
+  ['a changed key', `app/it's $(a) "key"\n`, 'good', 'bad'],
+  ['an emptied key', 'app/x', '', 'bad'],
+  ['an added key', 'app/x', undefined, 'bad'],
+  ['a deleted key', 'app/x', 'good\n', undefined],
+])('the printed command undoes %s, and spares its neighbors', async (_, key, good, bad) => {
+  const { client, read, reject, compact, undo } = await openFleet(endpoint)
+  if (good !== undefined) await client.put(key, good)
+  const running = await read()
+  await client.put('elsewhere', '1')
+  await client.put('elsewhere', '2')
+  await compact()
+  const cause = await client.put(key, 'bad at first')
+  await (bad === undefined ? client.delete(key) : client.put(key, bad))
+  await client.put(`${key}2`, 'kept')
+  await reject('a', running, key, cause)
+  await undo()
+  expect([await client.get(key), await client.get(`${key}2`)]).toEqual([good, 'kept'])
+})
+
+test('--expect waits for that many instances', async () => {
+  const { read, report, wait } = await openFleet(endpoint)
+  await report('a', { running: await read() })
+  const short = await wait('--expect 2')
+  short.timeOut()
+  expect(await short.result).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('1 of 2 expected'),
+  })
+  await report('a', { running: await read() })
+  const { result } = await wait('--expect 2')
+  await report('b', { running: await read() })
+  expect((await result).code).toBe(0)
+})
+
+test.each(['a change', 'a successor'])(
+  'a failure outlasts its instance, until %s',
+  async (until) => {
+    const { client, run, states } = await openFleet(endpoint)
+    await client.put('app/x', 'good')
+    const open = () => client.config('app', v.unknown(), { report: 'live' })
+    await using config = await open()
+    await using _peer = await open()
+    const wait = (count) => run(`instances live --wait --expect ${count}`)
+    await wait(2)
+    config.on('change', () => JSON.parse('no'))
+    const exited = new Promise((resolve) => config.on('error', () => resolve(config.close())))
+    const bad = await client.put('app/x', 'bad')
+    await exited
+    await expect.poll(states).toContain('current')
+    expect(await wait(1)).toEqual({
+      code: 1,
+      out: expect.stringContaining(`undo ${bad}`),
+      err: expect.stringContaining('exited after'),
+    })
+    if (until === 'a change') await client.put('app/x', 'better')
+    await using successor = until === 'a successor' ? await open() : undefined
+    await expect.poll(states).toEqual(successor ? ['current', 'current'] : ['current'])
+  },
+)
 
 test('a user who may not read the settings is told so, and succeeds once it may', async () => {
   await using server = await createMetastore()
   const { read, report, run } = await openFleet(server.endpoints[0])
-  await report('a', { running: await read() })
+  const prefixes = ['app/', 'secrets/']
+  await report('a', { prefixes, running: await read(prefixes) })
   const env = { ETCDCTL_ENDPOINTS: server.endpoints[0] }
   await runLine('user add ci --read live/ --password-stdin', env, 'a long secret')
   await runLine('auth enable --password-stdin', env, 'root-secret-1')
@@ -207,7 +272,10 @@ test('a user who may not read the settings is told so, and succeeds once it may'
     err: expect.stringContaining('requires read access to "app/"'),
   })
   await run('user add ci --read app/ --user root:root-secret-1')
-  expect((await run(wait)).code).toBe(0)
+  expect(await run(wait)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('no read access to "secrets/", so'),
+  })
 })
 
 test('a service that rejects a change is current again after the printed command', async () => {
