@@ -31,7 +31,8 @@ spec:
       image: registry.example.com/app:1
       # The cache lets the container restart while the cluster is down.
       command: [/opt/metastore/bin/metastore, run, --prefix=app/, --cache-file=/config/run.cache]
-      args: [--, python3, app.py]
+      # Pods take turns at a change, and keep the last good values if the program fails on it.
+      args: [--on-change=rolling, --report=app-instances/, --, python3, app.py]
       env: *connection
       volumeMounts: *mounts
   volumes:

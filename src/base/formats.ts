@@ -75,6 +75,8 @@ const storedFormats = {
   exportFile: { name: 'export file', introducedIn: { 1: '0.3.0' } },
   /** The value of a leased key that a client writes. Servers do not read it. */
   instanceReport: { name: 'instance report', introducedIn: { 1: '0.7.0' } },
+  /** A leased key of `run --on-change rolling`. Any other version counts as no verdict. */
+  rolloutVerdict: { name: 'rollout verdict', introducedIn: { 1: '0.8.0' } },
 } as const satisfies Record<string, StoredFormat>
 
 export type FormatKind = keyof typeof storedFormats

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { connect } from '../../src/client.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
@@ -65,13 +65,14 @@ test('a service follows changes through a leader kill, and starts from the cache
   })
   await using client = connect([...cluster.endpoints])
   await client.put('web/db/host', 'one')
-  const cache = ['--cache-file', `${folder.path}/cache`]
+  const cache = ['--cache-file', `${folder.path}/cache`, '--ready', 'true']
   await using first = await startService(cluster.endpoints, cache)
   const leader = (await client.status()).members.find(({ role }) => role === 'leader')
   await cluster.kill(cluster.specs.find(({ name }) => name === leader.name))
   await client.get('web/db/host')
   await client.put('web/db/host', 'two')
   await first.serves('two')
+  await waitFor('the cache', () => existsSync(cache[1]) && readFileSync(cache[1]).includes('"two"'))
 
   for (const spec of cluster.running) await cluster.kill(spec)
   await first.serves('two')

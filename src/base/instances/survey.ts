@@ -14,6 +14,7 @@ import {
   judgeInstance,
   type StoredPrefix,
 } from './instance-state.js'
+import { isRolloutKey } from './rollout-keys.js'
 
 /** The distinct prefixes of all instances together. A reader follows each of them. */
 const maxPrefixes = 500
@@ -68,6 +69,7 @@ export function readReports(entries: readonly ReportEntry[]): Reports {
     const parsed = parsedEntries.get(entry) ?? parseEntry(entry)
     parsedEntries.set(entry, parsed)
     const key = entry.key.toString()
+    if (isRolloutKey(key)) continue
     if ('problem' in parsed) skipped.push({ key, problem: parsed.problem })
     else found.push({ key, report: parsed.report, writtenAt: entry.modRevision })
   }

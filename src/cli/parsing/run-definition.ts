@@ -19,11 +19,18 @@ export const runDefinition = {
     withChoices(
       flag(
         '--on-change <action>',
-        'What to do when variables change: restart, signal:NAME or none (default: none). ' +
+        'What to do when variables change: rolling, restart, signal:NAME or none (default: none). ' +
+          'With rolling, which needs --report, instances restart in turns and keep the last good values if the program fails. ' +
           "A signal does not update the program's environment",
       ),
-      ['restart', 'signal:HUP', 'none'],
+      ['rolling', 'restart', 'signal:HUP', 'none'],
     ),
+    flag(
+      '--ready <command>',
+      'Shell command that succeeds once the program is ready (default: ready after running for 3s)',
+    ),
+    flag('--ready-timeout <duration>', 'Time for --ready to succeed (default: 30s)'),
+    flag('--schema <file>', 'JSON Schema that the merged keys must match'),
     flag(
       '--kill-timeout <duration>',
       'Time between SIGTERM and SIGKILL (default: 10s in a restart, unlimited in a stop)',
@@ -32,7 +39,7 @@ export const runDefinition = {
     flag(
       '--report <prefix>',
       'Keep a leased key under this prefix that tells the instances command which revision the program ' +
-        'runs with. A change counts once the program has been restarted or signaled',
+        'runs with. A change counts once the program is ready with it',
     ),
     flag('--typed', 'Remove the JSON quotes of strings stored by import --typed'),
     namesFlag,

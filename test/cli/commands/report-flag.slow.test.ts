@@ -35,7 +35,7 @@ async function start() {
   return { client: server.client, launch, file: `${folder.path}/out` }
 }
 
-const service = ['--', process.execPath, '-e', 'setInterval(() => {}, 1000)']
+const service = ['--ready=true', '--', process.execPath, '-e', 'setInterval(() => {}, 1000)']
 const isRunning = ({ running }) => running
 
 test('run reports a restart and a rejection, and deletes its report when it stops', async () => {
@@ -59,7 +59,7 @@ test('run is behind during a restart, even if the change is undone', async () =>
   // Says when it is ready, and then outlasts SIGTERM until it is told to exit.
   const script = `trap : TERM; touch ${file}; until [ -e ${file}.exit ]; do sleep 0.05; done; rm ${file}.exit`
   launch(
-    'run --prefix web/ --report instances/ --on-change restart --kill-timeout 1m --',
+    'run --prefix web/ --report instances/ --on-change restart --kill-timeout 1m --ready true --',
     'sh',
     '-c',
     script,
@@ -74,6 +74,32 @@ test('run is behind during a restart, even if the change is undone', async () =>
   writeFileSync(`${file}.exit`, '')
   expect(await waited('1m')).toMatchObject({ code: 0 })
   writeFileSync(`${file}.exit`, '')
+})
+
+test('a failed start is rejected and not cached, and only rolling falls back to the cache', async () => {
+  const { client, launch, file } = await start()
+  const line = `run --prefix web/ --report instances/ --cache-file ${file} --on-change`
+  const job = (action) => launch(line, action, '--', 'sh', '-c', '[ $PORT = 1 ] || exit 7').ended
+  expect(await job('restart')).toEqual({ code: 0, err: '' })
+  const cached = readFileSync(file, 'utf8')
+  const bad = await client.put('web/port', 'hunter2')
+  expect((await job('restart')).code).toBe(7)
+  expect(JSON.stringify(await reportOf(client, rejects(bad)))).not.toContain('hunter2')
+  expect((await job('none')).code).toBe(7)
+  expect((await job('rolling')).code).toBe(0)
+  expect(readFileSync(file, 'utf8')).toBe(cached)
+})
+
+test.each(['', ' --prefix base/'])('run%s --schema rejects before a restart', async (base) => {
+  const { client, launch, file } = await start()
+  await client.put('base/port', 'overridden')
+  writeFileSync(`${file}.json`, '{"properties":{"port":{"type":"integer"}}}')
+  const line = `run${base} --prefix web/ --report instances/ --on-change restart --schema`
+  const { stop } = launch(line, `${file}.json`, ...service)
+  await reportOf(client, isRunning)
+  const report = await reportOf(client, rejects(await client.put('web/port', 'four')))
+  expect(report).toMatchObject({ running: {}, rejected: { key: 'web/port' } })
+  expect((await stop()).err).toMatch(/^metastore: keeping .*port" must be integer\n$/)
 })
 
 test('run does not report the fields inside a value', async () => {
@@ -146,6 +172,11 @@ test.each([
   ['run --prefix web/ --report web/instances/ -- true', 'overlaps the watched prefix "web/"'],
   ['run --prefix web --report web-instances/ -- true', 'overlaps the watched prefix "web"'],
   ['run --prefix web/ --report= -- true', '--report: must not be empty'],
+  ['run --prefix web/ --on-change rolling -- true', 'rolling requires --report'],
+  ['run --prefix web/ --ready= -- true', '--ready: must not be empty'],
+  ['run --prefix web/ --ready-timeout 1s -- true', '--ready-timeout requires --ready'],
+  ['run --prefix web/ --ready true --ready-timeout 0s -- true', '--ready-timeout'],
+  ['run --prefix web/ --schema FILE -- true', 'ENOENT'],
   ['export web/ --report instances/', '--report requires --watch'],
   ['export web/ --watch --report web/instances/ --output FILE', 'overlaps the watched prefix'],
   ['export web/port --format raw --watch --report web/ --output FILE', 'overlaps the watched key'],

@@ -1,15 +1,17 @@
 import { constants } from 'node:os'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import { stateOf } from '../../../base/instances/instance-report.js'
 import { systemClock } from '../../../base/time/clock.js'
 import type { Objection } from '../../../client/config/report-tracker.js'
-import { objectionOf, type Reporter } from '../../../client/config/reporter.js'
+import { objectionOf } from '../../../client/config/reporter.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import {
   caseWarnings,
   describeProblems,
   emptyPrefixWarning,
+  type FlatOptions,
   forgottenTyped,
   type NameStyle,
   splitsValues,
@@ -22,8 +24,19 @@ import { ClientFlags, withStore } from '../client-flags.js'
 import { nameStyleOf } from '../name-style.js'
 import { reporterOf } from '../report-flag.js'
 import { ChildProgram, exitCodeOf } from './child-program.js'
-import { buildEnvironment, layersOf, VariableError } from './environment.js'
+import {
+  buildEnvironment,
+  type EnvironmentOptions,
+  type Layer,
+  layersOf,
+  VariableError,
+} from './environment.js'
+import { type ReadinessOptions, readinessOf } from './readiness.js'
+import { Rollout } from './rollout.js'
+import { readSchemaCheck, SchemaError } from './settings-schema.js'
 import { type Environment, type OnChange, Supervisor } from './supervisor.js'
+
+type Flags = Subcommand<'run'>['flags']
 
 const defaultKillTimeoutMs = 10_000
 
@@ -42,14 +55,7 @@ export async function runProgram(
   process: CommandProcess,
 ): Promise<number> {
   const { flags, operands } = command
-  const prefixes = flags.prefix
-  if (prefixes.length === 0)
-    throw configurationError('run: missing --prefix, such as --prefix web/')
-  const required = requiredPrefixes(flags, prefixes)
-  const cacheFile = flags['cache-file']
-  if (cacheFile === '') throw configurationError('--cache-file: requires a value')
-  const onChange = parseOnChange(flags['on-change'] ?? 'none')
-  const killTimeoutMs = new ClientFlags(flags, {}).duration('kill-timeout') ?? defaultKillTimeoutMs
+  const { prefixes, required, cacheFile, onChange, probe, killTimeoutMs } = readFlags(flags)
   const options = {
     inherited: process.env,
     allowed: flags['allow-env'],
@@ -59,27 +65,17 @@ export async function runProgram(
   // A closed log pipe must not leave the program without its supervisor.
   process.stderr.on('error', () => {})
   const report = (message: string) => printProblem(process.stderr, message)
+  const warn = (message: string) => report(`warning: ${message}`)
   const tooWide = emptyPrefixWarning(prefixes)
-  if (tooWide !== undefined) report(`warning: ${tooWide}`)
-  let reporter: Reporter | undefined
-  const sources = new WeakMap<Environment, PrefixSnapshot>()
-  const supervisor = new Supervisor({
-    clock: systemClock,
-    onChange,
-    killTimeoutMs,
-    killsAfterStop: flags['kill-timeout'] !== undefined,
-    report,
-    spawn: (environment) => new ChildProgram(operands, environment, report),
-    onRestart: () => reporter?.stop(),
-    onApplied: (environment) => reporter?.run(sources.get(environment) as PrefixSnapshot),
-  })
+  if (tooWide !== undefined) warn(tooWide)
+  const { environmentOf, sourceOf, fallbackOf } = await environmentsOf(flags, options, warn)
 
-  let isStarted = false
+  let started: Supervisor | undefined
   let interruption: NodeJS.Signals | undefined
   const loading = new AbortController()
   for (const signal of forwardedSignals) {
     process.on(signal, () => {
-      if (isStarted) return supervisor.receive(signal)
+      if (started) return started.receive(signal)
       if (!fatalSignals.includes(signal)) return
       interruption ??= signal
       loading.abort()
@@ -87,58 +83,73 @@ export async function runProgram(
   }
 
   const onError = (error: unknown): void => {
-    report(`${isStarted ? 'keeping the current environment: ' : ''}${messageOf(error)}`)
+    report(`${started ? 'keeping the current environment: ' : ''}${messageOf(error)}`)
   }
 
   return withStore(command, process, async (calls) => {
     let live: LivePrefixes | undefined
-    reporter = reporterOf(flags.report, calls, { prefixes }, process.stderr)
+    const reporter = reporterOf(flags.report, calls, { prefixes }, process.stderr)
+    const clock = systemClock
+    const idOf = (environment: Environment) => JSON.stringify(stateOf(sourceOf(environment)).marks)
+    const rollout =
+      onChange === 'rolling' && flags.report !== undefined
+        ? new Rollout({ calls, clock, under: flags.report, prefixes, idOf, onWarning: warn })
+        : undefined
+    const needsVerdict = (reporter ?? cacheFile ?? probe.command) !== undefined
+    // Without an action, a change is meant for the next start, which may fall in an outage.
+    let cachesUntried = false
+    const supervisor = new Supervisor({
+      clock,
+      onChange,
+      killTimeoutMs,
+      killsAfterStop: flags['kill-timeout'] !== undefined,
+      report,
+      rollout,
+      readiness: needsVerdict ? readinessOf({ ...probe, clock, report }) : undefined,
+      spawn: (environment) => new ChildProgram(operands, environment, report),
+      onRestart: () => reporter?.stop(),
+      onApplied: (environment) => {
+        live?.works(sourceOf(environment))
+        cachesUntried = onChange === 'none'
+        if (cachesUntried) live?.keep(live.snapshot)
+      },
+      onFailed: (environment, reason) => {
+        const snapshot = sourceOf(environment)
+        if (needsVerdict) report(`rejecting revision ${snapshot.revision}: ${reason}`)
+        live?.failed(snapshot, { reason })
+      },
+    })
     try {
       live = await LivePrefixes.open({
         calls,
-        clock: systemClock,
+        clock,
         prefixes: prefixes.map((prefix) => Buffer.from(prefix)),
         required: required.map((prefix) => Buffer.from(prefix)),
         keepsLastKeys: true,
         cacheFile,
         signal: loading.signal,
         reporter,
-        accept: (snapshot) => {
-          const environment = buildEnvironment(layersOf(snapshot, prefixes), options)
-          sources.set(environment, snapshot)
-          supervisor.offer(environment)
+        awaitsVerdict: true,
+        accept: (snapshot) => supervisor.offer(environmentOf(snapshot)),
+        onCurrent: (snapshot) => {
+          reporter?.accept(snapshot)
+          if (cachesUntried) live?.keep(snapshot)
         },
-        onCurrent: (snapshot) => reporter?.accept(snapshot),
         onRejected: (error, snapshot) => {
           reporter?.reject(snapshot, objectionTo(error, options.names))
           supervisor.withdraw()
           onError(error)
         },
-        onWarning: (message) => report(`warning: ${message}`),
+        onWarning: warn,
         onError,
       })
       loading.signal.throwIfAborted()
       const { snapshot } = live
       if (snapshot.fromCache)
         report(`starting from the cache file, at revision ${snapshot.revision}`)
-      for (const { prefix, entries } of layersOf(snapshot, prefixes)) {
-        const keys = entries.map(([name]) => ({ key: fromText(prefix + name) }))
-        const warning =
-          keys.length === 0
-            ? `no keys under ${quote(prefix)}`
-            : neighborWarning(fromText(prefix), keys)
-        if (warning !== undefined) report(`warning: ${warning}`)
-        const renamed = caseWarnings(
-          entries.map(([key]) => key),
-          options.names,
-        )
-        if (renamed.length > 0) report(`warning: ${describeProblems(renamed, prefix)}`)
-        const texts = entries.map(([name, value]) => [name, value.toString()] as const)
-        const quoted = flags.typed ? [] : forgottenTyped(texts)
-        if (quoted.length > 0) report(`warning: ${describeProblems(quoted, prefix)}`)
-      }
-      isStarted = true
-      const exited = supervisor.run()
+      for (const layer of layersOf(snapshot, prefixes)) warnAbout(layer, options, warn)
+      started = supervisor
+      const exited = supervisor.run(rollout && fallbackOf(live.lastGood))
       const followsChanges =
         onChange !== 'none' || cacheFile !== undefined || reporter !== undefined
       if (!followsChanges) await live.close()
@@ -147,12 +158,88 @@ export async function runProgram(
       if (interruption === undefined) throw error
       return exitCodeOf(interruption)
     } finally {
-      await Promise.all([live?.close(), reporter?.close()])
+      await Promise.all([live?.close(), reporter?.close(), rollout?.close()])
     }
   })
 }
 
+function readFlags(flags: Flags) {
+  const prefixes = flags.prefix
+  if (prefixes.length === 0)
+    throw configurationError('run: missing --prefix, such as --prefix web/')
+  const required = requiredPrefixes(flags, prefixes)
+  const cacheFile = flags['cache-file']
+  if (cacheFile === '') throw configurationError('--cache-file: requires a value')
+  const onChange = parseOnChange(flags['on-change'] ?? 'none')
+  if (onChange === 'rolling' && flags.report === undefined) {
+    throw configurationError(
+      '--on-change rolling requires --report, such as --report instances/web/',
+    )
+  }
+  const probe = probeOf(flags)
+  const killTimeoutMs = new ClientFlags(flags, {}).duration('kill-timeout') ?? defaultKillTimeoutMs
+  return { prefixes, required, cacheFile, onChange, probe, killTimeoutMs }
+}
+
+/** Turns snapshots into checked environments, and remembers which came from which. */
+async function environmentsOf(
+  flags: Flags,
+  options: EnvironmentOptions,
+  warn: (message: string) => void,
+) {
+  const checkSchema =
+    flags.schema === undefined ? undefined : await readSchemaCheck(flags.schema, warn)
+  const sources = new WeakMap<Environment, PrefixSnapshot>()
+  const sourceOf = (environment: Environment) => sources.get(environment) as PrefixSnapshot
+  const environmentOf = (snapshot: PrefixSnapshot): Environment => {
+    const layers = layersOf(snapshot, flags.prefix)
+    const environment = buildEnvironment(layers, options)
+    checkSchema?.(layers)
+    sources.set(environment, snapshot)
+    return environment
+  }
+  const fallbackOf = (cached: PrefixSnapshot | undefined): Environment | undefined => {
+    try {
+      return cached && environmentOf(cached)
+    } catch (error) {
+      warn(`the cache file cannot serve as a fallback: ${messageOf(error)}`)
+      return undefined
+    }
+  }
+  return { environmentOf, sourceOf, fallbackOf }
+}
+
+function warnAbout(
+  { prefix, entries }: Layer,
+  { names, isTyped }: FlatOptions,
+  warn: (message: string) => void,
+): void {
+  const keys = entries.map(([name]) => ({ key: fromText(prefix + name) }))
+  const warning =
+    keys.length === 0 ? `no keys under ${quote(prefix)}` : neighborWarning(fromText(prefix), keys)
+  if (warning !== undefined) warn(warning)
+  const renamed = caseWarnings(
+    entries.map(([key]) => key),
+    names,
+  )
+  if (renamed.length > 0) warn(describeProblems(renamed, prefix))
+  const texts = entries.map(([name, value]) => [name, value.toString()] as const)
+  const quoted = isTyped ? [] : forgottenTyped(texts)
+  if (quoted.length > 0) warn(describeProblems(quoted, prefix))
+}
+
+function probeOf(flags: Flags): Pick<ReadinessOptions, 'command' | 'timeoutMs'> {
+  const command = flags.ready
+  const timeoutMs = new ClientFlags(flags, {}).duration('ready-timeout')
+  if (command?.trim() === '') throw configurationError('--ready: must not be empty')
+  if (command === undefined && timeoutMs !== undefined) {
+    throw configurationError('--ready-timeout requires --ready')
+  }
+  return { command, timeoutMs }
+}
+
 function objectionTo(error: unknown, names: NameStyle): Objection {
+  if (error instanceof SchemaError) return { reason: 'the keys do not match --schema; see the log' }
   if (!(error instanceof VariableError)) return objectionOf(error)
   // Such a style makes names from the fields inside a value, and the problems quote those names.
   if (splitsValues(names)) return { reason: 'the keys cannot be made into variables; see the log' }
@@ -162,11 +249,11 @@ function objectionTo(error: unknown, names: NameStyle): Objection {
 }
 
 function parseOnChange(text: string): OnChange {
-  if (text === 'restart' || text === 'none') return text
+  if (text === 'rolling' || text === 'restart' || text === 'none') return text
   const name = /^signal:(?:SIG)?(.+)$/i.exec(text)?.[1]
   const signal = `SIG${name?.toUpperCase()}`
   if (Object.hasOwn(constants.signals, signal)) return { signal: signal as NodeJS.Signals }
   throw configurationError(
-    `--on-change: must be restart, none or signal:NAME, such as signal:HUP, not ${quote(text)}`,
+    `--on-change: must be restart, rolling, none or signal:NAME, such as signal:HUP, not ${quote(text)}`,
   )
 }

@@ -1,5 +1,7 @@
+import { constants } from 'node:os'
 import type { Clock } from '../../../base/time/clock.js'
 import { QuietPeriod } from '../quiet-period.js'
+import type { Rollout, Turn } from './rollout.js'
 
 export type Environment = ReadonlyMap<string, string>
 
@@ -24,7 +26,14 @@ export interface Program {
   kill(): void
 }
 
-export type OnChange = 'restart' | 'none' | { readonly signal: NodeJS.Signals }
+/** Resolves once the program is ready or `signal` aborts. It keeps waiting after `onOverdue`. */
+export type Readiness = (
+  environment: Environment,
+  signal: AbortSignal,
+  onOverdue: (reason: string) => void,
+) => Promise<void>
+
+export type OnChange = 'restart' | 'rolling' | 'none' | { readonly signal: NodeJS.Signals }
 
 export interface SupervisorOptions {
   readonly clock: Clock
@@ -35,8 +44,14 @@ export interface SupervisorOptions {
   readonly killsAfterStop: boolean
   readonly spawn: (environment: Environment) => Program
   readonly report: (message: string) => void
-  /** The program was started with this offer, was signaled about it, or already has its variables. */
+  /** Without it, a program is ready as soon as it has been started or signaled. */
+  readonly readiness?: Readiness | undefined
+  /** Present exactly if `onChange` is `rolling`. */
+  readonly rollout?: Pick<Rollout<Environment>, 'take' | 'advance'> | undefined
+  /** The program is ready with the variables of this offer, or has completed with them. */
   readonly onApplied?: (environment: Environment) => void
+  /** The program has failed before it was ready. The reason quotes no value. */
+  readonly onFailed?: (environment: Environment, reason: string) => void
   /** The program is about to be stopped for a restart. */
   readonly onRestart?: () => void
 }
@@ -56,36 +71,58 @@ export class Supervisor {
   /** Set during a restart, and while orphans are being stopped. */
   #terminated: Promise<void> | undefined
   #stoppedBy: NodeJS.Signals | undefined
+  /** The exit codes that the forwarded signals would cause. */
+  readonly #requestedCodes = new Set<number>()
+  /** Set until the program is ready. */
+  #trial: AbortController | undefined
+  /** What the program was last ready with. */
+  #good: Environment | undefined
+  /** In a rollout, the offer that has failed here or on another instance. */
+  #failed: Environment | undefined
+  /** In a rollout, what to start once the program has exited. */
+  #next: Environment | undefined
+  /** Set while waiting for a turn. */
+  #queued: AbortController | undefined
+  #turn: Turn | undefined
 
   constructor(options: SupervisorOptions) {
     this.#options = options
-    this.#quiet = new QuietPeriod(options.clock, () => this.#apply())
+    this.#quiet = new QuietPeriod(options.clock, () => {
+      this.#wanted = this.#offered
+      this.#apply()
+    })
   }
 
   /**
    * Starts the program with the offered environment, and resolves with its exit code once it exits
    * other than for a restart.
+   * @param lastGood what a rolling instance returns to if the first start fails
    */
-  async run(): Promise<number> {
+  async run(lastGood?: Environment): Promise<number> {
+    const { rollout, killsAfterStop } = this.#options
+    this.#good = lastGood
     this.#wanted = this.#offered
     for (;;) {
-      this.#applied = this.#wanted
+      this.#applied = this.#next ?? this.#wanted
+      this.#next = undefined
       this.#program = this.#options.spawn(this.#applied)
-      if (this.#program.hasStarted) this.#options.onApplied?.(this.#applied)
+      if (this.#program.hasStarted) this.#startTrial(this.#program)
       const code = await this.#program.exited
-      const isRestart = this.#terminated !== undefined
-      if (!isRestart && this.#program.hasOrphans) {
-        this.#terminate(
-          this.#program,
-          this.#stoppedBy === undefined || this.#options.killsAfterStop,
-        )
+      const wasTerminated = this.#terminated !== undefined
+      this.#leaveQueue()
+      if (!wasTerminated) this.#judgeExit(this.#program, code)
+      if (!wasTerminated && this.#program.hasOrphans) {
+        this.#terminate(this.#program, this.#stoppedBy === undefined || killsAfterStop)
       }
       await this.#terminated
       this.#terminated = undefined
+      const isRestart = rollout === undefined ? wasTerminated : this.#next !== undefined
       if (isRestart && this.#stoppedBy === undefined) continue
       this.#program = undefined
       this.#quiet.cancel()
-      return code
+      this.#endTurn()
+      // A program that never became ready has failed, however politely it shuts down.
+      return wasTerminated && this.#stoppedBy === undefined ? code || 1 : code
     }
   }
 
@@ -102,37 +139,147 @@ export class Supervisor {
 
   /** Handles a signal that this process received. */
   receive(signal: NodeJS.Signals): void {
-    if (stopRequests.includes(signal)) this.#stoppedBy = signal
+    if (stopRequests.includes(signal)) {
+      this.#stoppedBy = signal
+      this.#leaveQueue()
+    }
+    this.#requestedCodes.add(128 + constants.signals[signal])
     // Many programs take a second SIGTERM as a request to skip their cleanup.
     if (signal !== 'SIGTERM' || this.#terminated === undefined) this.#program?.forward(signal)
   }
 
   #apply(): void {
-    const { onChange, report, onApplied, onRestart } = this.#options
+    const { onChange, rollout, report } = this.#options
     const program = this.#program
-    if (program === undefined) return
-    this.#wanted = this.#offered
     // A restart that is under way picks up the change.
-    if (this.#terminated !== undefined) return
+    if (program === undefined || this.#terminated !== undefined) return
+    // The other instances wait for the outcome of a trial, so a rollout does not cut it short.
+    if (rollout && (this.#trial !== undefined || this.#wanted === this.#failed)) return
+    rollout?.advance(this.#wanted)
     const names = changedNames(this.#applied, this.#wanted).join(', ')
-    if (names === '') onApplied?.(this.#wanted)
+    if (names === '') {
+      this.#leaveQueue()
+      this.#applied = this.#wanted
+      if (this.#trial === undefined) this.#pass(this.#applied)
+    }
     if (names === '' || onChange === 'none') return
-    if (onChange !== 'restart') {
+    if (typeof onChange === 'object') {
       report(`sending ${onChange.signal}: changed ${names}`)
       this.#applied = this.#wanted
       program.signal(onChange.signal)
-      onApplied?.(this.#applied)
+      if (this.#trial === undefined) this.#startTrial(program)
     } else if (this.#stoppedBy !== undefined) {
       report(`not restarting after ${this.#stoppedBy}: changed ${names}`)
-    } else {
-      report(`restarting: changed ${names}`)
-      onRestart?.()
-      this.#terminate(program, true)
+    } else if (rollout === undefined) {
+      this.#restart(program, this.#wanted)
+    } else if (this.#queued === undefined) {
+      report(`waiting for a turn: changed ${names}`)
+      void this.#restartInTurn(program)
     }
+  }
+
+  async #restartInTurn(program: Program): Promise<void> {
+    const { rollout, report } = this.#options
+    this.#queued = new AbortController()
+    const { signal } = this.#queued
+    const admission = await rollout?.take(() => this.#wanted, signal)
+    if (admission === undefined || signal.aborted) return admission?.turn?.end()
+    this.#queued = undefined
+    this.#turn = admission.turn
+    if (admission.turn === undefined) {
+      report('keeping the current environment: the change has failed on another instance')
+      this.#failed = admission.change
+      this.#apply()
+    } else {
+      this.#next = admission.change
+      this.#restart(program, admission.change)
+    }
+  }
+
+  #restart(program: Program, environment: Environment): void {
+    const { report, onRestart } = this.#options
+    report(`restarting: changed ${changedNames(this.#applied, environment).join(', ')}`)
+    onRestart?.()
+    this.#terminate(program, true)
+  }
+
+  #startTrial(program: Program): void {
+    const { readiness, rollout } = this.#options
+    const tried = this.#applied
+    if (readiness === undefined) {
+      this.#pass(tried)
+      return
+    }
+    this.#trial = new AbortController()
+    const { signal } = this.#trial
+    const onOverdue = (reason: string): void => {
+      if (this.#stoppedBy !== undefined) return
+      this.#fail(reason)
+      if (rollout !== undefined) this.#terminate(program, true)
+    }
+    void readiness(tried, signal, onOverdue).then(() => {
+      if (signal.aborted) return
+      this.#trial = undefined
+      // A program that is shutting down proves nothing.
+      if (this.#stoppedBy !== undefined) return
+      this.#turn?.judge(true)
+      this.#endTurn()
+      const wasSignaled = changedNames(tried, this.#applied).length > 0
+      this.#pass(wasSignaled ? tried : this.#applied)
+      if (wasSignaled) this.#startTrial(program)
+      else if (this.#wanted !== this.#applied) this.#apply()
+    })
+  }
+
+  /** Handles an exit that this supervisor did not cause. */
+  #judgeExit({ hasStarted }: Program, code: number): void {
+    const wasReady = hasStarted && this.#trial === undefined
+    this.#endTrial()
+    if (wasReady || this.#stoppedBy !== undefined || this.#requestedCodes.has(code)) return
+    if (!hasStarted) this.#fail('the program could not be started')
+    // A turn restarts a service. If its exit passed for a completed job, every instance would follow.
+    else if (code === 0 && this.#turn === undefined) this.#pass(this.#applied)
+    else this.#fail(`the program exited with code ${code} before it was ready`)
+  }
+
+  #pass(environment: Environment): void {
+    this.#good = environment
+    this.#options.onApplied?.(environment)
+  }
+
+  #fail(reason: string): void {
+    const { rollout, onFailed, report } = this.#options
+    const [failed, good] = [this.#applied, this.#good]
+    this.#turn?.judge(false)
+    if (rollout && failed === good) {
+      report(`the last good environment fails too: ${reason}`)
+      return
+    }
+    onFailed?.(failed, reason)
+    if (!rollout || good === undefined || changedNames(failed, good).length === 0) return
+    report('returning to the last good environment')
+    this.#failed = failed
+    this.#next = good
+  }
+
+  #endTrial(): void {
+    this.#trial?.abort()
+    this.#trial = undefined
+  }
+
+  #leaveQueue(): void {
+    this.#queued?.abort()
+    this.#queued = undefined
+  }
+
+  #endTurn(): void {
+    this.#turn?.end()
+    this.#turn = undefined
   }
 
   #terminate(program: Program, mayKill: boolean): void {
     const { clock, killTimeoutMs, report } = this.#options
+    this.#endTrial()
     const overdue = `the program is still running ${killTimeoutMs / 1000} s after SIGTERM`
     const kill = (): void => {
       report(`${overdue}; sending SIGKILL`)

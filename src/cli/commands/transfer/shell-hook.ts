@@ -12,7 +12,7 @@ const maxOutputLength = 8192
 const outputWaitMs = 200
 
 export interface HookOptions {
-  readonly name: 'check' | 'reload'
+  readonly name: 'check' | 'reload' | 'ready'
   readonly command: string
   readonly env: NodeJS.ProcessEnv
   readonly clock: Clock
@@ -29,17 +29,17 @@ export class HookError extends Error {
 }
 
 /**
- * Runs `--check` or `--reload` in the shell. The timeout and the signal kill its process group.
+ * Runs `--check`, `--reload` or `--ready` in the shell. The timeout and the signal kill its process group.
  * @throws HookError
  */
 export async function runHook(
   { name, command, env, clock }: HookOptions,
-  file: string,
+  file: string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   if (signal.aborted) throw new HookError(`--${name} was interrupted`, '')
   // A reload may start a daemon, which a pipe to this process would break when this process exits.
-  const sink = name === 'check' ? 'pipe' : 2
+  const sink = name === 'reload' ? 2 : 'pipe'
   const child = spawn(command, {
     shell: true,
     detached: process.platform !== 'win32',

@@ -1,0 +1,11 @@
+// Instances take turns through keys among their reports, so that they need no further permission.
+// Also runs in the browser.
+
+/** `digest` is hexadecimal, and identifies the watched prefixes. */
+export function rolloutFolder(reportFolder: string, digest: string): string {
+  return `${reportFolder}.rollout/${digest.slice(0, 16)}/`
+}
+
+export function isRolloutKey(key: string): boolean {
+  return /\.rollout\/[\da-f]{16}\//.test(key)
+}

@@ -1,0 +1,34 @@
+import { createReadStream } from 'node:fs'
+import { buffer } from 'node:stream/consumers'
+import { toByteString } from '../../../base/encoding/bytes.js'
+import { configurationError } from '../../../base/errors/errors.js'
+import { fromText, mergeNested } from '../../../transfer/index.js'
+import { schemaProblems } from '../transfer/schema-check.js'
+import type { Layer } from './environment.js'
+
+/** Its message can name the fields inside a value, so it is only for the log. */
+export class SchemaError extends Error {}
+
+/** Returns a function that throws unless the merged layers match the JSON Schema in a file. */
+export async function readSchemaCheck(
+  path: string,
+  warn: (message: string) => void,
+): Promise<(layers: readonly Layer[]) => void> {
+  if (path === '') throw configurationError('--schema must not be empty')
+  const { compileSchema } = await import('../transfer/schema-file.js')
+  const read = (file: string, limit: number) => buffer(createReadStream(file, { end: limit }))
+  const validate = await compileSchema(path, { read, warn })
+  return (layers) => {
+    const encoded = layers.map(({ prefix, entries }) => ({
+      prefix,
+      entries: entries.map(([key, value]) => [fromText(key), toByteString(value)] as const),
+    }))
+    const only = encoded.length === 1 ? encoded[0] : undefined
+    const prefix = fromText(only?.prefix ?? '')
+    const merged = only?.entries ?? mergeNested(encoded, true)
+    const entries = merged.map(([key, value]) => ({ key: prefix + key, value }))
+    const problems = schemaProblems(validate, prefix, entries)
+    if (problems.length === 0) return
+    throw new SchemaError(`the keys do not match the schema: ${problems.join('; ')}`)
+  }
+}
