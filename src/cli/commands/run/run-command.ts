@@ -5,6 +5,7 @@ import { stateOf } from '../../../base/instances/instance-report.js'
 import { systemClock } from '../../../base/time/clock.js'
 import type { Objection } from '../../../client/config/report-tracker.js'
 import { objectionOf } from '../../../client/config/reporter.js'
+import { Rollout } from '../../../client/config/rollout.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import {
@@ -32,7 +33,6 @@ import {
   VariableError,
 } from './environment.js'
 import { type ReadinessOptions, readinessOf } from './readiness.js'
-import { Rollout } from './rollout.js'
 import { readSchemaCheck, SchemaError } from './settings-schema.js'
 import { type Environment, type OnChange, Supervisor } from './supervisor.js'
 

@@ -1,7 +1,7 @@
 import { constants } from 'node:os'
 import type { Clock } from '../../../base/time/clock.js'
+import type { Rollout, Turn } from '../../../client/config/rollout.js'
 import { QuietPeriod } from '../quiet-period.js'
-import type { Rollout, Turn } from './rollout.js'
 
 export type Environment = ReadonlyMap<string, string>
 

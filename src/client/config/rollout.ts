@@ -8,13 +8,14 @@
 // watches the turns, and a waiter only its predecessor, so the cost per instance is constant.
 
 import { createHash } from 'node:crypto'
-import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
-import { emptyBuffer, prefixRange, toByteString } from '../../../base/encoding/bytes.js'
-import { parseJson } from '../../../base/encoding/parse-json.js'
-import { messageOf } from '../../../base/errors/errors.js'
-import { currentFormat } from '../../../base/formats.js'
-import { rolloutFolder } from '../../../base/instances/rollout-keys.js'
-import type { Clock } from '../../../base/time/clock.js'
+import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
+import { emptyBuffer, prefixRange, toByteString } from '../../base/encoding/bytes.js'
+import { parseJson } from '../../base/encoding/parse-json.js'
+import { messageOf } from '../../base/errors/errors.js'
+import { currentFormat } from '../../base/formats.js'
+import { rolloutFolder } from '../../base/instances/rollout-keys.js'
+import type { Clock } from '../../base/time/clock.js'
+import { FilterType, type KeyValue, putOp, rangeOp } from '../../wire/index.js'
 import {
   awaitCleanup,
   defaultTtlSeconds,
@@ -23,9 +24,8 @@ import {
   Session,
   SingleStreamWatch,
   type StoreCalls,
-} from '../../../client/concurrency/index.js'
-import { folderOf } from '../../../client/config/prefix-snapshot.js'
-import { FilterType, type KeyValue, putOp, rangeOp } from '../../../wire/index.js'
+} from '../concurrency/index.js'
+import { folderOf } from './prefix-snapshot.js'
 
 /** Nobody renews a verdict's lease, so that it outlives an instance that rejects and then dies. */
 const verdictTtlSeconds = 3600
