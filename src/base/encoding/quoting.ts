@@ -35,12 +35,17 @@ export function quote(text: string): string {
   return `"${escapedPrefix(text, escapeCharacter)}"`
 }
 
-/** Quotes an argument for a shell. Control characters become escapes inside `$'...'`. */
+/**
+ * Quotes an argument for a shell. Control characters become escapes inside `$'...'`. dash reads that
+ * as `$` and an ordinary quoted string, which `\'` would end, so an apostrophe becomes `\x27`.
+ */
 export function shellWord(word: string): string {
-  if (/^[\w@%+=:,./-]+$/.test(word)) return word
+  // zsh expands `=name` to the path of a command.
+  if (/^(?!=)[\w@%+=:,./-]+$/.test(word)) return word
   if (escapeControls(word) === word) return `'${word.replaceAll("'", `'\\''`)}'`
   const bytesOf = (character: string) => encodeURIComponent(character).replaceAll('%', '\\x')
-  return `$'${word.replace(/['\\]/g, '\\$&').replace(controls, bytesOf)}'`
+  const escaped = word.replaceAll('\\', '\\\\').replaceAll("'", '\\x27')
+  return `$'${escaped.replace(controls, bytesOf)}'`
 }
 
 /**

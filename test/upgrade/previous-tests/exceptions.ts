@@ -13,6 +13,11 @@ export interface Exception {
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
   b60abb0: [
     {
+      file: 'cli/commands/history/history-commands.slow.test.ts',
+      test: 'the undo command quotes its words for a shell (3)',
+      reason: 'It expects a wrong result: quoting that makes dash run part of a key.',
+    },
+    {
       file: 'cli/commands/instances/instances-command.slow.test.ts',
       test: 'a key that a shell would cut short',
       reason: 'It expects a wrong result: an undo to a value that the instance never ran with.',

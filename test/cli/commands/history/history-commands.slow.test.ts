@@ -277,7 +277,7 @@ test.each([
   ['a/b', 'a/b'],
   ['', "''"],
   ["it's $(x)", String.raw`'it'\''s $(x)'`],
-  ["\\'\n\x1bab\u202e", String.raw`$'\\\'\x0A\x1Bab\xE2\x80\xAE'`],
+  ["\\'\n\x1bab\u202e", String.raw`$'\\\x27\x0A\x1Bab\xE2\x80\xAE'`],
 ])('the undo command quotes its words for a shell (%#)', (word, quoted) => {
   expect(shellWord(word)).toBe(quoted)
 })
