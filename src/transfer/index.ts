@@ -41,6 +41,7 @@ export type {
   TransferStore,
 } from './transfer-store.js'
 export {
+  defaultUndoReason,
   planUndo,
   type RevisedKey,
   type RevisionContents,

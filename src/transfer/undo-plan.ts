@@ -77,3 +77,8 @@ export function planUndo(
   }
   return { changes, conflicts, skipped, unchanged }
 }
+
+/** The reason that an undo records if the user gives none. */
+export function defaultUndoReason(revision: number): string {
+  return `undo of revision ${revision}`
+}

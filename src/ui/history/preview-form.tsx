@@ -26,6 +26,8 @@ export interface PreviewFormProps<Preview> {
   readonly children?: ComponentChildren
   /** The label of the button that applies the preview. */
   readonly action: string
+  /** Recorded if the user gives no reason. */
+  readonly defaultReason?: string
   readonly needsConfirmation?: boolean
   /** `writer` sends the reason. After a rejection, the form stays open with a new preview. */
   readonly apply: (preview: Preview, writer: Server) => Promise<void>
@@ -38,7 +40,7 @@ export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormPr
   const { tell } = useSurroundings()
   const [isRunning, setIsRunning] = useState(false)
   const [failure, setFailure] = useState<{ readonly of: unknown; readonly text: string }>()
-  const reason = useReason()
+  const reason = useReason(props.defaultReason)
   const changes = preview?.changes ?? []
   const isReady = changes.length > 0 && !isRunning && !needsConfirmation
   const run = async (previewed: Preview, button: HTMLElement) => {

@@ -10,10 +10,10 @@ export interface Reason {
   readonly server: Server
 }
 
-export function useReason(): Reason {
+export function useReason(fallback = ''): Reason {
   const { server } = useSurroundings()
   const [text, set] = useState('')
-  return { text, set, server: server.withReason(text.trim()) }
+  return { text, set, server: server.withReason(text.trim() || fallback) }
 }
 
 export interface ReasonFieldProps {

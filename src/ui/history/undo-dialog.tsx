@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { defaultUndoReason } from '../../transfer/index.js'
 import { excerpt } from '../base/bytes.js'
 import { Dialog } from '../base/dialog.js'
 import { formatCount, formatCounted } from '../base/format.js'
@@ -39,6 +40,7 @@ export function UndoDialog({ revision, onClose }: UndoDialogProps) {
         warnings={preview === undefined ? [] : describeConflicts(preview)}
         action={count === 0 ? 'Undo' : `Undo ${formatCounted(count, 'change')}`}
         needsConfirmation={hasConflicts && confirmed !== preview}
+        defaultReason={defaultUndoReason(revision)}
         apply={apply}
       >
         {hasConflicts && (

@@ -80,6 +80,7 @@ function requestOf(command: Subcommand<'history'>): ListHistoryRequest {
   // To the server, an empty author means all of them.
   if (author === '') throw configurationError('--author: must not be empty')
   const request = ListHistoryRequest.create({ ...selectionOf(command), author: author ?? '' })
+  if (command.flags['skip-leased']) request.skipLeased = true
   for (const bound of ['since', 'until'] as const) {
     const point = pointOf(command, bound)
     if (point === undefined) continue

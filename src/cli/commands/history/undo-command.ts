@@ -1,7 +1,12 @@
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, MetastoreError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
-import { prepareAtomicWrite, type UndoPlan, WriteConflict } from '../../../transfer/index.js'
+import {
+  defaultUndoReason,
+  prepareAtomicWrite,
+  type UndoPlan,
+  WriteConflict,
+} from '../../../transfer/index.js'
 import { ChangeCount, describeKey } from '../../output/diff-printing.js'
 import { keyField } from '../../output/key-output.js'
 import { printedCommand } from '../../output/printed-command.js'
@@ -21,7 +26,8 @@ const maxForcedAttempts = 5
 /** Runs `metastore undo`. */
 export function runUndo(command: Subcommand<'undo'>, process: CommandProcess): Promise<void> {
   const { flags } = command
-  const [revision, reason] = [revisionOf(command), reasonOf(command)]
+  const revision = revisionOf(command)
+  const reason = reasonOf(command) || defaultUndoReason(revision)
   const preview = new Preview(command, process)
   return withStore(command, process, async (store) => {
     const shown = await readUndoPlan(store, revision)
@@ -87,7 +93,7 @@ async function getConsent(
 
 interface WriteOptions {
   readonly revision: number
-  readonly reason: string | undefined
+  readonly reason: string
   readonly force: boolean
 }
 

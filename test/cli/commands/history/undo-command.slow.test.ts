@@ -48,10 +48,19 @@ test('undoes additions, changes and deletions in one revision, and then the undo
     out: '0 added, 0 changed, 0 deleted (revision 3 is already undone)\n',
   })
   await run('undo 5 --yes')
+  expect((await run('history a/port --limit 1')).out).toContain('reason "undo of revision 5"')
   expect(await values()).toBe(changed)
   // The keys have later revisions, but the same values.
   await run('undo 3 --yes')
   expect(await values()).toBe(undone)
+})
+
+test('history --skip-leased finds the revision to undo below leased changes', async () => {
+  const { server, run } = await start()
+  const { id: lease } = await server.store.leaseGrant({ id: 7n, ttl: 600 })
+  await server.store.put({ key: Buffer.from('a/lock'), lease })
+  expect((await run('history a/ --prefix --limit 1')).out).toContain('put a/lock')
+  expect((await run('history a/ --prefix --limit 1 --skip-leased')).out).toContain('put a/port2')
 })
 
 test('later changes are shown, and --yes alone does not overwrite them', async () => {
