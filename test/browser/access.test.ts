@@ -136,3 +136,20 @@ test('a draft survives enabling authentication, a revoked token and disabling it
   await passTimeUntil(button(page, 'Editing'))
   expect(await value.innerText()).toBe('x1')
 })
+
+test('a restricted user searches every readable prefix, range and key, once each', async () => {
+  const readable = ['a/1', 'a/2', 'c', 'e1', 'f', 'z']
+  const keys = [...readable, 'b', 'c2', 'e0', 'f5'].map((key) => [key, 'needle'])
+  await using served = await serveKeys(Object.fromEntries(keys), '--bcrypt-cost=4')
+  const { store } = served.member
+  await turnOnAuth(store)
+  const ranges = { y: '\0', 'a/': 'a0', c: '', e1: 'f1', f: 'f5', z: '' }
+  for (const [key, end] of Object.entries(ranges)) await grant(store, 'a', key, end)
+  await using visitor = await visit(browser, `${served.url}/#/keys`)
+  const { page } = visitor
+  await logIn(page, 'ann', 'hers')
+  await button(page, 'Search').click()
+  await page.getByRole('searchbox').fill('needle')
+  await page.getByText('6 found.').waitFor()
+  expect(await page.getByRole('treeitem').locator('.name').allInnerTexts()).toEqual(readable)
+})

@@ -142,3 +142,14 @@ test('finds an edit below more leased changes than one request scans, and scans 
   await page.getByRole('button', { name: 'Editing' }).click()
   await undoButton(page).first().waitFor({ state: 'detached' })
 })
+
+test('escapes a right-to-left override in Changes and in the undo dialog', async () => {
+  await using served = await serveKeys({ 'a\u202eb': 'c\u202ed' })
+  await using visitor = await visitWithClock(browser, `${served.url}/#/changes`)
+  const { page } = visitor
+  await page.getByText('a\\u202eb').waitFor()
+  await page.getByRole('button', { name: 'Undo this change' }).click()
+  await page.getByRole('option').getByText('c\\u202ed').click()
+  await page.getByRole('textbox', { name: 'Diff of' }).getByText('c\\u202ed').waitFor()
+  expect(await page.locator('body').innerText()).not.toContain('\u202e')
+})

@@ -78,6 +78,19 @@ test('the overview shows an alarm while it is active', async () => {
   await passTimeUntil(page.getByRole('heading', { name: 'Healthy' }))
 })
 
+test('the overview shows a remedy line by line', async () => {
+  await using served = await serveKeys({})
+  await using visitor = await visit(browser, 'about:blank')
+  const { page } = visitor
+  const remedy = 'To recover:\n1. Stop it.\n2. Run: `metastore recover`\n3. Start it.'
+  const findings = [{ id: 'lost', severity: 'critical', title: 'Lost', detail: 'a', remedy }]
+  await page.route('**/cluster/status', (route) =>
+    route.fulfill({ json: { members: [], problems: { findings } } }),
+  )
+  await page.goto(served.url)
+  expect(await page.getByText('To recover:').innerText()).toBe(remedy.replaceAll('`', ''))
+})
+
 test('the overview says what to do when history has filled the memory', async () => {
   await using served = await serveKeys({}, '--name', 'north', '--memory-limit-bytes', '80000')
   const put = { key: Buffer.from('k'), value: Buffer.alloc(100) }

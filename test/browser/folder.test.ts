@@ -1,6 +1,8 @@
 import type { Browser, Page } from 'playwright-core'
+import * as v from 'valibot'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeReport, stateOf } from '../../src/base/instances/instance-report.js'
+import { connect } from '../../src/client.js'
 import { bytes } from '../support/requests.js'
 import { grant, turnOnAuth } from '../support/users.js'
 import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
@@ -168,4 +170,56 @@ test('a new key starts in the open folder, and Ctrl+S saves unless there is a co
   await button(page, 'Discard my changes').click()
   await editor.getByText('theirs').waitFor()
   expect(await stored()).toBe('theirs')
+})
+
+test('a key and its folder show that a saved value is rejected, and undo it', async () => {
+  await using served = await serveKeys({ 'app/workers': '4', 'app2/port': '25' })
+  await using client = connect(served.url)
+  const schema = v.object({ workers: v.number() })
+  await using _strict = await client.config('app/', schema, { report: 'live/web/' })
+  await using _lax = await client.config('app/', v.object({}), { report: 'jobs/' })
+  await using _other = await client.config('app2/', v.object({}), { report: 'jobs/' })
+  await using visitor = await visitWithClock(browser, `${served.url}/#/keys/app/workers`)
+  const { page } = visitor
+  const summary = page.getByRole('region', { name: 'Instances' })
+  await passTimeUntil(summary.getByText('2 current'))
+  await page.getByRole('textbox', { name: 'Value of app/workers' }).fill('four')
+  await page.keyboard.press('Control+s')
+  await button(page, 'Save anyway').click()
+  await passTimeUntil(summary.getByText('1 rejecting'))
+  await summary.getByText(/rejected app\/workers: ./).waitFor()
+
+  await page.goto(`${served.url}/#/keys/app/`)
+  await row(page, 'workers').waitFor()
+  await summary.getByRole('button', { name: 'Undo revision' }).click()
+  await button(page, 'Undo 1 change').click()
+  await passTimeUntil(summary.getByText('2 current'))
+  await row(page, 'workers')
+    .getByTitle(/^undo of revision \d+$/)
+    .waitFor()
+  expect(await client.get('app/workers')).toBe('4')
+})
+
+test("a key's page counts only readable reports, and says when it may miss some", async () => {
+  await using served = await serveKeys({ 'app/port': '80' }, '--bcrypt-cost=4')
+  const { store } = served.member
+  const value = bytes(encodeReport({ host: 'web', pid: 1, prefixes: ['app/port'], exact: true }))
+  const report = async (folder) => {
+    const { id: lease } = await store.leaseGrant({ id: 0n, ttl: 600 })
+    await store.put({ key: bytes(`${folder}/web-1-0123abcd`), value, lease })
+  }
+  await Promise.all(['all', 'all/nested', 'hidden'].map(report))
+  await turnOnAuth(store)
+  await using visitor = await visitWithClock(browser, `${served.url}/#/keys/app/port`)
+  const { page } = visitor
+  await page.getByLabel('User').fill('ann')
+  await page.getByLabel('Password').fill('hers')
+  await button(page, 'Log in').click()
+  await page.getByText('2 behind').waitFor()
+  expect(await page.getByText('may not be shown').count()).toBe(0)
+  await page.route('**/keys/leased', async (route) =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), count: '1001' } }),
+  )
+  await page.clock.fastForward(15_000)
+  await passTimeUntil(page.getByText('only 1,000 leases are searched'))
 })

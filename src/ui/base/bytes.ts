@@ -1,4 +1,5 @@
 import { prefixEnd } from '../../base/encoding/byte-string.js'
+import { escapeControls } from '../../base/encoding/quoting.js'
 import { fromText as bytesOf, decodeUtf8 as textOf } from '../../transfer/utf8.js'
 
 export { bytesOf, textOf }
@@ -6,19 +7,24 @@ export { bytesOf, textOf }
 /** A binary string with one character per byte, which sorts like keys on the server. */
 export type Bytes = string
 
-/** Formats bytes for display, escaping unprintable ones as `\x00`. */
+/** Formats bytes for display, escaping unprintable ones as `\x00` or `\u202e`. */
 export function shown(bytes: Bytes): string {
   const text = textOf(bytes)
   const escaped = (unit: string) => `\\x${unit.charCodeAt(0).toString(16).padStart(2, '0')}`
   if (text === undefined) return bytes.replace(/[^\x20-\x7e]/g, escaped)
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what nobody could see
-  return text.replace(/[\x00-\x1f\x7f]/g, escaped)
+  return escapeControls(text.replace(/[\x00-\x1f\x7f]/g, escaped))
 }
 
 /** Like {@link shown}, but text keeps its line breaks and tabs. */
 export function shownValue(bytes: Bytes): string {
   const text = textOf(bytes)
-  return text === undefined || /(?![\t\n\r])\p{Cc}/u.test(text) ? shown(bytes) : text
+  return text === undefined || /(?![\t\n\r])\p{Cc}/u.test(text) ? shown(bytes) : shownLines(text)
+}
+
+/** Escapes the controls in `text`, except line breaks and tabs. */
+export function shownLines(text: string): string {
+  return text.replace(/[^\n\r]+/g, escapeControls)
 }
 
 export function toBase64(bytes: Bytes): string {

@@ -1,5 +1,5 @@
 import { useId, useMemo, useState } from 'preact/hooks'
-import { type Bytes, excerpt, shown, shownValue, textOf } from '../base/bytes.js'
+import { type Bytes, excerpt, shown, shownLines, shownValue, textOf } from '../base/bytes.js'
 import { formatBytes } from '../base/format.js'
 import { listMoves, VirtualRows } from '../base/virtual-rows.js'
 import { languageOf } from '../keys/format.js'
@@ -116,8 +116,8 @@ function ValueDiff({ diff }: { readonly diff: KeyDiff }) {
       ) : (
         <LazyEditor
           label={`Diff of ${shown(key)}`}
-          text={text}
-          original={original}
+          text={shownLines(text)}
+          original={shownLines(original)}
           language={languageOf(text || original)}
         />
       )}

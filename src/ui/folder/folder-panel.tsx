@@ -6,6 +6,7 @@ import { KeyList } from '../keys/key-list.js'
 import { LoadError } from '../keys/load-error.js'
 import { PanelTitle } from '../keys/panel-title.js'
 import { FolderTable } from './folder-table.js'
+import { useFollowers } from './followers.js'
 import { InstanceSummary } from './instances.js'
 import { LiveSurvey } from './live-survey.js'
 import { type Seen, useVisibleValues } from './visible-values.js'
@@ -43,6 +44,7 @@ export function FolderPanel({ folder, onChoose }: FolderPanelProps) {
     () => new Map(survey?.instances.map((instance) => [instance.key, instance])),
     [survey],
   )
+  const followers = useFollowers({ name: folder, isFolder: true })
   const failure = error ?? values.error
   return (
     <section class="panel folder" aria-label={`Folder ${shown(folder)}`}>
@@ -54,7 +56,7 @@ export function FolderPanel({ folder, onChoose }: FolderPanelProps) {
       {surveyed.error !== undefined && (
         <p class="quiet">{`Cannot check the instances: ${surveyed.error.message}.`}</p>
       )}
-      {survey !== undefined && <InstanceSummary survey={survey} />}
+      <InstanceSummary followers={followers} survey={survey} />
       {rows.length > 0 && (
         <FolderTable
           folder={folder}

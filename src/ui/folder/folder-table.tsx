@@ -83,7 +83,7 @@ interface KeyCellProps {
 
 function KeyCell({ name, folder, isLeased }: KeyCellProps) {
   const rest = name.slice(folder.lastIndexOf('/') + 1) || name
-  const title = escapeControls(excerpt(rest, maxNameBytes))
+  const title = excerpt(rest, maxNameBytes)
   return (
     <span role="cell">
       <a class="mono clipped" href={linkToKey(name)} title={title}>

@@ -5,9 +5,12 @@ import type { Rejection } from '../../base/instances/instance-report.js'
 import type { InstanceState } from '../../base/instances/instance-state.js'
 import type { Instance, InstanceSurvey } from '../../base/instances/survey.js'
 import { formatCount } from '../base/format.js'
+import { useSurroundings } from '../base/hooks.js'
 import { linkToRevision } from '../base/route.js'
+import { useRollback } from '../history/use-rollback.js'
+import type { Followers } from './followers.js'
 
-/** The table has all of them. */
+/** The folder of the reports lists all of them. */
 const maxNames = 3
 
 const tags: Readonly<Record<InstanceState, string>> = {
@@ -31,9 +34,36 @@ export function InstanceLine({ instance: { report, state } }: { readonly instanc
   )
 }
 
+export interface InstanceSummaryProps {
+  readonly followers: Followers
+  /** The instances that report in the open folder. */
+  readonly survey?: InstanceSurvey | undefined
+}
+
 /** Counts the instances by state, and says what they reject. */
-export function InstanceSummary({ survey }: { readonly survey: InstanceSurvey }) {
-  const { instances } = survey
+export function InstanceSummary({ followers, survey }: InstanceSummaryProps) {
+  const { dialog, openUndo } = useRollback()
+  const all = [...followers.instances, ...(survey?.instances ?? [])]
+  const instances = [...new Map(all.map((instance) => [instance.key, instance])).values()]
+  return (
+    <>
+      {(survey !== undefined || instances.length > 0) && (
+        <States instances={instances} onUndo={openUndo} />
+      )}
+      {followers.gap !== undefined && (
+        <p class="quiet">{`Some instances may not be shown: ${followers.gap}.`}</p>
+      )}
+      {dialog}
+    </>
+  )
+}
+
+interface StatesProps {
+  readonly instances: readonly Instance[]
+  readonly onUndo: (revision: string) => void
+}
+
+function States({ instances, onUndo }: StatesProps) {
   const having = (state: string) => instances.filter((instance) => instance.state === state)
   const rejections = new Map<string, { rejection: Rejection; hosts: string[] }>()
   for (const { report } of having('rejecting')) {
@@ -56,11 +86,11 @@ export function InstanceSummary({ survey }: { readonly survey: InstanceSurvey })
           )
         })}
       </div>
-      {having('unknown').length > 0 && (
-        <p class="quiet">To check an instance, you need read access to all of its prefixes.</p>
+      {instances.some(({ unreadable }) => unreadable.length > 0) && (
+        <p class="quiet">Prefixes that you may not read are not checked.</p>
       )}
       {[...rejections].map(([id, group]) => (
-        <Rejected key={id} {...group} />
+        <Rejected key={id} {...group} onUndo={onUndo} />
       ))}
     </section>
   )
@@ -69,12 +99,14 @@ export function InstanceSummary({ survey }: { readonly survey: InstanceSurvey })
 interface RejectedProps {
   readonly rejection: Rejection
   readonly hosts: readonly string[]
+  readonly onUndo: (revision: string) => void
 }
 
-function Rejected({ rejection: { key, reason, cause }, hosts }: RejectedProps) {
+function Rejected({ rejection: { key, reason, cause }, hosts, onUndo }: RejectedProps) {
+  const { mayEdit } = useSurroundings()
   const others = hosts.length - maxNames
   return (
-    <p class="rejection">
+    <p class="rejection" role="alert">
       <bdi>{escapeControls(hosts.slice(0, maxNames).join(', '))}</bdi>
       {others > 0 && ` and ${formatCount(others)} more`}
       {' rejected '}
@@ -83,6 +115,11 @@ function Rejected({ rejection: { key, reason, cause }, hosts }: RejectedProps) {
       <bdi>{escapeControls(reason)}</bdi>{' '}
       {cause !== undefined && (
         <a href={linkToRevision(cause)}>{`View revision ${formatCount(cause)}`}</a>
+      )}{' '}
+      {cause !== undefined && mayEdit && (
+        <button type="button" class="link" onClick={() => onUndo(String(cause))}>
+          {`Undo revision ${formatCount(cause)}…`}
+        </button>
       )}
     </p>
   )

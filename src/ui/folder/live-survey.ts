@@ -1,4 +1,4 @@
-import { markOf, parseReport } from '../../base/instances/instance-report.js'
+import { type InstanceReport, markOf, parseReport } from '../../base/instances/instance-report.js'
 import {
   checkScopeCount,
   type InstanceSurvey,
@@ -43,7 +43,7 @@ export class LiveSurvey {
   }
 
   /** Reads the reports and their settings at one revision. The keys of the result are bytes. */
-  async read(): Promise<InstanceSurvey> {
+  async read(isWanted: (report: InstanceReport) => boolean = () => true): Promise<InstanceSurvey> {
     const folder = prefixRange(this.#folder)
     const request = { ...folder, count_only: true }
     const { header, count } = await this.#server.call<RangeResponse>('kv/range', request)
@@ -63,7 +63,9 @@ export class LiveSurvey {
     const leased = this.#keys.filter(({ isLeased }) => isLeased)
     const entries = await inBatches(leased, (listed) => this.#readReport(listed, revision))
     this.#reports = new Map(entries.map((entry) => [entry.key.toString(), entry]))
-    const reports = readReports(entries)
+    const { found } = readReports(entries)
+    const unwanted = new Set(found.filter(({ report }) => !isWanted(report)).map(({ key }) => key))
+    const reports = readReports(entries.filter(({ key }) => !unwanted.has(key.toString())))
     checkScopeCount(reports.scopes)
     const settings = new Map<string, readonly ListedKey[]>()
     await inBatches([...reports.scopes], async ([id, scope]) => {
@@ -117,7 +119,7 @@ function rangeOf({ prefix, exact }: Scope): object {
   return exact ? { key: toBase64(bytesOf(prefix)) } : prefixRange(bytesOf(prefix))
 }
 
-async function inBatches<Item, Result>(
+export async function inBatches<Item, Result>(
   items: readonly Item[],
   read: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {

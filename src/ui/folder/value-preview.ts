@@ -1,4 +1,3 @@
-import { escapeControls } from '../../base/encoding/quoting.js'
 import { maskSecrets } from '../../base/keys/secrets.js'
 import { type Bytes, excerpt, shown } from '../base/bytes.js'
 
@@ -26,8 +25,5 @@ export function previewOf(key: Bytes, value: Bytes): ValuePreview {
 }
 
 function lineOf(value: Bytes): string {
-  const start = excerpt(value, maxShownBytes, (bytes) =>
-    shown(bytes.replace(/[\t\r\n][ \t\r\n]*/g, ' ')),
-  )
-  return escapeControls(start)
+  return excerpt(value, maxShownBytes, (bytes) => shown(bytes.replace(/[\t\r\n][ \t\r\n]*/g, ' ')))
 }

@@ -5,6 +5,8 @@ import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { useOneWrite } from '../base/repeats.js'
 import { linkToKey } from '../base/route.js'
+import { useFollowers } from '../folder/followers.js'
+import { InstanceSummary } from '../folder/instances.js'
 import { Authorship } from '../history/authorship.js'
 import { type Reason, useReason } from '../history/reason.js'
 import { readKeyInfo } from '../history/revision-info.js'
@@ -28,6 +30,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
     replace,
   } = useLoaded(() => readKey(server, name), [server, name], revision)
   const reason = useReason()
+  const followers = useFollowers({ name, isFolder: false })
   return (
     <section class="panel" aria-label={`Key ${shown(name)}`}>
       <header>
@@ -48,6 +51,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
       {latest !== undefined && (
         <>
           <Facts name={name} latest={latest} />
+          <InstanceSummary followers={followers} />
           {showsHistory && (
             <KeyHistory name={name} latest={latest} reason={reason} onRolledBack={reload} />
           )}

@@ -1,7 +1,9 @@
 import { type Bytes, fromBase64, toBase64 } from '../base/bytes.js'
 import type { KeyValue } from '../base/messages.js'
-import type { Server } from '../base/server.js'
+import { CallError, type Server } from '../base/server.js'
+import { readReadable } from '../users/user-store.js'
 import { keyRow, type Row } from './key-tree.js'
+import { type SearchRange, searchRangesOf } from './search-ranges.js'
 
 /** The search pauses after this many results until the user scrolls. */
 const pageSize = 200
@@ -17,6 +19,8 @@ export class KeySearch {
   #isStopped = false
   /** The last key scanned, or undefined when finished. */
   #position: Bytes | undefined = ''
+  /** What is left to search, for a user who may not read all keys. */
+  #readable: SearchRange[] | undefined
 
   constructor(server: Server, text: Bytes, matchesCase: boolean, onChange: () => void) {
     this.#server = server
@@ -51,7 +55,9 @@ export class KeySearch {
     try {
       while (this.#position !== undefined && this.#rows.length < enough) {
         this.#onChange()
-        await this.#searchPart(this.#position, call.signal)
+        await this.#searchPart(this.#position, call.signal).catch((error) =>
+          this.#restrict(error, call.signal),
+        )
       }
     } catch (error) {
       if (!call.signal.aborted) throw error
@@ -68,8 +74,20 @@ export class KeySearch {
     this.#call = undefined
   }
 
+  /** After the first denied request, limits the search to what the user may read. */
+  async #restrict(error: unknown, signal: AbortSignal): Promise<void> {
+    const { user } = this.#server
+    const isDenied = error instanceof CallError && error.isForbidden
+    if (!isDenied || user === undefined || this.#readable !== undefined) throw error
+    const ranges = searchRangesOf(await readReadable(this.#server, user))
+    if (ranges.length === 0 || signal.aborted) throw error
+    this.#readable = ranges
+  }
+
   async #searchPart(position: Bytes, signal: AbortSignal): Promise<void> {
+    const range = this.#readable?.[0]
     const request = {
+      ...(range && { start: toBase64(range.start), end: toBase64(range.end ?? '') }),
       text: toBase64(this.#text),
       after: toBase64(position),
       limit: pageSize,
@@ -81,6 +99,10 @@ export class KeySearch {
     }>('metastore/keys/search', request, signal)
     const known = this.#rows.length
     this.#rows = [...this.#rows, ...kvs.map((kv, index) => keyRow(kv, known + index))]
-    this.#position = next_after === undefined ? undefined : fromBase64(next_after)
+    const last = next_after === undefined ? undefined : fromBase64(next_after)
+    this.#position = last ?? position
+    if (last !== undefined && `${last}\0` !== range?.end) return
+    this.#readable?.shift()
+    if (!this.#readable?.length) this.#position = undefined
   }
 }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { type Bytes, bytesOf, shown } from '../base/bytes.js'
+import { type Bytes, bytesOf, shown, textOf } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { asFolderLink, isLinkedAsFolder } from '../base/folder-link.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
@@ -40,7 +40,7 @@ export function Keys({ selected: name, showsHistory }: KeysProps) {
   const [isNaming, setIsNaming] = useState(false)
   const hint = views.find(([each]) => each === view)?.[2]
   const onChoose = (prefix: Bytes) => {
-    setText(shown(prefix))
+    setText(textOf(prefix) ?? shown(prefix))
     if (view === 'search') return
     location.hash = prefix.endsWith('/') ? asFolderLink(linkToKey(prefix)) : '#/keys'
   }

@@ -45,7 +45,7 @@ interface LeasedKeys {
   readonly count?: string
 }
 
-interface LeasedResponse {
+export interface LeasedResponse {
   readonly leases?: readonly LeasedKeys[]
   readonly count?: string
   readonly queues?: readonly string[]

@@ -1,4 +1,3 @@
-import { escapeControls } from '../../base/encoding/quoting.js'
 import { type Bytes, excerpt, fromBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount, formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
@@ -33,7 +32,7 @@ const columns: readonly [SizeColumn, ...SizeColumn[]] = [
 ]
 
 export function shownPrefix(prefix: Bytes): string {
-  return escapeControls(excerpt(prefix, maxShownBytes))
+  return excerpt(prefix, maxShownBytes)
 }
 
 /** The largest keys and folders under `prefix`. */

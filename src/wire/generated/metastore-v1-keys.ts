@@ -482,6 +482,8 @@ export interface SearchRequest {
   after: Buffer
   limit: number
   ignoreCase?: boolean | undefined
+  start: Buffer | undefined
+  end: Buffer | undefined
 }
 
 export const SearchRequest: MessageCodec<SearchRequest> = {
@@ -492,6 +494,8 @@ export const SearchRequest: MessageCodec<SearchRequest> = {
     after: init.after ?? emptyBuffer,
     limit: init.limit ?? 0,
     ignoreCase: init.ignoreCase,
+    start: init.start,
+    end: init.end,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -509,6 +513,8 @@ function readSearchRequest(reader: Reader): SearchRequest {
   let after = emptyBuffer
   let limit = 0
   let ignoreCase: boolean | undefined
+  let start: Buffer | undefined
+  let end: Buffer | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -527,6 +533,12 @@ function readSearchRequest(reader: Reader): SearchRequest {
       case 40:
         ignoreCase = reader.bool()
         break
+      case 50:
+        start = reader.bytes()
+        break
+      case 58:
+        end = reader.bytes()
+        break
       default:
         reader.skip(tag)
     }
@@ -537,10 +549,14 @@ function readSearchRequest(reader: Reader): SearchRequest {
     after,
     limit,
     ignoreCase,
+    start,
+    end,
   }
 }
 
 function writeSearchRequest(message: SearchRequest, writer: Writer): void {
+  if (message.end !== undefined) writer.bytes(58, message.end)
+  if (message.start !== undefined) writer.bytes(50, message.start)
   if (message.ignoreCase !== undefined) writer.bool(40, message.ignoreCase)
   if (message.limit !== 0) writer.int64(32, message.limit)
   if (message.after.length > 0) writer.bytes(26, message.after)

@@ -117,14 +117,11 @@ async function search(
 ): Promise<SearchResponse> {
   const matches = textMatcher(request.text, request.ignoreCase === true)
   const limit = limitOf(request)
-  const range = prefixRange(toByteString(request.prefix))
-  const isFurther = Buffer.compare(request.after, range.key) >= 0
-  const key = isFurther ? keyAfter(request.after) : range.key
   const kvs: KeyValue[] = []
   let keys = 0
   let bytes = 0
   let header: SearchResponse['header']
-  for await (const piece of store.rangeStream({ ...range, key }, options)) {
+  for await (const piece of store.rangeStream(searchedRange(request), options)) {
     header = piece.header ?? store.header()
     for (const kv of piece.kvs) {
       keys++
@@ -136,6 +133,17 @@ async function search(
     }
   }
   return SearchResponse.create({ header, kvs })
+}
+
+/** Each bound of the request can only narrow its prefix. */
+function searchedRange({ prefix, after, start, end }: SearchRequest) {
+  let { key, rangeEnd } = prefixRange(toByteString(prefix))
+  if (Buffer.compare(after, key) >= 0) key = keyAfter(after)
+  if (start && Buffer.compare(start, key) > 0) key = start
+  const isBound = (bytes: Buffer) => toByteString(bytes) > '\0'
+  if (end && isBound(end) && (!isBound(rangeEnd) || Buffer.compare(end, rangeEnd) < 0))
+    rangeEnd = end
+  return { key, rangeEnd }
 }
 
 function limitOf({ limit }: { readonly limit: number }): number {
