@@ -17,6 +17,9 @@ export interface UndoOptions {
   readonly endpoints: string | undefined
 }
 
+/** How many keys of a change are compared with the settings in use. */
+const maxComparedKeys = 100
+
 const noHistory = {
   advice: 'No earlier valid state is available to return to; write valid settings instead.',
 }
@@ -42,18 +45,50 @@ export async function findUndo(
     const good = key === undefined ? undefined : await readGoodValue(store, key, cause, goodAt)
     if (good !== undefined && 'advice' in good) return good
     const { changes } = await readUndoPlan(store, cause)
-    const helps = changes.some((change) =>
-      good
-        ? change.key === good.key && change.after === good.value
-        : isFollowed(change.key, report),
-    )
-    return helps ? { command: printedCommand('undo', [String(cause)], [], endpoints) } : noHistory
+    const followed = changes.filter((change) => isFollowed(change.key, report))
+    const helps = good
+      ? changes.some((change) => change.key === good.key && change.after === good.value)
+      : followed.length > 0 && (goodAt >= cause - 1 || (await restores(store, followed, goodAt)))
+    if (helps) return { command: printedCommand('undo', [String(cause)], [], endpoints) }
+    return followed.length > 0 && goodAt < cause - 1
+      ? rollbackAdvice(report, goodAt, endpoints)
+      : noHistory
   } catch (error) {
     if (hasCode(error, 'compacted', 'future-revision')) return noHistory
     if (hasCode(error, 'unimplemented')) return importAdvice
     if (!rulesOutUndo(error))
       return { advice: `Cannot read the earlier state: ${messageOf(error)}` }
     return { advice: `Cannot undo revision ${cause}: ${messageOf(error)}` }
+  }
+}
+
+/** Whether the changes bring back the values of `goodAt`, as far as the history shows. */
+async function restores(
+  store: RemoteStore,
+  changes: readonly { readonly key: ByteString; readonly after?: ByteString | undefined }[],
+  goodAt: number,
+): Promise<boolean> {
+  try {
+    for (const { key, after } of changes.slice(0, maxComparedKeys)) {
+      const [good] = (await store.range({ key: Buffer.from(key, 'latin1'), revision: goodAt })).kvs
+      if (after !== (good && toByteString(good.value))) return false
+    }
+  } catch (error) {
+    if (!hasCode(error, 'compacted')) throw error
+  }
+  return true
+}
+
+/** After two bad changes in a row, an undo would only bring back the first. */
+function rollbackAdvice(
+  { prefixes, exact }: InstanceReport,
+  goodAt: number,
+  endpoints: string | undefined,
+): Undo {
+  const flags = [...(exact ? ['--exact'] : []), '--to', String(goodAt)]
+  const commands = prefixes.map((each) => printedCommand('rollback', [each], flags, endpoints))
+  return {
+    advice: `Several changes were rejected. To return to the settings in use: ${commands.join(' && ')}`,
   }
 }
 

@@ -12,7 +12,14 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../client-flags.js'
 import { findUndo, type UndoOptions } from './find-undo.js'
 import { followInstances } from './follow-instances.js'
-import { jsonOf, linesOf, namesOf, type Rejected, warningsOf } from './instances-output.js'
+import {
+  jsonOf,
+  linesOf,
+  namesOf,
+  type Rejected,
+  siblingsOf,
+  warningsOf,
+} from './instances-output.js'
 
 const defaultTimeoutMs = 60_000
 /** Each takes several reads. */
@@ -135,19 +142,28 @@ async function rejectionsOf(
   const groups = new Map<string, Instance[]>()
   for (const instance of instances.filter(({ state }) => state === 'rejecting')) {
     const { rejected, prefixes } = instance.report
-    const id = JSON.stringify(rejected?.key ?? prefixes)
+    const id = JSON.stringify(rejected?.key ?? [prefixes, rejected?.reason])
     const group = groups.get(id) ?? []
     group.push(instance)
     groups.set(id, group)
   }
   const rejections: Rejected[] = []
   for (const group of groups.values()) {
-    const revisionOf = ({ report }: Instance) => report.running?.revision ?? 0
-    const { report } = group.reduce((a, b) => (revisionOf(b) > revisionOf(a) ? b : a))
+    const report = mostAdvanced(group)
     if (report.rejected === undefined) continue
+    // An instance that is restarting, or has exited, runs with nothing, but the others show what worked.
+    const others = siblingsOf(report, instances).filter(({ state }) => state !== 'current')
+    const { running = mostAdvanced(others).running } = report
     const undo =
-      rejections.length < maxUndos ? await findUndo(report, report.rejected, options) : undefined
+      rejections.length < maxUndos
+        ? await findUndo({ ...report, running }, report.rejected, options)
+        : undefined
     rejections.push({ instances: group, rejection: report.rejected, undo })
   }
   return rejections
+}
+
+function mostAdvanced(instances: readonly Instance[]): Instance['report'] {
+  const revisionOf = ({ report }: Instance) => report.running?.revision ?? 0
+  return instances.reduce((a, b) => (revisionOf(b) > revisionOf(a) ? b : a)).report
 }

@@ -106,8 +106,25 @@ export function warningsOf(
   }
   const exited = instances.filter(({ report }) => report.exited)
   if (exited.length > 0) warnings.push(`${namesOf(exited)} exited after rejecting the settings`)
+  const rejecting = instances.find(({ state }) => state === 'rejecting')
+  if (
+    rejecting &&
+    siblingsOf(rejecting.report, instances).some(({ state }) => state === 'current')
+  ) {
+    warnings.push(
+      `other instances run with the settings that ${nameOf(rejecting)} rejects; check its log before you undo them`,
+    )
+  }
   if (instances.length === 0) warnings.push(`no instance reports under ${quote(prefix)}`)
   return warnings.map((warning) => `warning: ${warning}`)
+}
+
+/** The instances that follow the same prefixes as a report. */
+export function siblingsOf(
+  { prefixes }: Instance['report'],
+  instances: readonly Instance[],
+): Instance[] {
+  return instances.filter(({ report }) => report.prefixes.join('\0') === prefixes.join('\0'))
 }
 
 export function namesOf(instances: readonly Instance[]): string {

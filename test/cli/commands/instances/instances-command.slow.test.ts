@@ -319,3 +319,29 @@ test('too many prefixes are an error, and a longer prefix selects fewer', async 
   expect((await run('instances live')).err).toContain('the limit is 500')
   expect((await run('instances live/a')).out).toContain('behind')
 })
+
+test.each(['app/x', undefined])(
+  'after two bad changes, the advice restores the settings in use (key: %s)',
+  async (key) => {
+    const { client, read, report, run } = await openFleet(endpoint)
+    await client.put('app/x', 'good')
+    await report('untouched', { running: await read() })
+    await client.put('app/x', 'bad')
+    const cause = await client.put('app/x', 'worse')
+    await report('restarting', { rejected: { ...(await read()), key, cause, reason: 'crashed' } })
+    const { out, err } = await run('instances live/')
+    expect(out).not.toContain('To undo')
+    expect(err).toBe('')
+    expect(await run(`${/metastore (rollback \S+ --to \d+)/.exec(out)[1]} --yes`)).toMatchObject({
+      code: 0,
+    })
+    expect(await client.get('app/x')).toBe('good')
+  },
+)
+
+test('a rejection of settings that other instances run with gets a warning', async () => {
+  const { read, report, run } = await openFleet(endpoint)
+  await report('a', { running: await read() })
+  await report('b', { rejected: { ...(await read()), reason: 'not ready' } })
+  expect((await run('instances live/')).err).toContain('"b" (pid 7) rejects; check its log')
+})
