@@ -73,8 +73,8 @@ const storedFormats = {
   nextCas: { name: 'next CAs', introducedIn: { 1: '0.6.0' } },
   /** What `export` writes as JSON or YAML. Its writer also runs in the web UI, and has its own `exportVersion`. */
   exportFile: { name: 'export file', introducedIn: { 1: '0.3.0' } },
-  /** The value of a leased key that a client writes. Servers do not read it. */
-  instanceReport: { name: 'instance report', introducedIn: { 1: '0.7.0' } },
+  /** The value of a leased key that a client writes. Servers do not read it. It stays at 1 until the instance exits. */
+  instanceReport: { name: 'instance report', introducedIn: { 1: '0.7.0', 2: '0.8.0' } },
   /** A leased key of `run --on-change rolling`. Any other version counts as no verdict. */
   rolloutVerdict: { name: 'rollout verdict', introducedIn: { 1: '0.8.0' } },
 } as const satisfies Record<string, StoredFormat>

@@ -14,6 +14,13 @@ test('reads and writes version 1, and ignores unknown fields', () => {
   expect(encodeReport(report)).toBe(version1)
 })
 
+test('reads and writes version 2, which is for an instance that has exited', () => {
+  const version2 = '{"format":2,"host":"web-1","pid":7,"prefixes":["shop/"],"exited":true}'
+  const exited = { host: 'web-1', pid: 7, prefixes: ['shop/'], exited: true }
+  expect(parseReport(version2)).toEqual({ report: exited })
+  expect(encodeReport(exited)).toBe(version2)
+})
+
 test.each([
   { host: 1 },
   { pid: -1 },
@@ -36,7 +43,7 @@ test('tells foreign and oversized values from a newer format', () => {
   for (const text of ['', 'null', '[]', '{}', changed({ host: 'x'.repeat(40_000) })]) {
     expect(parseReport(text)).toEqual({ problem: 'not an instance report' })
   }
-  expect(parseReport('{"format":2}')).toEqual({ problem: expect.stringContaining('newer than') })
+  expect(parseReport('{"format":3}')).toEqual({ problem: expect.stringContaining('newer than') })
 })
 
 test('long text is shortened or left out, but prefixes are not', () => {
