@@ -51,7 +51,7 @@ const addedFields: Record<string, readonly string[]> = {
   PublishMember: ['apiVersion', 'directoryId', 'replacedId', 'version'],
   ReadRequest: ['topicId'],
   ReplicaStatus: ['impaired'],
-  SearchRequest: ['ignoreCase'],
+  SearchRequest: ['end', 'ignoreCase', 'start'],
   Stamp: ['glitch'],
   TakenPartRequest: ['introduction'],
   TakenPartResponse: ['introduction'],

@@ -482,8 +482,8 @@ export interface SearchRequest {
   after: Buffer
   limit: number
   ignoreCase?: boolean | undefined
-  start: Buffer | undefined
-  end: Buffer | undefined
+  start?: Buffer | undefined
+  end?: Buffer | undefined
 }
 
 export const SearchRequest: MessageCodec<SearchRequest> = {
