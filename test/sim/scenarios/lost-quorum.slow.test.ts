@@ -4,6 +4,7 @@ import { durationMs, leaderFirst, put, read } from './requests.js'
 
 /** etcd's request timeout: 5 s plus two election timeouts. */
 const requestTimeoutMs = 7000
+const tickMs = 100
 const serializable = { serializable: true }
 
 /**
@@ -29,7 +30,8 @@ test('without a quorum, writes time out and requests that need no quorum succeed
     store.range({ key: Buffer.from('key') }),
   ]
   for (const call of calls) call.catch((error: unknown) => errors.push(error))
-  const endMs = cluster.clock.nowMs() + requestTimeoutMs
+  // Deadlines are checked once per tick.
+  const endMs = cluster.clock.nowMs() + requestTimeoutMs + tickMs
   while (cluster.clock.nowMs() <= endMs) {
     const readLocally = async () =>
       expect(await read(cluster, survivor, 'key', serializable)).toBe('before')
