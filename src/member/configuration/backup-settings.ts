@@ -11,6 +11,8 @@ import type { RawValues, SettingName, SettingValues } from './settings/settings.
 export interface BackupConfiguration {
   /** An absolute path, or `s3://bucket/prefix`. */
   readonly directory: string
+  /** An absolute path. Undefined if backups are not encrypted. */
+  readonly keyFile?: string | undefined
   readonly everyMs: number
   /** Number of backups to keep. */
   readonly keep: number
@@ -28,9 +30,10 @@ export interface ContinuousBackupConfiguration {
 export function backupConfiguration(values: SettingValues): BackupConfiguration | undefined {
   const directory = values['backup-directory']
   if (directory === undefined) return undefined
-  const { 'backup-every': everyMs, 'backup-keep': keep } = values
+  const { 'backup-every': everyMs, 'backup-keep': keep, 'backup-key-file': keyFile } = values
   return {
     directory: backupLocation(directory, values['backup-continuous']),
+    ...(keyFile !== undefined && { keyFile: resolve(keyFile) }),
     everyMs,
     keep,
     includesRecords: values['backup-include-records'],
@@ -57,6 +60,7 @@ function backupLocation(text: string, isContinuous: boolean): string {
 
 const continuousSettings: readonly SettingName[] = ['backup-segment-interval', 'backup-retention']
 const dependentSettings: readonly SettingName[] = [
+  'backup-key-file',
   'backup-every',
   'backup-keep',
   'backup-include-records',

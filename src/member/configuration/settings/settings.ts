@@ -135,6 +135,10 @@ export const settings = {
     'Directory or s3://bucket/prefix for scheduled backups, which one member writes; set the same value on all members',
     'no backups',
   ),
+  'backup-key-file': backups.path(
+    'age identity file for backups: its first key encrypts, and any of its keys decrypts',
+    'no encryption',
+  ),
   'backup-every': backups.setting({
     placeholder: '<duration>',
     description: 'Interval between scheduled backups',
