@@ -52,6 +52,8 @@ const storedFormats = {
   archiveCurrent: { name: 'current timeline record', introducedIn: { 1: '0.6.0' } },
   /** Names the member that `recover` has chosen as the seed. Earlier releases ignore the file. */
   archiveClaim: { name: 'recovery claim', introducedIn: { 1: '0.8.0' } },
+  /** The empty files `encryption/vVERSION-KEYID`. The version covers an encrypted archive's layout. */
+  archiveEncryption: { name: 'encryption marker', introducedIn: { 1: '0.8.0' } },
   /** `recovery.json`, which `recover` leaves for the next start. Earlier releases ignore it beside data. */
   recoveryRecord: { name: 'recovery record', introducedIn: { 1: '0.8.0' } },
   /** A file under `restores/` in an archive, by which members agree on the point to restore. */

@@ -1,11 +1,21 @@
 export type { TargetFiles } from './directory-target.js'
+export { isEncrypted, openDecrypted } from './encryption/decrypted-file.js'
+export {
+  type BackupKeys,
+  generateBackupKey,
+  parseBackupKeys,
+  readBackupKeys,
+} from './encryption/keys.js'
+export { encrypt } from './encryption/payload.js'
 export { ObjectFile, openObject } from './object-file.js'
 export {
+  asArchive,
   isUnsupportedUrl,
+  openRawTarget,
   openTarget,
   rejectUnsupportedUrl,
   splitLocation,
   type TargetEnvironment,
 } from './open-target.js'
 export { isS3Url, parseS3Url } from './s3-url.js'
-export type { ReadOptions, Target, TargetOptions } from './target.js'
+export type { KeyUsage, ReadOptions, Target, TargetOptions } from './target.js'

@@ -9,6 +9,8 @@ const blocksAhead = 16
 /** A snapshot's changes, their branch pages and their revision info are read side by side. */
 const keptBlocks = 4 * blocksAhead
 
+type Source = Pick<Target, 'get' | 'locate'>
+
 export interface ObjectOptions extends TargetOptions {
   /** Called with the size of each download. */
   readonly onFetched?: ((bytes: number) => void) | undefined
@@ -30,7 +32,7 @@ export async function openObject(
  * fails, so a pass that verifies the file also vouches for every other pass.
  */
 export class ObjectFile implements FileHandle {
-  readonly #target: Target
+  readonly #target: Source
   readonly #name: string
   readonly #sizeBytes: number
   readonly #options: ObjectOptions
@@ -39,7 +41,7 @@ export class ObjectFile implements FileHandle {
   /** Least recently used first. */
   readonly #kept = new Map<number, Buffer>()
 
-  constructor(target: Target, name: string, sizeBytes: number, options: ObjectOptions) {
+  constructor(target: Source, name: string, sizeBytes: number, options: ObjectOptions) {
     this.#target = target
     this.#name = name
     this.#sizeBytes = sizeBytes

@@ -3,23 +3,44 @@ import { memberFileSystem } from '../../base/disk/inherit-owner.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { type Random, systemRandom } from '../../base/random.js'
 import { DirectoryTarget, type TargetFiles } from './directory-target.js'
+import { EncryptedTarget } from './encryption/encrypted-target.js'
+import { keyFileReader } from './encryption/keys.js'
+import { plainTarget } from './encryption/plain-target.js'
 import { isS3Url, parseS3Url } from './s3-url.js'
 import type { Target } from './target.js'
 
-/** What a directory target uses. Defaults to the real system. */
+/** What a target uses. Defaults to the real system. */
 export interface TargetEnvironment {
   readonly files?: TargetFiles
   readonly random?: Random
+  /** The age identity file of an encrypted archive. Changes to it take effect while it is in use. */
+  readonly keyFile?: string | undefined
 }
 
 /**
- * Opens a directory or `s3://bucket/prefix`, without accessing it. Rejects with
+ * Opens the archive in a directory or `s3://bucket/prefix`, without accessing it. Rejects with
  * `configuration-invalid` if the URL is malformed or S3 support is not installed. The caller closes
  * the target.
  */
 export async function openTarget(
   location: string,
-  { files = memberFileSystem, random = systemRandom }: TargetEnvironment = {},
+  environment: TargetEnvironment = {},
+): Promise<Target> {
+  return asArchive(await openRawTarget(location, environment), environment)
+}
+
+/** Enforces that an archive is encrypted as a whole, or not at all. */
+export function asArchive(
+  raw: Target,
+  { files = memberFileSystem, keyFile }: TargetEnvironment,
+): Target {
+  return keyFile ? new EncryptedTarget(raw, keyFileReader(files, keyFile)) : plainTarget(raw)
+}
+
+/** Like {@link openTarget}, for single objects as they are stored, whether or not they are encrypted. */
+export async function openRawTarget(
+  location: string,
+  { files = memberFileSystem, random = systemRandom }: Omit<TargetEnvironment, 'keyFile'> = {},
 ): Promise<Target> {
   rejectUnsupportedUrl(location)
   if (!isS3Url(location)) return new DirectoryTarget(location, files, random)

@@ -20,6 +20,30 @@ export interface ReadOptions extends TargetOptions {
   readonly length?: number | undefined
 }
 
+export interface KeyUsage {
+  /** Safe to print, unlike the key's recipient. */
+  readonly id: string
+  /** How many objects need the key. */
+  readonly objects: number
+  /** One of them: the newest snapshot or records file, if there is one. */
+  readonly example?: string
+}
+
+/** What a key change needs. */
+export interface Encryption {
+  /** Reads the key file, and returns the IDs of its keys. */
+  keyIds(): Promise<readonly string[]>
+  /** The position of an object's key in the file. Undefined if the object is missing or damaged. */
+  keyIndexOf(name: string, options?: TargetOptions): Promise<number | undefined>
+  /** Reads every object's header. Returns one row per key, in the order of the key file. */
+  usage(options?: TargetOptions): Promise<KeyUsage[]>
+  /**
+   * Encrypts every intact object that has a later key with the first one, and stops requiring
+   * the other keys of writers. Only for the member that writes the backup. Returns how many changed.
+   */
+  reencrypt(options?: TargetOptions): Promise<number>
+}
+
 /**
  * Where backups are stored: a directory, or a prefix in an S3 bucket. Names are relative to it, and
  * separate folders with `/`.
@@ -28,11 +52,15 @@ export interface ReadOptions extends TargetOptions {
  * - `backup-not-found`: the target responded, and has no such object.
  * - `backup-denied`: credentials are missing, wrong or lack a permission.
  * - `backup-unreachable`: the server is down, overloaded or stalled, even after retries.
+ * - `data-corrupt`: an object of an encrypted archive fails authentication.
+ * - `backup-key`: the key is missing or wrong, or was given for an unencrypted archive.
  * - `backup-failed`: anything else, such as a full disk or a missing bucket.
  *
- * Only the first says anything about the stored data.
+ * Only `backup-not-found` and `data-corrupt` say anything about the stored data.
  */
 export interface Target {
+  /** Absent unless the target was opened with a key file. */
+  readonly encryption?: Encryption
   /** The path or URL of an object, or of the target itself. Safe to print. */
   locate(name?: string): string
   /**

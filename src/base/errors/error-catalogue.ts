@@ -180,6 +180,7 @@ export const errorCatalogue = {
   'backup-not-found': row('NotFound', 'the backup file does not exist'),
   'backup-denied': row('PermissionDenied', 'access to the backup location was denied'),
   'backup-unreachable': row('Unavailable', 'the backup location cannot be reached'),
+  'backup-key': row('FailedPrecondition', 'the backup key is missing or wrong'),
   'backup-failed': row('Internal', 'the backup location cannot be read or written'),
   'invariant-violated': row('Internal', 'invariant violated'),
   'address-unusable': row('FailedPrecondition', 'cannot listen on the address'),

@@ -128,6 +128,7 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   'disk-failed': 'final',
   'backup-not-found': 'final',
   'backup-denied': 'final',
+  'backup-key': 'final',
   'backup-failed': 'final',
   'invariant-violated': 'final',
   'address-unusable': 'final',

@@ -1,0 +1,228 @@
+import { Mutex } from '../../../base/async/mutex.js'
+import { hasCode } from '../../../base/errors/errors.js'
+import {
+  concatenate,
+  type Encryption,
+  type KeyUsage,
+  type PutOptions,
+  type ReadOptions,
+  type Target,
+  type TargetOptions,
+} from '../target.js'
+import { openDecrypted } from './decrypted-file.js'
+import { type Header, maxHeaderBytes, openHeader } from './header.js'
+import type { BackupKeys } from './keys.js'
+import {
+  guardContents,
+  guardOf,
+  isSegment,
+  listContents,
+  storedName,
+  visibleNames,
+} from './layout.js'
+import { admitReader, admitWriter, markerOf, readMarkers } from './markers.js'
+import { type Ciphertext, decrypt, encrypt, plaintextSize } from './payload.js'
+
+/** Smaller contents are stored with one write, and larger ones are encrypted as they are written. */
+const maxBufferedBytes = 1024 * 1024
+const concurrentHeaders = 8
+
+/** Stores each object as an age file. The format's README has the rules. */
+export class EncryptedTarget implements Target, Encryption {
+  readonly encryption: Encryption = this
+  readonly inspect?: NonNullable<Target['inspect']>
+  readonly #raw: Target
+  readonly #readKeys: () => Promise<BackupKeys>
+  /** The keys that the archive last accepted for each purpose. */
+  #admitted: { read?: BackupKeys; write?: BackupKeys } = {}
+  /** Orders the changes to each object, so that re-encrypting it undoes none. */
+  readonly #changing = new Map<string, { mutex: Mutex; users: number }>()
+
+  constructor(raw: Target, readKeys: () => Promise<BackupKeys>) {
+    this.#raw = raw
+    this.#readKeys = readKeys
+    if (raw.inspect) this.inspect = raw.inspect.bind(raw)
+  }
+
+  locate(name = ''): string {
+    return this.#raw.locate(storedName(name))
+  }
+
+  async put(
+    name: string,
+    contents: Uint8Array | AsyncIterable<Uint8Array>,
+    options: PutOptions = {},
+  ): Promise<void> {
+    const { signal } = options
+    const keys = await this.#admit('write', name, options)
+    const guard = guardOf(name)
+    if (guard !== undefined && (await this.#raw.size(guard, { signal })) === undefined) {
+      await this.#raw.put(guard, guardContents(), { signal })
+    }
+    await this.#change(name, () => this.#store(name, contents, keys, options))
+  }
+
+  get(name: string, options?: ReadOptions): Promise<Buffer> {
+    return concatenate(this.stream(name, options))
+  }
+
+  async *stream(name: string, options: ReadOptions = {}): AsyncIterable<Buffer> {
+    const { signal, start = 0, length = Number.POSITIVE_INFINITY } = options
+    const keys = await this.#admit('read', name, options)
+    const stored = storedName(name)
+    const file: Ciphertext = {
+      label: name,
+      size: async () => (await this.#raw.size(stored, { signal })) ?? 0,
+      read: (start, length) =>
+        this.#raw.stream(stored, { signal, start, ...(Number.isFinite(length) && { length }) }),
+    }
+    try {
+      for await (const chunk of decrypt(file, keys, start, length)) {
+        signal?.throwIfAborted()
+        yield chunk
+      }
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  async size(name: string, options: TargetOptions = {}): Promise<number | undefined> {
+    const keys = await this.#admit('read', name, options)
+    const size = await this.#raw.size(storedName(name), options)
+    if (size === undefined) return undefined
+    const header = await this.#header(name, keys, options)
+    // A damaged object exists, and reading it reports the damage.
+    return header === undefined ? size : plaintextSize(header, size)
+  }
+
+  async list(folder: string, options: TargetOptions = {}): Promise<string[]> {
+    await this.#admit('read', folder, options)
+    return visibleNames(folder, await this.#raw.list(storedName(folder), options))
+  }
+
+  async delete(name: string, options: TargetOptions = {}): Promise<void> {
+    await this.#admit('write', name, options)
+    await this.#change(name, () => this.#raw.delete(storedName(name), options))
+  }
+
+  close(): void {
+    this.#raw.close()
+  }
+
+  async keyIds(): Promise<readonly string[]> {
+    return (await this.#readKeys()).ids
+  }
+
+  async keyIndexOf(name: string, options: TargetOptions = {}): Promise<number | undefined> {
+    return (await this.#header(name, await this.#admit('read', name, options), options))?.keyIndex
+  }
+
+  async usage(options: TargetOptions = {}): Promise<KeyUsage[]> {
+    const keys = await this.#admit('read', '', options)
+    const usage = keys.ids.map((id): KeyUsage => ({ id, objects: 0 }))
+    const count = (index: number, name: string) => {
+      const used = usage[index]
+      if (used) usage[index] = { example: name, ...used, objects: used.objects + 1 }
+    }
+    for await (const names of listContents(this.#raw, options)) {
+      while (names.length > 0) {
+        const batch = names.splice(0, concurrentHeaders)
+        const headers = await Promise.all(batch.map((name) => this.#header(name, keys, options)))
+        for (const [at, name] of batch.entries()) count(headers[at]?.keyIndex ?? -1, name)
+      }
+    }
+    for (const id of await readMarkers(this.#raw, options))
+      count(keys.ids.indexOf(id), markerOf(id))
+    return usage
+  }
+
+  async reencrypt(options: TargetOptions = {}): Promise<number> {
+    if ((await this.#readKeys()).ids.length === 1) return 0
+    const keys = await this.#admit('write', '', options)
+    let rewritten = 0
+    for await (const names of listContents(this.#raw, options)) {
+      for (const name of names) {
+        if (await this.#change(name, () => this.#rewrite(name, keys, options))) rewritten++
+      }
+    }
+    for (const id of await readMarkers(this.#raw, options)) {
+      if (keys.ids.indexOf(id) > 0) await this.#raw.delete(markerOf(id), options)
+    }
+    return rewritten
+  }
+
+  async #rewrite(name: string, keys: BackupKeys, options: TargetOptions): Promise<boolean> {
+    try {
+      if (!(await this.#header(name, keys, options))?.keyIndex) return false
+      await this.#store(name, this.stream(name, options), keys, options)
+      return true
+    } catch (error) {
+      if (hasCode(error, 'backup-not-found', 'data-corrupt', 'backup-key')) return false
+      throw error
+    }
+  }
+
+  async #store(
+    name: string,
+    contents: Uint8Array | AsyncIterable<Uint8Array>,
+    keys: BackupKeys,
+    { signal, beforeCommit }: PutOptions,
+  ): Promise<void> {
+    const isStream = Symbol.asyncIterator in contents
+    const chunks = encrypt(keys, isStream ? contents : [contents])
+    const isSmall = !isStream && contents.length <= maxBufferedBytes
+    await this.#raw.put(storedName(name), isSmall ? await concatenate(chunks) : chunks, {
+      signal,
+      beforeCommit:
+        beforeCommit && (async (file) => beforeCommit(await openDecrypted(file, keys, name))),
+    })
+  }
+
+  /** Returns undefined if the object is missing or its header is damaged. */
+  #header(name: string, keys: BackupKeys, { signal }: TargetOptions): Promise<Header | undefined> {
+    return this.#raw
+      .get(storedName(name), { signal, length: maxHeaderBytes })
+      .then((start) => openHeader(start, keys, name))
+      .catch((error: unknown) =>
+        hasCode(error, 'backup-not-found', 'data-corrupt') ? undefined : this.#fail(error),
+      )
+  }
+
+  /** Segments and ranges are frequent, so they rely on the last check. */
+  async #admit(
+    purpose: 'read' | 'write',
+    name: string,
+    { signal, start = 0 }: ReadOptions,
+  ): Promise<BackupKeys> {
+    signal?.throwIfAborted()
+    const last = this.#admitted[purpose]
+    if (last !== undefined && (isSegment(name) || start > 0)) return last
+    try {
+      const keys = await this.#readKeys()
+      if (purpose === 'write') {
+        await admitWriter(this.#raw, keys, { signal })
+        this.#admitted = { read: keys, write: keys }
+      } else if (keys !== last || name === '') {
+        await admitReader(this.#raw, keys, { signal })
+        this.#admitted = { read: keys }
+      }
+      return keys
+    } catch (error) {
+      return this.#fail(error)
+    }
+  }
+
+  #fail(error: unknown): never {
+    if (hasCode(error, 'backup-key', 'program-too-old')) this.#admitted = {}
+    throw error
+  }
+
+  #change<T>(name: string, change: () => Promise<T>): Promise<T> {
+    const entry = this.#changing.get(name) ?? { mutex: new Mutex(), users: 0 }
+    this.#changing.set(name, entry)
+    entry.users++
+    return entry.mutex.run(change).finally(() => {
+      if (--entry.users === 0) this.#changing.delete(name)
+    })
+  }
+}

@@ -1,0 +1,58 @@
+// What encryption needs to know about an archive's names. The format's README has the reasons.
+
+import { crc32 } from '../../../base/encoding/crc32.js'
+import type { Target, TargetOptions } from '../target.js'
+
+export const markerFolder = 'encryption'
+export const plainOwners = 'owners'
+/** Releases before 0.8.0 delete only the snapshots that {@link plainOwners} lists. */
+export const encryptedOwners = 'encrypted-owners'
+
+const guardSuffix = '-ffffffffffffffff-metastore-9999-01-01T00-00-00.000Z.db.base'
+
+export const isSegment = (name: string): boolean => name.endsWith('.seg')
+export const isSnapshot = (name: string): boolean => /^metastore-.+Z\.db(?:\.records)?$/.test(name)
+
+export function storedName(name: string): string {
+  return name.split('/')[0] === plainOwners
+    ? encryptedOwners + name.slice(plainOwners.length)
+    : name
+}
+
+/** Turns a listing of an encrypted archive into that of an unencrypted one. */
+export function visibleNames(folder: string, names: readonly string[]): string[] {
+  if (folder !== '') return names.filter((name) => !name.endsWith(guardSuffix))
+  return names
+    .filter((name) => name !== markerFolder && name !== plainOwners)
+    .map((name) => (name === encryptedOwners ? plainOwners : name))
+    .sort()
+}
+
+/** The guard that must exist before `name` does, to stop releases before 0.8.0. */
+export function guardOf(name: string): string | undefined {
+  const timeline = /^(continuous\/[\da-f]{16})-.+(?:\/run|\.base)$/.exec(name)?.[1]
+  return timeline && timeline + guardSuffix
+}
+
+/** The start of a base manifest, in a version that no release will read. */
+export function guardContents(): Buffer {
+  const bytes = Buffer.alloc(16)
+  bytes.write('MSARCBAS')
+  bytes.writeUInt32LE(1000, 8)
+  bytes.writeUInt32LE(crc32(bytes.subarray(0, 12)), 12)
+  return bytes
+}
+
+/** Lists the objects that a restore may read, by folder, in reverse order of their names. */
+export async function* listContents(raw: Target, options: TargetOptions): AsyncGenerator<string[]> {
+  const list = async (folder: string) =>
+    visibleNames(folder, await raw.list(folder, options))
+      .filter((name) => !name.endsWith('.part') && /^[\da-z]/.test(name))
+      .map((name) => `${folder}/${name}`)
+      .reverse()
+  const isRun = (name: string) => /-\d{16}$/.test(name)
+  yield (await raw.list('', options)).filter(isSnapshot).reverse()
+  const names = await list('continuous')
+  yield names.filter((name) => /(?:\/current|\/recovery|-lineage|\.members|\.base)$/.test(name))
+  for (const folder of [...names.filter(isRun), 'restores']) yield await list(folder)
+}

@@ -1,0 +1,95 @@
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
+import type { Target, TargetOptions } from '../target.js'
+import { isCiphertext, maxHeaderBytes, openHeader, wrongKey } from './header.js'
+import { type BackupKeys, keyError } from './keys.js'
+import { listContents, markerFolder, plainOwners } from './layout.js'
+
+/** How many objects of each folder are tried in an archive without a marker. */
+const maxSamples = 4
+
+export function markerOf(id: string): string {
+  return `${markerFolder}/v${currentFormat('archiveEncryption')}-${id}`
+}
+
+/** Returns the IDs of the keys that a writer must have. */
+export async function readMarkers(raw: Target, options: TargetOptions): Promise<string[]> {
+  return (await raw.list(markerFolder, options)).flatMap((name) => {
+    const [, version, id] = /^v(\d{1,9})-([\da-f]{16})$/.exec(name) ?? []
+    if (Number(version) > currentFormat('archiveEncryption')) {
+      const file = raw.locate(`${markerFolder}/${name}`)
+      const problem = newerFormatProblem(file, 'archiveEncryption', Number(version))
+      throw new MetastoreError('program-too-old', `the archive ${problem}`)
+    }
+    return id ?? []
+  })
+}
+
+/** A reader needs any of the recorded keys. */
+export async function admitReader(
+  raw: Target,
+  keys: BackupKeys,
+  options: TargetOptions,
+): Promise<void> {
+  const ids = await readMarkers(raw, options)
+  if (ids.length === 0) await requireOwnOrEmpty(raw, keys, options)
+  else if (!ids.some((id) => keys.ids.includes(id))) throw wrongKey(raw.locate(), keys, ids[0])
+}
+
+/**
+ * A writer needs all recorded keys, and records its first. Of two that race, at least one sees the
+ * other's marker and withdraws its own.
+ */
+export async function admitWriter(
+  raw: Target,
+  keys: BackupKeys,
+  options: TargetOptions,
+): Promise<void> {
+  const requireAll = async () => {
+    const ids = await readMarkers(raw, options)
+    const missing = ids.find((id) => !keys.ids.includes(id))
+    if (missing !== undefined) throw wrongKey(raw.locate(), keys, missing)
+    return ids
+  }
+  const own = keys.ids[0] as string
+  const ids = await requireAll()
+  if (ids.includes(own)) return
+  if (ids.length === 0) await requireOwnOrEmpty(raw, keys, options)
+  await raw.put(markerOf(own), new Uint8Array(), options)
+  try {
+    await requireAll()
+    if (ids.length === 0) await requireOwnOrEmpty(raw, keys, options)
+  } catch (error) {
+    if (hasCode(error, 'backup-key')) await raw.delete(markerOf(own), options).catch(() => {})
+    throw error
+  }
+  // A file in place of this folder keeps older releases from writing snapshots. S3 allows both.
+  if (raw.inspect && !(await raw.list('', options)).includes(plainOwners)) {
+    await raw.put(plainOwners, new Uint8Array(), options)
+  }
+}
+
+/** Without a marker, the target is new, is unencrypted, or has lost the marker. */
+async function requireOwnOrEmpty(
+  raw: Target,
+  keys: BackupKeys,
+  options: TargetOptions,
+): Promise<void> {
+  const unencrypted = keyError(
+    `${raw.locate()} holds unencrypted backups; use a new backup URL for encrypted ones, or use these without a key (--backup-key-file "")`,
+  )
+  if ((await raw.list(plainOwners, options)).length > 0) throw unencrypted
+  let objection: MetastoreError | undefined
+  for await (const names of listContents(raw, options)) {
+    for (const name of names.slice(0, maxSamples)) {
+      try {
+        const start = await raw.get(name, { ...options, length: maxHeaderBytes })
+        if (isCiphertext(start)) return void (await openHeader(start, keys, raw.locate(name)))
+        objection = unencrypted
+      } catch (error) {
+        if (!hasCode(error, 'backup-not-found', 'data-corrupt')) throw error
+      }
+    }
+    if (objection !== undefined) throw objection
+  }
+}
