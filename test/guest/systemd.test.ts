@@ -23,7 +23,7 @@ const startOver = (bundle = 'bundle') =>
     umount /dev/vdb || true
     userdel metastore || true
     sed -i /vdb/d /etc/fstab
-    rm -rf /var/{lib,cache}/{,private/}metastore /etc/default/metastore /etc/systemd/system/metastore.service /mnt/backups /root/*
+    rm -rf /var/{lib,cache,log}/{,private/}metastore /etc/default/metastore /etc/systemd/system/metastore.service /mnt/backups /root/*
     ln -sfn /input/${bundle} /opt/metastore
     ln -sf /opt/metastore/bin/metastore /usr/local/bin/`)
 
@@ -69,7 +69,7 @@ describe("a member's folder on a dedicated disk", () => {
   const loseData = () => guest.run('systemctl stop metastore; rm -r /var/lib/metastore/data')
 
   test("recovers from its archive with the manual's commands", async () => {
-    await guest.run(`eventually sh -c 'metastore export k --from /mnt/backups | grep first'`)
+    await asAdmin(`eventually sh -c 'metastore export k --from /mnt/backups | grep first'`)
     await loseData()
     await guest.run(confirmed(await block('operations/recover', /systemctl stop/)))
     expect(await whenReady(get)).toBe('first')
@@ -81,6 +81,7 @@ describe("a member's folder on a dedicated disk", () => {
     await loseData()
     await guest.run(`
       sudo metastore snapshot restore --from /mnt/backups --name a --data-dir /var/lib/metastore/data \
+        --backup-key-file /var/lib/metastore/backup.key \
         --initial-cluster a=https://10.0.0.1:2380 --initial-advertise-peer-urls https://10.0.0.1:2380`)
     expect(await guest.run('find /var/lib/metastore /mnt/backups ! -user metastore')).toBe('')
     await guest.run('systemctl start metastore')
@@ -93,10 +94,12 @@ test("a single member starts on a dedicated disk with the deploy page's commands
   await startOver()
   await follow('guides/install', /systemd-sysusers/)
   await mountNewDisk('/var/lib/metastore')
+  await guest.run('echo ETCD_AUDIT_LOG=/var/log/metastore/audit.log >/etc/default/metastore')
   await follow('operations/deploy', /systemctl enable/)
   await guest.run('etcdctl put key value; ls /var/lib/metastore/{initial-retention,lost+found}')
   await guest.run('systemctl stop metastore')
   expect(await property('Result')).toBe('success')
+  expect(await guest.run('cat /var/log/metastore/audit.log')).toContain('KV.Put')
 })
 
 const oldUnit = '/opt/metastore/deploy/metastore.service'

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import { connect as connectTls, createSecureContext } from 'node:tls'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { generateBackupKey } from '../../src/archive/target/index.js'
 import { connect } from '../../src/client.js'
 import { block } from '../guest/manual.js'
 import { Authority } from '../support/certificates.js'
@@ -19,7 +20,8 @@ import { Pods, type Secrets } from './pods.js'
 
 const core = '/api/v1/namespaces/apps'
 const statefulSetPath = '/apis/apps/v1/namespaces/apps/statefulsets/metastore'
-const values = { backup: { claimName: 'backups' } }
+const values = { backup: { claimName: 'backups', keySecretName: 'backup-key' } }
+const backupKey = { 'backup.key': await generateBackupKey() }
 
 let folder: TemporaryFolder
 let server: ApiServer
@@ -65,7 +67,7 @@ function secretOf(name: string, ...more: string[]) {
 async function storedSecrets(): Promise<Secrets> {
   const { data } = await get(`${core}/secrets/metastore-tls`)
   const files = Object.entries<string>(data).map(([name, value]) => [name, atob(value)])
-  return { 'metastore-tls': Object.fromEntries(files) }
+  return { 'metastore-tls': Object.fromEntries(files), 'backup-key': backupKey }
 }
 
 function createClaim(name: string, accessMode: string, annotations = {}) {
@@ -109,6 +111,8 @@ function releaseTests(): void {
       [{ backup: { claimName: 'local' } }, 'local is not ReadWriteMany'],
       [{ backup: { claimName: 'backup' } }, 'backup does not exist'],
       [{ backup: { url: 's3://bucket', secretName: 's3' } }, 's3 does not exist'],
+      [{ backup: { ...values.backup, keySecretName: 'key' } }, 'no Secret key'],
+      [{ backup: { ...values.backup, keySecretName: 'metastore-tls' } }, 'with a backup.key'],
     ] as const) {
       expect((await apply(changes)).output).toContain(message)
     }
@@ -151,7 +155,10 @@ function upgradeTests(): void {
     const services = async () =>
       (await get(`${core}/services`)).items.map(({ metadata, spec }) => [metadata.uid, spec])
     await send(`${core}/secrets`, secretOf('first-tls'))
-    expect(await apply({}, { ...options, chart: await firstChart(folder.path) })).toMatchObject({
+    const backup = { claimName: 'backups' }
+    expect(
+      await apply({ backup }, { ...options, chart: await firstChart(folder.path) }),
+    ).toMatchObject({
       code: 0,
     })
     const [{ metadata, spec }, oldServices] = [await installed(), await services()]
@@ -388,6 +395,7 @@ export function chartTests(apiServer: () => ApiServer): void {
     await send('/api/v1/namespaces', { metadata: { name: 'apps', labels } })
     await send(`${core}/serviceaccounts`, { metadata: { name: 'default' } })
     await createClaim('backups', 'ReadWriteMany')
+    await send(`${core}/secrets`, { metadata: { name: 'backup-key' }, stringData: backupKey })
     const hosts = ['metastore', 'first', 'config', 'locks'].map(
       (name) => `--san=*.${name}-members.apps.svc`,
     )

@@ -25,6 +25,7 @@ test.for([
   [{ backup: { url: '/mnt/backups' } }, 'set backup.claimName instead'],
   [{ backup: { url: 's3://bucket', claimName: 'backups' } }, 'choose one'],
   [{ backup: { secretName: 's3' } }, 'without backup.url'],
+  [{ backup: { keySecretName: 'key' } }, 'without a backup'],
   [{ tls: { extraHosts: ['db.example.com'] } }, 'needs tls.certManager'],
   [{ extraArgs: ['--data-dir=/tmp'] }, '--data-dir, which the chart sets'],
   [{ extraArgs: ['--config-file=/tls/metastore.yaml'] }, 'would replace all'],

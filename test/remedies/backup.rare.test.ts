@@ -30,7 +30,7 @@ test("the manual's commands restore a snapshot file as one cluster", async () =>
 }, 120_000)
 
 test('a member from init that is back on an old disk restores the newer backup', async () => {
-  const cluster = await createCluster(['a'], true)
+  const cluster = await createCluster(['a'], {})
   const [data, old] = [cluster.path('a/data'), cluster.path('old')]
   const shows = (line: string, text: string) =>
     waitFor(text, async () => (await cluster.as('admin', line)).includes(text), 60_000)

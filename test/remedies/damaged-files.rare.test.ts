@@ -12,7 +12,7 @@ import { remedyIn } from './printed.js'
 const manual = '--auto-replace=false'
 
 async function withDamagedDatabase(names: string[], hasBackup = false) {
-  const cluster = await createCluster(names, hasBackup)
+  const cluster = await createCluster(names, hasBackup ? {} : undefined)
   await Promise.all(names.map((name) => cluster.start(name)))
   await cluster.as('admin', 'put key kept')
   const isBackedUp = async () => /up to date, revision 2/.test(await cluster.as('admin', 'status'))

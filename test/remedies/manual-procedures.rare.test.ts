@@ -68,7 +68,7 @@ test('a member moves to another address with its data', async () => {
 }, 180_000)
 
 test('set-aside keys and records are read beside the running cluster', async () => {
-  const cluster = await createCluster(['a'], true)
+  const cluster = await createCluster(['a'], {})
   await cluster.start('a')
   await cluster.as('admin', 'put k earlier')
   await cluster.as('admin', 'topic create orders')

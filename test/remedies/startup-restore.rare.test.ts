@@ -21,7 +21,7 @@ const fileOf = (cluster: Cluster, name: string) => cluster.path(`${name}/metasto
 
 /** A cluster from `init` that has lost all volumes. Its key is in a snapshot of its archive. */
 async function lostCluster() {
-  const cluster = await createCluster(names, true)
+  const cluster = await createCluster(names, {})
   const archive = cluster.path('backups')
   const [{ store }] = await Promise.all(
     names.map((name) => cluster.start(name, '--backup-every=1s')),

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { existsSync, renameSync, rmSync } from 'node:fs'
+import { appendFileSync, existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
@@ -13,8 +13,16 @@ import { type Line, recordingLogger } from './recording-logger.js'
 import { runLine } from './run-command.js'
 import { temporaryFolder } from './temporary-folder.js'
 
+export interface BackupSetup {
+  /** Defaults to the directory `backups` beside the folders. */
+  readonly url?: string
+  readonly isEncrypted?: boolean
+  /** Further lines for each member's configuration file. */
+  readonly settings?: string
+}
+
 /** Runs `init` for members on their own loopback addresses. */
-export async function createCluster(names: readonly string[], hasBackup = false) {
+export async function createCluster(names: readonly string[], backup?: BackupSetup) {
   const folder = await temporaryFolder('setup')
   const running = new Map<string, Promise<Member>>()
   const closing = new AbortController()
@@ -24,6 +32,7 @@ export async function createCluster(names: readonly string[], hasBackup = false)
   const cluster = {
     port,
     lines,
+    backupUrl: backup?.url ?? join(folder.path, 'backups'),
     path: (name: string) => join(folder.path, name),
     host: (name: string) => `${network}.${name.charCodeAt(0) + (moved.has(name) ? 100 : 0)}`,
     async setUp(line: string) {
@@ -64,8 +73,11 @@ export async function createCluster(names: readonly string[], hasBackup = false)
     await folder[Symbol.asyncDispose]()
   })
   const members = names.map((name) => `${name}=${cluster.host(name)}:${port}`)
-  const backup = hasBackup ? ` --backup-url ${cluster.path('backups')}` : ''
-  await cluster.setUp(`init ${members.join(' ')}${backup}`)
+  const flags = backup ? ['--backup-url', cluster.backupUrl] : []
+  if (backup?.isEncrypted) flags.push('--encrypt-backups')
+  await cluster.setUp(['init', ...members, ...flags].join(' '))
+  for (const name of names)
+    appendFileSync(cluster.path(`${name}/metastore.yaml`), backup?.settings ?? '')
   return cluster
 }
 
@@ -77,6 +89,8 @@ export function sourced(shell: string, path: string, cwd = '/'): Record<string, 
     stdio: 'pipe',
   })
   return Object.fromEntries(
-    [...text.matchAll(/^(ETCDCTL_\w+)=(.*)$/gm)].map((each) => each.slice(1)),
+    [...text.matchAll(/^(ETCDCTL_\w+|METASTORE_BACKUP_KEY_FILE)=(.*)$/gm)].map((each) =>
+      each.slice(1),
+    ),
   )
 }

@@ -39,6 +39,9 @@ backup:
   secretName: ""
   # An existing ReadWriteMany PersistentVolumeClaim.
   claimName: ""
+  # A Secret whose backup.key, an age identity file, encrypts the backup. If you lose that key, you lose the backup.
+  # For an existing cluster, also set a new url or claimName: see docs/operations/encrypted-backups.md.
+  keySecretName: ""
 
 # Needs the Prometheus Operator.
 monitoring:
@@ -49,7 +52,7 @@ monitoring:
   alerts: true
   dashboard: true
 
-# Further server flags, such as --quota-backend-bytes=4000000000.
+# Further server flags, such as --quota-backend-bytes=4000000000 or --audit-log=/dev/stdout.
 extraArgs: []
 
 # An existing ServiceAccount, such as one with an IAM role for S3.

@@ -24,6 +24,7 @@ const init = {
       '--backup-url <url>',
       'Shared directory or s3://bucket/prefix for continuous backup and automatic restore',
     ),
+    flag('--encrypt-backups', 'Create backup.key, and encrypt the backup with it'),
     sanFlag,
     ...sharedFlags,
   ],

@@ -1,6 +1,6 @@
 import { expect, onTestFailed, onTestFinished } from 'vitest'
 import { hostFlags } from '../../support/hosts.js'
-import { createCluster, sourced } from '../../support/init-cluster.js'
+import { type BackupSetup, createCluster, sourced } from '../../support/init-cluster.js'
 import { entryPoint } from '../../support/member-process.js'
 import { runLine } from '../../support/run-command.js'
 import { StartedProcess } from '../../support/started-process.js'
@@ -25,8 +25,8 @@ export class Operator {
   }
 
   /** Follows "Go to production". The members run until the test finishes. */
-  static async start(program = entryPoint): Promise<Operator> {
-    const operator = new Operator(await createCluster(names, true))
+  static async start(program = entryPoint, backup: BackupSetup = {}): Promise<Operator> {
+    const operator = new Operator(await createCluster(names, backup))
     onTestFinished(async () => {
       await Promise.all([...operator.#members.values()].map((member) => member.kill()))
     })

@@ -1,5 +1,5 @@
 import { expect, onTestFailed } from 'vitest'
-import { sourced } from '../../support/init-cluster.js'
+import { type BackupSetup, sourced } from '../../support/init-cluster.js'
 import { entryPoint } from '../../support/member-process.js'
 import { runLine } from '../../support/run-command.js'
 import { StartedProcess } from '../../support/started-process.js'
@@ -29,8 +29,8 @@ export class Incident {
   }
 
   /** Returns once every member and the backup have a first write. */
-  static async start(): Promise<Incident> {
-    const incident = new Incident(await Operator.start())
+  static async start(backup?: BackupSetup): Promise<Incident> {
+    const incident = new Incident(await Operator.start(entryPoint, backup))
     await incident.write('a')
     await incident.archived()
     await incident.#expectWrites()
@@ -46,7 +46,7 @@ export class Incident {
 
   /** Waits until the backup has a key, by default the last one written. */
   async archived(key = this.#owed.at(-1)): Promise<void> {
-    const line = `export ${prefix} --from ${this.operator.folders.path('backups')}`
+    const line = `export ${prefix} --from ${this.operator.folders.backupUrl}`
     await expect.poll(() => this.operator.run(line), { ...patience, interval: 500 }).toContain(key)
   }
 

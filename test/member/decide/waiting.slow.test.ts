@@ -175,7 +175,7 @@ test('status names no path, and an aborted start frees the ports', async () => {
 }, 60_000)
 
 test('with TLS and --initial-auth, status explains the wait, and a held write needs its permission', async () => {
-  const cluster = await createCluster(['a', 'b', 'c'], true)
+  const cluster = await createCluster(['a', 'b', 'c'], {})
   const status = () => cluster.as('admin', 'status --check')
   await cluster.setUp('cert client stranger')
   const { started } = await untilWaiting(cluster.lines, () => cluster.start('a'))

@@ -23,6 +23,9 @@
     {{- if and .url (not (regexMatch "^s3://[^/]" .url)) }}
       {{- fail "backup.url must be s3://bucket/prefix: for a directory, set backup.claimName instead" }}
     {{- end }}
+    {{- if and .keySecretName (not (or .url .claimName)) }}
+      {{- fail "backup.keySecretName is set without a backup: set backup.url or backup.claimName" }}
+    {{- end }}
     {{- if and .secretName (not .url) }}
       {{- fail "backup.secretName is set without backup.url: set it to s3://bucket/prefix" }}
     {{- end }}
@@ -133,6 +136,11 @@
   {{- with .Values.backup.secretName }}
     {{- if not (lookup "v1" "Secret" $.Release.Namespace .) }}
       {{- fail (printf "backup.secretName: Secret %s does not exist in namespace %s: create it first" . $.Release.Namespace) }}
+    {{- end }}
+  {{- end }}
+  {{- with .Values.backup.keySecretName }}
+    {{- if not (dig "data" "backup.key" "" (lookup "v1" "Secret" $.Release.Namespace .)) }}
+      {{- fail (printf "backup.keySecretName: namespace %s has no Secret %s with a backup.key: create it first, with --from-file=backup.key" $.Release.Namespace .) }}
     {{- end }}
   {{- end }}
   {{- with .Values.backup.claimName }}

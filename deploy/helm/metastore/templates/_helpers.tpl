@@ -107,4 +107,7 @@ securityContext:
 - --backup-continuous=true
 - --restore-if-empty=true
 {{- end }}
+{{- if .Values.backup.keySecretName }}
+- --backup-key-file=/backup-key/backup.key
+{{- end }}
 {{- end }}

@@ -60,6 +60,9 @@ spec:
             - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
             - { name: ETCDCTL_CERT, value: /tls/root.crt }
             - { name: ETCDCTL_KEY, value: /tls/root.key }
+            {{- if .Values.backup.keySecretName }}
+            - { name: METASTORE_BACKUP_KEY_FILE, value: /backup-key/backup.key }
+            {{- end }}
           {{- with .Values.backup.secretName }}
           envFrom:
             - secretRef: { name: {{ quote . }} }
@@ -102,6 +105,9 @@ spec:
             {{- if .Values.backup.claimName }}
             - { name: backup, mountPath: /backup }
             {{- end }}
+            {{- if .Values.backup.keySecretName }}
+            - { name: backup-key, mountPath: /backup-key, readOnly: true }
+            {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
         - name: tls
@@ -126,6 +132,13 @@ spec:
         {{- with .Values.backup.claimName }}
         - name: backup
           persistentVolumeClaim: { claimName: {{ quote . }} }
+        {{- end }}
+        {{- with .Values.backup.keySecretName }}
+        - name: backup-key
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: { name: {{ quote . }} }
         {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1

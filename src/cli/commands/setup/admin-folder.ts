@@ -46,11 +46,17 @@ const planSchema = v.object({
 })
 
 /** The files of admin/ other than certificates and keys. */
-export function planFiles(directory: string, plan: ClusterPlan): Folder {
+export function planFiles(directory: string, plan: ClusterPlan, hasBackupKey: boolean): Folder {
   const path = resolve(directory, adminFolder)
   return {
     [planFile]: planText(plan),
-    env: envScript(plan, { user: 'root', identity: 'root', folder: adminFolder, path }),
+    env: envScript(plan, {
+      user: 'root',
+      identity: 'root',
+      folder: adminFolder,
+      path,
+      hasBackupKey,
+    }),
   }
 }
 
@@ -102,6 +108,11 @@ function parsePlan(text: string): ClusterPlan {
   throw new Error(`${v.getDotPath(issues[0]) ?? 'its content'}: ${issues[0].message}`)
 }
 
+/** Returns the text of admin/env, which is empty if the file cannot be read. */
+export function readEnvScript(directory: string): Promise<string> {
+  return readFile(join(directory, adminFolder, 'env'), 'utf8').catch(() => '')
+}
+
 /** Records a change of members. Endpoints that the administrator has edited in `env` stay. */
 export async function updatePlan(
   directory: string,
@@ -109,8 +120,7 @@ export async function updatePlan(
   after: ClusterPlan,
 ): Promise<void> {
   await publishFile(join(directory, adminFolder, planFile), planText(after))
-  const path = join(directory, adminFolder, 'env')
-  const script = await readFile(path, 'utf8').catch(() => '')
+  const script = await readEnvScript(directory)
   const updated = script.replace(endpointsLine(before), endpointsLine(after))
-  if (updated !== script) await publishFile(path, updated)
+  if (updated !== script) await publishFile(join(directory, adminFolder, 'env'), updated)
 }

@@ -8,6 +8,7 @@ import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { readCluster, readPlan, updatePlan } from './admin-folder.js'
+import { readBackupKey } from './backup-key.js'
 import {
   adminFolder,
   checkName,
@@ -59,7 +60,8 @@ export async function issueMember(
   const known = before.members.find(({ name }) => name === given.name)
   const member = { ...given, sans: sans.length > 0 ? sans : (known?.sans ?? []) }
   const plan = withMember(before, member)
-  const folder = await memberFolder({ ...cluster, plan }, member, validity)
+  const backupKey = await readBackupKey(directory)
+  const folder = await memberFolder({ ...cluster, plan, backupKey }, member, validity)
   await createEntries(directory, new Map([[member.name, folder]]))
   await updatePlan(directory, before, plan)
   const { updated, warnings } = await updateMemberLists(directory, { ...cluster, plan })

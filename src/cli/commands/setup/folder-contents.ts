@@ -14,15 +14,25 @@ export interface Cluster {
   readonly plan: ClusterPlan
   readonly ca: Identity
   readonly peerCa: Identity
+  /** The text of the key file, if backups are encrypted. */
+  readonly backupKey?: string | undefined
 }
 
 export const configFileName = 'metastore.yaml'
+export const backupKeyFileName = 'backup.key'
+
+const backupKeyVariable = 'METASTORE_BACKUP_KEY_FILE'
+export const backupKeyExport = `export ${backupKeyVariable}=`
 
 /** For tunnels and port forwarding. */
 const loopbackNames = ['localhost', '127.0.0.1', '::1']
 
 export function identityFiles(name: string, { cert, key }: Identity): Folder {
   return { [`${name}.crt`]: cert, [`${name}.key`]: key }
+}
+
+export function backupKeyFiles(backupKey: string | undefined): Folder {
+  return backupKey === undefined ? {} : { [backupKeyFileName]: backupKey }
 }
 
 export async function createCas(label: string, nowMs: number): Promise<Omit<Cluster, 'plan'>> {
@@ -36,7 +46,7 @@ export async function createCas(label: string, nowMs: number): Promise<Omit<Clus
 }
 
 export async function memberFolder(
-  { plan, ca, peerCa }: Cluster,
+  { plan, ca, peerCa, backupKey }: Cluster,
   member: PlannedMember,
   validity: Validity,
 ): Promise<Folder> {
@@ -57,11 +67,12 @@ export async function memberFolder(
     ...validity,
   })
   return {
-    [configFileName]: configFileText(plan, member),
+    [configFileName]: configFileText(plan, member, { encryptsBackups: backupKey !== undefined }),
     'ca.crt': ca.cert,
     'peer-ca.crt': peerCa.cert,
     ...identityFiles('server', server),
     ...identityFiles('peer', peer),
+    ...backupKeyFiles(backupKey),
   }
 }
 
@@ -73,7 +84,11 @@ export function clientIdentity(
   return issueCertificate({ commonName: user, purpose: 'client', issuer: ca, ...validity })
 }
 
-export function configFileText(plan: ClusterPlan, member: PlannedMember): string {
+export function configFileText(
+  plan: ClusterPlan,
+  member: PlannedMember,
+  { encryptsBackups = false } = {},
+): string {
   const isBindable = isIP(member.host) !== 0 || member.host === 'localhost'
   const listening = isBindable ? member : { ...member, host: '0.0.0.0' }
   const backup = `
@@ -81,7 +96,7 @@ export function configFileText(plan: ClusterPlan, member: PlannedMember): string
 backup-directory: ${JSON.stringify(plan.backupUrl)}
 backup-continuous: true
 restore-if-empty: true
-`
+${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
   return `# Start this member with: metastore --config-file ${configFileName}
 paths-relative-to-file: true
 flags-override-file: true
@@ -130,13 +145,22 @@ interface EnvOptions {
   /** The folder's name, and its absolute path on this machine. */
   readonly folder: string
   readonly path: string
+  readonly hasBackupKey?: boolean
 }
 
 /**
  * A script that points metastore and etcdctl at the cluster, wherever its folder is. A POSIX shell
  * does not tell a sourced file its path, so it tries the likely ones and compares the first line.
  */
-export function envScript(plan: ClusterPlan, { user, identity, folder, path }: EnvOptions): string {
+export function envScript(
+  plan: ClusterPlan,
+  { user, identity, folder, path, hasBackupKey }: EnvOptions,
+): string {
+  const backupKey = hasBackupKey
+    ? `${backupKeyExport}"$metastore_dir/${backupKeyFileName}"`
+    : `# Forget the backup key of a folder that was sourced earlier.
+metastore_file=\${ETCDCTL_CERT:-none}
+[ "\${${backupKeyVariable}-}" != "\${metastore_file%/*}/${backupKeyFileName}" ] || unset ${backupKeyVariable}`
   const title = `# Source this file to use cluster ${plan.token} as ${user}.`
   return `${title}
 metastore_file=\${BASH_SOURCE:-$0}
@@ -149,6 +173,7 @@ if [ -z "$metastore_dir" ]; then
   return 1
 fi
 metastore_dir=$(CDPATH= cd -- "$metastore_dir" > /dev/null && pwd)
+${backupKey}
 ${endpointsLine(plan)}export ETCDCTL_CACERT="$metastore_dir/ca.crt"
 export ETCDCTL_CERT="$metastore_dir/${identity}.crt"
 export ETCDCTL_KEY="$metastore_dir/${identity}.key"

@@ -1,7 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
 import { join, resolve, sep } from 'node:path'
-import { isS3Url, parseS3Url, rejectUnsupportedUrl } from '../../../archive/target/index.js'
+import {
+  generateBackupKey,
+  isS3Url,
+  parseS3Url,
+  rejectUnsupportedUrl,
+} from '../../../archive/target/index.js'
 import { shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { formatTable, printProblem } from '../../output/printing.js'
@@ -20,6 +25,8 @@ import {
   urlOf,
 } from './cluster-plan.js'
 import {
+  backupKeyFileName,
+  backupKeyFiles,
   clientIdentity,
   configFileName,
   createCas,
@@ -45,12 +52,18 @@ export async function runInit(command: Subcommand<'init'>, process: CommandProce
     sans: parseSans(flags.san),
     backupUrl: parseBackupUrl(flags['backup-url'], folders),
   }
+  const encryptsBackups = flags['encrypt-backups'] === true
+  if (encryptsBackups && plan.backupUrl === undefined) {
+    throw configurationError('--encrypt-backups needs --backup-url')
+  }
+  const backupKey = encryptsBackups ? await generateBackupKey() : undefined
   const nowMs = Date.now()
   const validity = validityFor(parseDays(flags.days), nowMs)
-  const cluster = { plan, ...(await createCas(plan.token, nowMs)) }
+  const cluster = { plan, backupKey, ...(await createCas(plan.token, nowMs)) }
   const entries = new Map<string, Folder>()
   entries.set(adminFolder, {
-    ...planFiles(directory, plan),
+    ...planFiles(directory, plan, encryptsBackups),
+    ...backupKeyFiles(backupKey),
     ...identityFiles('ca', cluster.ca),
     ...identityFiles('peer-ca', cluster.peerCa),
     ...identityFiles('root', await clientIdentity(cluster, 'root', validity)),
@@ -66,6 +79,7 @@ export async function runInit(command: Subcommand<'init'>, process: CommandProce
     members: members.map((member) => describeMember(directory, member)),
     adminPath: join(directory, adminFolder),
     backupUrl: plan.backupUrl,
+    backupKeyPath: encryptsBackups ? join(directory, adminFolder, backupKeyFileName) : undefined,
     expires: validity.notAfter,
   }
   const lines = [
@@ -74,6 +88,11 @@ export async function runInit(command: Subcommand<'init'>, process: CommandProce
     'Then connect as root:',
     `  . ${shellWord(join(result.adminPath, 'env'))} && metastore status`,
     `Keep ${result.adminPath}${sep} secret, and keep a copy: it has the CA keys.`,
+    ...(encryptsBackups
+      ? [
+          `Backups are encrypted with ${result.backupKeyPath}. If you lose that key, you lose the backups: keep a copy away from them and from the members.`,
+        ]
+      : []),
     `Run "metastore cert renew" before ${dateOf(result.expires)}, when the certificates expire.`,
   ]
   await printResult(lines, result, command, process)

@@ -1,4 +1,4 @@
-// Rebuilds admin/, except for its keys, from the members' folders.
+// Rebuilds admin/, except for its TLS keys, from the members' folders.
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,8 +7,9 @@ import { parse } from 'yaml'
 import { readTextFile } from '../../../base/disk/text-file.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { maxFileBytes, planFiles, tokenSchema } from './admin-folder.js'
+import { sharedBackupKey } from './backup-key.js'
 import { adminFolder, type ClusterPlan, type PlannedMember, parseMember } from './cluster-plan.js'
-import { configFileName } from './folder-contents.js'
+import { backupKeyFiles, configFileName } from './folder-contents.js'
 import { type CaName, hostsOf, readCertificates, visibleEntries } from './issued-files.js'
 import { createEntries } from './new-files.js'
 
@@ -19,6 +20,7 @@ const settingsSchema = v.object({
   'initial-cluster-state': v.string(),
   'initial-cluster-token': tokenSchema,
   'backup-directory': v.optional(v.string()),
+  'backup-key-file': v.optional(v.string()),
 })
 
 export async function rebuildAdminFolder(directory: string): Promise<void> {
@@ -29,16 +31,21 @@ export async function rebuildAdminFolder(directory: string): Promise<void> {
     const all = folders.flatMap((folder) => readCertificates(join(folder, `${ca}.crt`)))
     return [...new Set(all.map(String))].join('')
   }
+  const found = folders.map(readMemberFolder)
+  const encryptsBackups = found.some(({ backupKeyFile }) => backupKeyFile)
   const files = {
-    ...planFiles(directory, planOf(directory, folders)),
+    ...planFiles(directory, planOf(directory, found), encryptsBackups),
+    ...backupKeyFiles(encryptsBackups ? sharedBackupKey(folders) : undefined),
     'ca.crt': trusted('ca'),
     'peer-ca.crt': trusted('peer-ca'),
   }
   await createEntries(directory, new Map([[adminFolder, files]]))
 }
 
-function planOf(directory: string, folders: readonly string[]): ClusterPlan {
-  const found = folders.map(readMemberFolder)
+function planOf(
+  directory: string,
+  found: readonly ReturnType<typeof readMemberFolder>[],
+): ClusterPlan {
   const [first] = found
   if (first === undefined) {
     throw new Error(
@@ -76,6 +83,7 @@ function readMemberFolder(folder: string) {
       isInitial: settings['initial-cluster-state'] === 'new',
       token: settings['initial-cluster-token'],
       backupUrl: settings['backup-directory'],
+      backupKeyFile: settings['backup-key-file'],
     }
   } catch (error) {
     throw new Error(`${path} is unusable: ${messageOf(error)}`, { cause: error })

@@ -9,7 +9,7 @@ import { waitFor } from '../../../support/wait-for.js'
 
 test('authentication is on from the start, after a replacement and after a restore', async () => {
   const names = ['a', 'b', 'c']
-  const cluster = await createCluster(names, true)
+  const cluster = await createCluster(names, {})
   const start = async (name: string, ...flags: string[]) => {
     const { store } = await cluster.start(name, ...flags)
     expect(store.auth.status().enabled).toBe(true)

@@ -12,10 +12,12 @@ import {
 import { join } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { generateBackupKey } from '../../../../src/archive/target/index.js'
 import { platformFiles } from '../../../../src/base/disk/platform-files.js'
 import { readInvocation } from '../../../../src/cli/parsing/command-line.js'
 import { readConfigText } from '../../../../src/member/configuration/index.js'
 import { Authority, daysFromNow } from '../../../support/certificates.js'
+import { sourced } from '../../../support/init-cluster.js'
 import { runLine } from '../../../support/run-command.js'
 import { type TemporaryFolder, temporaryFolder } from '../../../support/temporary-folder.js'
 
@@ -76,6 +78,68 @@ test('keys are private, and the CA keys are only in admin', async () => {
   expect(new Set(keys.map(([, text]) => text)).size).toBe(keys.length)
   const mode = process.platform === 'win32' ? 0o666 : 0o600
   for (const [name] of keys) expect(statSync(pathOf(name)).mode & 0o777, name).toBe(mode)
+})
+
+const initEncrypted = 'init a=10.0.0.1 b=10.0.0.2 --backup-url s3://bucket/prod --encrypt-backups'
+
+test('the backup key is private, and only admin and the members have it', async () => {
+  expect((await run('init a=10.0.0.1 --encrypt-backups')).err).toContain('needs --backup-url')
+  expect((await run(initEncrypted)).out).toContain('If you lose that key, you lose the backups')
+  await succeed('cert client root')
+  const keys = Object.entries(files()).filter(([, text]) => text.includes('AGE-SECRET-KEY'))
+  expect(keys).toEqual(['a', 'admin', 'b'].map((name) => [`${name}/backup.key`, keys[0][1]]))
+  for (const [name] of keys) {
+    expect(statSync(pathOf(name)).mode).toBe(statSync(pathOf('admin/ca.key')).mode)
+  }
+  expect(configurationOf('a').backups.keyFile).toBe(pathOf('a/backup.key'))
+})
+
+test("an env file replaces another folder's backup key, but not the user's own", async () => {
+  await succeed(initEncrypted)
+  await runLine(`init a=10.0.0.1 --dir ${pathOf('plain')}`, {})
+  const keyAfter = (script: string) => {
+    writeFileSync(pathOf('script'), script)
+    return sourced('sh', pathOf('script'), folder.path).METASTORE_BACKUP_KEY_FILE
+  }
+  expect(keyAfter('. admin/env')).toBe(pathOf('admin/backup.key'))
+  expect(keyAfter('. admin/env; . plain/admin/env')).toBeUndefined()
+  expect(keyAfter('export METASTORE_BACKUP_KEY_FILE=/backup.key; . plain/admin/env')).toBe(
+    '/backup.key',
+  )
+})
+
+test('a rotation keeps a changed backup key, and a new member gets it', async () => {
+  await succeed(initEncrypted)
+  for (const name of ['a', 'admin'])
+    appendFileSync(pathOf(`${name}/backup.key`), await generateBackupKey())
+  const keys = () => ['a', 'b', 'admin'].map((name) => read(`${name}/backup.key`))
+  const before = keys()
+  for (const step of ['start', 'keys', 'finish']) await succeed(`cert rotate ${step}`)
+  expect(keys()).toEqual(before)
+  await succeed('cert member c=10.0.0.3')
+  expect(read('c/backup.key')).toBe(read('admin/backup.key'))
+  expect(configurationOf('c').backups.keyFile).toBe(pathOf('c/backup.key'))
+})
+
+test('no member is issued while the backup key is missing or invalid', async () => {
+  await succeed(initEncrypted)
+  rmSync(pathOf('admin/backup.key'))
+  expect((await run('cert member c=10.0.0.3')).err).toContain('copy it from a member')
+  writeFileSync(pathOf('admin/backup.key'), '')
+  expect((await run('cert member c=10.0.0.3')).err).toContain(pathOf('admin/backup.key'))
+  writeFileSync(pathOf('admin/backup.key'), read('a/backup.key'))
+  await succeed('cert member c=10.0.0.3')
+})
+
+test('a rebuilt admin gets the backup key on which the members agree', async () => {
+  await succeed(initEncrypted)
+  const env = read('admin/env')
+  rmSync(pathOf('admin'), { recursive: true })
+  appendFileSync(pathOf('b/backup.key'), await generateBackupKey())
+  expect((await run('cert rotate start')).err).toContain('differ; move the outdated one away')
+  writeFileSync(pathOf('a/backup.key'), read('b/backup.key'))
+  await succeed('cert rotate start')
+  expect([read('admin/backup.key'), read('admin/env')]).toEqual([read('b/backup.key'), env])
 })
 
 test.each([
