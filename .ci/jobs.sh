@@ -7,7 +7,7 @@ declare -A commands=() packages=() in_background=() partners=()
 # The packages of the jobs that use etcd and other clients.
 etcd_tools=(etcd-server etcd-client nghttp2-client curl python3-etcd3gw)
 # The packages of the jobs that run test/compat/. They also need `.ci/install-runtimes compose`.
-compat_tools=("${etcd_tools[@]}" python3-yaml nginx-light zsh prometheus)
+compat_tools=("${etcd_tools[@]}" python3-yaml nginx-light zsh prometheus age)
 
 # Members use the default transport, unless their Vitest project is named after another: the built-in gRPC host, without I/O threads.
 export METASTORE_TEST_HOST=own METASTORE_TEST_IO_THREADS=0

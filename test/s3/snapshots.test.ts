@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { brotliDecompressSync } from 'node:zlib'
 import { expect, test, vi } from 'vitest'
-import { openTarget } from '../../src/archive/target/index.js'
+import { generateBackupKey, openRawTarget, openTarget } from '../../src/archive/target/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { startMember } from '../support/member-process.js'
 import { snapshotCommand } from '../support/snapshot-command.js'
@@ -15,7 +15,7 @@ const succeeds = (text: string) => [0, expect.stringContaining(text)]
 
 async function restoreFixture(dataDirectory: string) {
   const url = newS3Url()
-  const target = await openTarget(url)
+  const target = await openRawTarget(url)
   await target.put('a.db', brotliDecompressSync(await readFile(`${fixture}.br`)))
   await target.put('a.db.records', await readFile(`${fixture}.records`))
   expect(await snapshotCommand('restore', `${url}/a.db`, '--data-dir', dataDirectory)).toEqual(
@@ -53,6 +53,29 @@ test('save, status and restore accept URLs, and a failed save changes nothing', 
   await target.put('bad.db', Buffer.from('not a snapshot'))
   expect(await status('bad.db')).toEqual([1, expect.stringContaining(`${url}/bad.db: damaged`)])
   expect(await status('no.db')).toEqual([1, expect.stringContaining(`${url}/no.db does not exist`)])
+})
+
+test('an encrypted snapshot is saved with its records, and read only with its key', async () => {
+  await using folder = await temporaryFolder('s3')
+  using bucket = await restoreFixture(`${folder.path}/old`)
+  await using server = await createMetastore({ dataDirectory: `${folder.path}/old` })
+  const [object, keyFile] = [`${bucket.url}/a.db`, `${folder.path}/key`]
+  await writeFile(keyFile, await generateBackupKey())
+  const key = `--backup-key-file=${keyFile}`
+  const save = (...words: string[]) =>
+    snapshotCommand('save', ...words, '--endpoints', server.endpoints.join())
+  expect(await save(object, key, '--include-records')).toEqual(succeeds('encrypted with key'))
+  const needsKey = [1, expect.stringContaining('is encrypted; give its key')]
+  expect(await snapshotCommand('status', object)).toEqual(needsKey)
+  expect(await snapshotCommand('restore', object, key, `--data-dir=${folder.path}/new`)).toEqual(
+    succeeds('restored 2 records'),
+  )
+  expect(await save(object)).toEqual(succeeds(`removed ${object}.records`))
+
+  const archive = await openTarget(`${bucket.url}/archive`, { keyFile })
+  await archive.put('continuous/current', Buffer.from('x')).finally(() => archive.close())
+  expect(await save(archive.locate('b.db'))).toEqual(needsKey)
+  expect(await save(archive.locate('b.db'), key)).toEqual(succeeds('encrypted with key'))
 })
 
 test("scheduled backups have their records, and leave another cluster's alone", async () => {

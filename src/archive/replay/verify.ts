@@ -12,7 +12,7 @@ import {
   type Timeline,
   verifyBase,
 } from '../format/index.js'
-import { openObject, type Target } from '../target/index.js'
+import { type KeyUsage, openObject, type Target } from '../target/index.js'
 import { replayPlan } from './replay.js'
 import type { Workspace } from './workspace.js'
 
@@ -34,11 +34,13 @@ export interface Verification {
   readonly snapshots: number
   /** The recorded hashes that matched, including those before a failure. */
   readonly hashes: number
+  /** In the order of the key file. Absent if the archive is unencrypted, or counting failed. */
+  readonly keys?: readonly KeyUsage[]
 }
 
 /**
  * Restores every snapshot and replays every period, carrying on after a problem.
- * @throws only if it is canceled or the target is unreachable
+ * @throws only if it is canceled, a key is missing or the target is unreachable
  */
 export function verifyArchive(options: VerifyOptions): Promise<Verification> {
   return new Verifier(options).run()
@@ -59,7 +61,7 @@ class Verifier {
   }
 
   async run(): Promise<Verification> {
-    const { catalogue, onProblem } = this.#options
+    const { target, catalogue, onProblem, signal } = this.#options
     this.#advance(0)
     for (const timeline of catalogue.timelines) {
       const report = (problem: string) => onProblem(`timeline ${timeline.id}: ${problem}`)
@@ -82,7 +84,16 @@ class Verifier {
       await this.#attempt(this.#verifySnapshot(name), (problem) => onProblem(`${name}: ${problem}`))
       this.#advance(1)
     }
-    return { periods: this.#periods.length, snapshots: this.#snapshots, hashes: this.#hashes }
+    const checked = {
+      periods: this.#periods.length,
+      snapshots: this.#snapshots,
+      hashes: this.#hashes,
+    }
+    // Last, so that it covers what was written during the replay.
+    const usage = target.encryption?.usage({ signal })
+    return usage && (await this.#attempt(usage, onProblem))
+      ? { ...checked, keys: await usage }
+      : checked
   }
 
   /** Retention can delete the start of a period meanwhile. Then only the rest counts. */
@@ -156,7 +167,7 @@ class Verifier {
       return true
     } catch (error) {
       this.#options.signal?.throwIfAborted()
-      if (hasCode(error, 'backup-unreachable')) throw error
+      if (hasCode(error, 'backup-unreachable', 'backup-key')) throw error
       report(messageOf(error))
       return false
     }

@@ -32,7 +32,7 @@ export async function restoreArchive(
   const { flags } = command
   const point = archivePointOf(pointOf(command, 'to'))
   const text = flags.to ?? ''
-  const target = await openTarget(flags.from ?? '')
+  const target = await openTarget(flags.from ?? '', { keyFile: request.keyFile })
   try {
     const restored = await restoreFromArchive({
       ...request,
@@ -56,10 +56,11 @@ export async function restoreArchive(
 /** Returns where a replay would stop at the latest, without recording a point for other members. */
 export async function plannedEnd(
   command: Subcommand<'snapshot restore'>,
+  keyFile: string | undefined,
 ): Promise<{ readonly revision: number }> {
   const { from = '', timeline } = command.flags
   const point = archivePointOf(pointOf(command, 'to'))
-  const target = await openTarget(from)
+  const target = await openTarget(from, { keyFile })
   try {
     const { through } = planWithin(
       await readCatalogue(target),

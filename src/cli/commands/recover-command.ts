@@ -1,4 +1,5 @@
 import { stat } from 'node:fs/promises'
+import { resolve } from 'node:path'
 import { isS3Url } from '../../archive/target/index.js'
 import { escapeControls, quote } from '../../base/encoding/quoting.js'
 import { configurationError } from '../../base/errors/errors.js'
@@ -18,6 +19,7 @@ import { pointOf } from '../parsing/request-flags.js'
 import { serverFlags } from '../parsing/server-flags.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
+import { keyFileOf } from './archive/key-file.js'
 import { archivePointOf } from './archive/open-archive.js'
 import { confirm } from './prompts.js'
 import { withSnapshotFiles } from './snapshot-objects.js'
@@ -35,7 +37,8 @@ export async function runRecover(
       typeof each[1] === 'string' && serverFlags.some((flag) => flag.name() === each[0]),
   )
   const setup = readConfiguration({
-    flags: new Map(settings),
+    // An empty key file is meant for --from, and leaves the member its own.
+    flags: new Map(settings.filter(([name, text]) => name !== 'backup-key-file' || text !== '')),
     environment: process.env,
     readFile: readConfigText,
   })
@@ -71,11 +74,23 @@ export async function runRecover(
       { ...system, logger: silentLogger },
       { ...request, from },
     )
-  const from = await sourceOf(flags.from)
+  const keyFile = keyFileOf(flags, process, setup.configuration)
+  const named = await sourceOf(flags.from)
+  const from = typeof named === 'object' ? { ...named, keyFile } : named
+  const { backups } = setup.configuration
+  const given = flags['backup-key-file']
+  if (typeof from !== 'object' && backups && given && resolve(given) !== backups.keyFile) {
+    printProblem(
+      process.stderr,
+      "--backup-key-file has no effect on the member's own backup; set backup-key-file in its configuration file",
+    )
+  }
   progress.show('reading the local data, the backup and the peers')
   const running =
     typeof from === 'object' && 'file' in from
-      ? withSnapshotFiles(from.file, progress, (files) => run({ ...from, files }))
+      ? withSnapshotFiles(from.file, { keyFile, progress, stderr: process.stderr }, (files) =>
+          run({ ...from, files }),
+        )
       : run(from)
   // A member's sockets and timers do not keep the process alive.
   const recovery = await new ProcessRef().during(running).finally(() => progress.clear())

@@ -1,13 +1,12 @@
 import type { MemberConfiguration } from '../../member/configuration/index.js'
 import type { Restored, RestoreOptions } from '../../member/install/restore/restore.js'
 import { counted, printLine, printProblem } from '../output/printing.js'
-import type { ProgressLine } from '../output/progress-line.js'
 import type { CommandProcess } from '../serve/serve.js'
+import type { SnapshotReading } from './snapshot-objects.js'
 
 export interface RestoreRequest
-  extends Pick<RestoreOptions, 'environment' | 'configuration' | 'raisedBy'> {
-  readonly progress: ProgressLine
-}
+  extends Pick<RestoreOptions, 'environment' | 'configuration' | 'raisedBy'>,
+    SnapshotReading {}
 
 /** The result of a restore, with what its source adds to the output. */
 export interface RestoreReport extends Restored {

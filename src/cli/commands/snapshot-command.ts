@@ -7,6 +7,7 @@ import { counted, printLine } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
+import { keyFileOf } from './archive/key-file.js'
 import { withSnapshotFiles } from './snapshot-objects.js'
 
 /** Runs `metastore snapshot status`. */
@@ -16,7 +17,8 @@ export async function printStatus(
 ): Promise<void> {
   const [path = ''] = command.operands
   const progress = new ProgressLine(process.stderr)
-  const status = await withSnapshotFiles(path, progress, (files) =>
+  const reading = { keyFile: keyFileOf(command.flags, process), progress, stderr: process.stderr }
+  const status = await withSnapshotFiles(path, reading, (files) =>
     readStatus(path, files, progress),
   ).finally(() => progress.clear())
   const lines = command.flags.json ? [JSON.stringify(status)] : linesOf(status)

@@ -2,9 +2,12 @@ import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import {
+  isEncrypted,
   isS3Url,
+  openDecrypted,
   openObject,
-  openTarget,
+  openRawTarget,
+  readBackupKeys,
   splitLocation,
   type Target,
 } from '../../archive/target/index.js'
@@ -16,7 +19,7 @@ import {
 } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { withSnapshot } from '../../member/install/restore/restore.js'
+import { nameFile, withSnapshot } from '../../member/install/restore/restore.js'
 import {
   isRecordsFile,
   recordsPathOf,
@@ -24,24 +27,37 @@ import {
   type SavedBackup,
   saveBackup,
 } from '../../topics/backup/index.js'
+import { printProblem } from '../output/printing.js'
 import type { ProgressLine } from '../output/progress-line.js'
+import type { CommandProcess } from '../serve/serve.js'
 
 const chunkBytes = 1024 * 1024
-/** A snapshot ends with its SHA-256. */
+/** A snapshot ends with its SHA-256 or, if it is encrypted, with an authentication tag. */
 const checksumBytes = 32
 
+export interface SnapshotReading {
+  readonly keyFile: string | undefined
+  readonly progress: ProgressLine
+  readonly stderr: CommandProcess['stderr']
+}
+
+type Files = Pick<FileSystem, 'open'>
+
 /**
- * Passes `work` the files through which to read the snapshot at a path or S3 URL, and its records.
+ * Passes `work` the files through which to read the snapshot at a path or S3 URL, and its records,
+ * as plaintext.
  */
 export async function withSnapshotFiles<T>(
   location: string,
-  progress: ProgressLine,
-  work: (files: Pick<FileSystem, 'open'>) => Promise<T>,
+  reading: SnapshotReading,
+  work: (files: Files) => Promise<T>,
 ): Promise<T> {
-  if (!isS3Url(location)) return work(files)
+  const { progress } = reading
+  const decrypting = decrypter(reading)
+  if (!isS3Url(location)) return work(decrypting(files))
   return withObject(location, async (target, name) => {
     const object = await openObject(target, name, {})
-    const direct = { open: async () => object }
+    const direct = decrypting({ open: async () => object })
     const savedBy = await withSnapshot(location, async (snapshot) => snapshot.savedBy, direct)
     const recordsName = recordsPathOf(name)
     const hasRecords = (await target.size(recordsName)) !== undefined
@@ -54,8 +70,39 @@ export async function withSnapshotFiles<T>(
       if (records !== undefined) return records
       throw Object.assign(new Error(`${path} does not exist`), { code: 'ENOENT' })
     }
-    return work({ open })
+    return work(decrypting({ open }))
   })
+}
+
+/** Plaintext is read despite a key, but with a warning, because anyone could have written it. */
+function decrypter({ keyFile, progress, stderr }: SnapshotReading): (stored: Files) => Files {
+  const warned = new Set<string>()
+  async function decrypt(file: FileHandle, path: string): Promise<FileHandle> {
+    if (await isEncrypted(file).catch(nameFile(path))) {
+      const keys = keyFile === undefined ? undefined : await readBackupKeys(files, keyFile)
+      return openDecrypted(file, keys, path)
+    }
+    if (keyFile !== undefined && !warned.has(path)) {
+      warned.add(path)
+      progress.clear()
+      printProblem(stderr, `${path} is not encrypted; reading it without the backup key`)
+    }
+    return file
+  }
+  return (stored) => ({
+    async open(path) {
+      const file = await stored.open(path, 'read')
+      return decrypt(file, path).catch(async (error: unknown) => {
+        await file.close()
+        throw error
+      })
+    },
+  })
+}
+
+/** An encrypted `<snapshot>.records` is known by its name, because its key may be another one. */
+export async function isRecords(file: FileHandle): Promise<boolean> {
+  return (await isRecordsFile(file)) || isEncrypted(file)
 }
 
 /** Whether there is a file at a path, or an object at an S3 URL. */
@@ -100,7 +147,7 @@ export function saveBackupTo(
     // Also fails early if the bucket is unreachable.
     const hadRecords =
       (await target.size(recordsName, { signal })) !== undefined &&
-      (await isRecordsFile(await openObject(target, recordsName, { signal })))
+      (await isRecords(await openObject(target, recordsName, { signal })))
     const folder = await mkdtemp(join(tmpdir(), 'metastore-')).catch(explainStaging)
     try {
       const path = join(folder, 'snapshot.db')
@@ -140,7 +187,7 @@ async function uploadBoth(
   const oldRecords = `${path}.old`
   if (hadRecords) {
     progress.show('downloading the records that will be replaced')
-    const local = await openTarget(dirname(path))
+    const local = await openRawTarget(dirname(path))
     await local.put(basename(oldRecords), target.stream(recordsName, { signal }))
   }
   await uploadFile(upload, recordsName, recordsPathOf(path))
@@ -189,7 +236,7 @@ async function withObject<T>(
   work: (target: Target, name: string) => Promise<T>,
 ): Promise<T> {
   const { folder, name } = splitLocation(url)
-  const target = await openTarget(folder)
+  const target = await openRawTarget(folder)
   return work(target, name).finally(() => target.close())
 }
 

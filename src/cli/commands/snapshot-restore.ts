@@ -15,6 +15,7 @@ import { counted, printProblem } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
 import type { Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
+import { keyFileOf } from './archive/key-file.js'
 import { printReport, type RestoreReport, type RestoreRequest } from './restore-report.js'
 import { readStatus } from './snapshot-command.js'
 import { withSnapshotFiles } from './snapshot-objects.js'
@@ -33,7 +34,14 @@ export async function restoreSnapshot(
   const sources = { flags: new Map(settings), environment: process.env, readFile: readConfigText }
   const { configuration } = readConfiguration(sources)
   await checkInitialCluster(configuration, { clock: system.clock, lookUp: system.network.lookUp })
-  const request = { environment: system, configuration, raisedBy: raiseOf(command), progress }
+  const request = {
+    environment: system,
+    configuration,
+    raisedBy: raiseOf(command),
+    progress,
+    keyFile: keyFileOf(flags, process, configuration),
+    stderr: process.stderr,
+  }
   if (flags['dry-run']) {
     const preview = await previewRestore(command, path, request).finally(() => progress.clear())
     return printPreview(preview, command, process)
@@ -84,14 +92,15 @@ function raiseOf({ flags }: Subcommand<'snapshot restore'>): number {
 async function previewRestore(
   command: Subcommand<'snapshot restore'>,
   path: string | undefined,
-  { environment, configuration, progress }: RestoreRequest,
+  request: RestoreRequest,
 ): Promise<Preview> {
+  const { environment, configuration, progress, keyFile } = request
   await checkedTarget({ environment, configuration })
   const { name, dataDirectory } = configuration
   const { revision } =
     path === undefined
-      ? await (await import('./archive-restore.js')).plannedEnd(command)
-      : await withSnapshotFiles(path, progress, (files) => readStatus(path, files, progress))
+      ? await (await import('./archive-restore.js')).plannedEnd(command, keyFile)
+      : await withSnapshotFiles(path, request, (files) => readStatus(path, files, progress))
   return {
     action: `restore up to revision ${revision} for member ${name} into ${dataDirectory}`,
     fields: { name, dataDirectory, maxRevision: revision },
@@ -103,7 +112,7 @@ async function restoreFile(path: string, request: RestoreRequest): Promise<Resto
     request.progress.show(`restoring: ${counted(changes, 'change')}`)
   // Fails before a long download.
   if (isS3Url(path)) await checkedTarget(request)
-  const restored = await withSnapshotFiles(path, request.progress, (files) =>
+  const restored = await withSnapshotFiles(path, request, (files) =>
     restoreFromFile({ ...request, path, onRestored }, files),
   )
   return { ...restored, recordsPath: recordsPathOf(path) }

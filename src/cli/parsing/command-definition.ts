@@ -40,6 +40,10 @@ export type Parsed<Definition, Group extends string = ''> = Definition extends C
   : never
 
 export const dryRunFlag = flag('--dry-run', 'Print what would change, and change nothing')
+export const backupKeyFlag = flag(
+  '--backup-key-file <path>',
+  'age identity file for an encrypted backup, or "" for an unencrypted one (default: the member\'s setting, or $METASTORE_BACKUP_KEY_FILE)',
+)
 export const prefixFlag = flag('--prefix', 'Select all keys that start with the given key')
 export const ignoredPrefixFlag = flag('--prefix', 'Has no effect').hideHelp()
 export const jsonFlag = flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64')

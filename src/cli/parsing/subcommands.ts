@@ -1,6 +1,7 @@
 import { Option } from 'commander'
 import { adminCommands } from './admin-definitions.js'
 import {
+  backupKeyFlag,
   type CommandDefinition,
   clientFlags,
   connectionFlags,
@@ -21,7 +22,9 @@ const file = ['<file>', 'File name or s3://bucket/key'] as const
 const fileKinds =
   'The file is a metastore or etcd snapshot, or the member/snap/db file of a stopped etcd.'
 
-const memberFlags = serverFlags.map(({ flags }) => new Option(flags).hideHelp())
+const memberFlags = serverFlags
+  .filter((each) => each.name() !== backupKeyFlag.name())
+  .map(({ flags }) => new Option(flags).hideHelp())
 
 const recover = {
   name: 'recover',
@@ -40,6 +43,7 @@ const recover = {
       'Return to this time or revision of the backup, such as 15m (ago) or 2026-03-01T14:30',
     ),
     flag('--timeline <id>', "The backup's timeline to restore, if there are several"),
+    backupKeyFlag,
     dryRunFlag,
     flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),
     flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
@@ -58,6 +62,7 @@ const snapshot = {
       operands: [file],
       flags: [
         flag('--include-records', 'Also save topic records, in <file>.records'),
+        backupKeyFlag,
         dryRunFlag,
         resultJsonFlag,
         ...clientFlags,
@@ -68,7 +73,7 @@ const snapshot = {
       summary: 'Verify a snapshot and print a summary',
       details: fileKinds,
       operands: [file],
-      flags: [resultJsonFlag],
+      flags: [backupKeyFlag, resultJsonFlag],
       ignoredFlags: ['bump-revision'],
     },
     {
@@ -98,6 +103,7 @@ const snapshot = {
             'than any in the new cluster. History is compacted; 0 preserves revisions and history ' +
             '(default: 1000000000)',
         ),
+        backupKeyFlag,
         dryRunFlag,
         resultJsonFlag,
         ...memberFlags,
@@ -115,6 +121,7 @@ const snapshot = {
           '--verify',
           'Replay every period and compare the recorded hashes; exit with code 1 on any damage or gap',
         ),
+        backupKeyFlag,
         resultJsonFlag,
       ],
     },

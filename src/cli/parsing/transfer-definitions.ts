@@ -1,5 +1,6 @@
 import {
   atFlag,
+  backupKeyFlag,
   type CommandDefinition,
   clientFlags,
   dryRunFlag,
@@ -27,6 +28,7 @@ export const transferCommands = [
       atFlag,
       flag('--from <url>', 'Read a continuous backup, in a directory or S3, instead of a cluster'),
       flag('--timeline <id>', 'With --from, the timeline to read, as snapshot list prints it'),
+      backupKeyFlag,
       withChoices(
         flag(
           '--format <name>',

@@ -6,4 +6,9 @@ export {
   type SnapshotMember,
   type SnapshotSummary,
 } from './etcd-snapshot.js'
-export { openSavedSnapshot, type SnapshotFileOptions, writeSnapshotFile } from './snapshot-file.js'
+export {
+  openSavedSnapshot,
+  type SnapshotFileOptions,
+  writeChunks,
+  writeSnapshotFile,
+} from './snapshot-file.js'

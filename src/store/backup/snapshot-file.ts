@@ -5,12 +5,20 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import type { SnapshotResponse } from '../../wire/index.js'
 import { EtcdSnapshot, type SnapshotSummary } from './etcd-snapshot.js'
 
+interface FileEncryption {
+  encrypt(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
+  /** Returns a plaintext view of `file`. */
+  decrypt(file: FileHandle): Promise<FileHandle>
+}
+
 export interface SnapshotFileOptions {
   readonly files: FileSystem
   /** An existing file is replaced. */
   readonly path: string
   /** The file's chunks, followed by its SHA-256. */
   readonly responses: AsyncIterable<SnapshotResponse>
+  /** Also applies to the temporary file. */
+  readonly encryption?: FileEncryption | undefined
   readonly onProgress?: (writtenBytes: number, totalBytes: number) => void
   /** Runs once the snapshot is verified. If it rejects, the file is discarded. */
   readonly beforeRename?: (snapshot: EtcdSnapshot) => Promise<void>
@@ -40,19 +48,34 @@ export async function writeSnapshotFile(options: SnapshotFileOptions): Promise<S
 
 async function fill(
   file: FileHandle,
-  { responses, onProgress, beforeRename }: SnapshotFileOptions,
+  { responses, encryption, onProgress, beforeRename }: SnapshotFileOptions,
 ): Promise<SnapshotSummary> {
-  let writtenBytes = 0
-  for await (const { blob, remainingBytes } of responses) {
-    await file.write(blob, writtenBytes)
-    writtenBytes += blob.length
-    onProgress?.(writtenBytes, writtenBytes + remainingBytes)
+  async function* blobs() {
+    let writtenBytes = 0
+    for await (const { blob, remainingBytes } of responses) {
+      yield blob
+      writtenBytes += blob.length
+      onProgress?.(writtenBytes, writtenBytes + remainingBytes)
+    }
   }
-  await file.sync()
-  const snapshot = await openSavedSnapshot(file)
+  await writeChunks(file, encryption?.encrypt(blobs()) ?? blobs())
+  const snapshot = await openSavedSnapshot((await encryption?.decrypt(file)) ?? file)
   const summary = await snapshot.check()
   await beforeRename?.(snapshot)
   return summary
+}
+
+/** Fills an empty file, and syncs it. */
+export async function writeChunks(
+  file: FileHandle,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<void> {
+  let position = 0
+  for await (const chunk of chunks) {
+    await file.write(chunk, position)
+    position += chunk.length
+  }
+  await file.sync()
 }
 
 /** Opens a snapshot that a server has sent. @throws MetastoreError `data-corrupt` */

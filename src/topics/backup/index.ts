@@ -1,6 +1,5 @@
 export {
   isRecordsFile,
-  type RecordsSink,
   recordsPathOf,
   type SavedPartition,
 } from './records-file.js'
@@ -8,11 +7,10 @@ export { RestorePlan } from './restore-plan.js'
 export { rewindConsumers } from './rewind-consumers.js'
 export {
   type ExportRecords,
-  type RecordsExport,
   type SaveBackupOptions,
   type SavedBackup,
   saveBackup,
-  writeRecords,
+  uploadRecords,
 } from './save-backup.js'
 export {
   checkRecords,

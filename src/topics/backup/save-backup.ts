@@ -1,12 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
-import { type FileSystem, readingFile } from '../../base/disk/file-system.js'
+import { type FileHandle, readingFile } from '../../base/disk/file-system.js'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import {
   type EtcdSnapshot,
   type SnapshotFileOptions,
   type SnapshotSummary,
+  writeChunks,
   writeSnapshotFile,
 } from '../../store/backup/index.js'
 import { ExportRecordsRequest, type ExportRecordsResponse } from '../../wire/index.js'
@@ -23,12 +24,16 @@ import { SavedTopics } from './saved-topics.js'
 /** How often a partition is read if retention keeps removing records before they are saved. */
 const maxStarts = 5
 const tooSlow = 'retention removes them faster than they are read'
+/** An upload cannot rewind, so it starts again if records are removed before they are saved. */
+const maxRecordsUploads = 5
 
 export type ExportRecords = (request: ExportRecordsRequest) => Promise<ExportRecordsResponse>
 
 export interface SaveBackupOptions extends Omit<SnapshotFileOptions, 'beforeRename'> {
   /** Undefined leaves the records out. */
   readonly exportRecords?: ExportRecords | undefined
+  /** Recognizes the records file of a replaced snapshot. Default: {@link isRecordsFile}. */
+  readonly isRecords?: (file: FileHandle) => Promise<boolean>
 }
 
 export interface SavedBackup extends SnapshotSummary {
@@ -47,22 +52,32 @@ export interface SavedBackup extends SnapshotSummary {
  * @throws any error from {@link writeSnapshotFile} or `exportRecords`
  */
 export async function saveBackup(options: SaveBackupOptions): Promise<SavedBackup> {
-  const { files, exportRecords } = options
+  const { files, exportRecords, encryption } = options
   const path = recordsPathOf(options.path)
   const part = `${path}.${randomUUID().slice(0, 8)}.part`
   const deleted = new Set<string>()
   let topicCount = 0
   let records: RecordsSummary | undefined
+  const fill = (file: FileHandle, snapshot: EtcdSnapshot, work: RecordsExport): Promise<void> => {
+    if (encryption === undefined) return writeRecords(file, snapshot, work)
+    // Ciphertext cannot be taken back in part, so it is written like an upload.
+    const put = async (contents: AsyncIterable<Uint8Array>) => {
+      await file.truncate(0)
+      await writeChunks(file, encryption.encrypt(contents))
+    }
+    return uploadRecords(put, snapshot, work)
+  }
   const beforeRename = async (snapshot: EtcdSnapshot): Promise<void> => {
     const topics = await SavedTopics.read(snapshot)
     topicCount = topics.count
     if (exportRecords === undefined) return
     try {
       const file = await files.open(part, 'create')
-      await writeRecords(file, snapshot, { topics, exportRecords, deleted }).finally(() =>
-        file.close(),
-      )
-      const checked = await checkRecords({ files, path: part, snapshot, topics })
+      await fill(file, snapshot, { topics, exportRecords, deleted }).finally(() => file.close())
+      const checked = await readingFile(files, part, (stored) => {
+        const open = async () => encryption?.decrypt(stored) ?? stored
+        return checkRecords({ files: { open }, path: part, snapshot, topics })
+      })
       // The snapshot is renamed last, so it never appears without its records.
       await files.rename(part, path)
       await files.syncDirectory(dirname(path))
@@ -73,11 +88,11 @@ export async function saveBackup(options: SaveBackupOptions): Promise<SavedBacku
     }
   }
   const summary = await writeSnapshotFile({ ...options, beforeRename })
-  const removedRecords = records === undefined && (await removeRecords(files, path))
+  const removedRecords = records === undefined && (await removeRecords(options, path))
   return { ...summary, topics: topicCount, records, deletedTopics: [...deleted], removedRecords }
 }
 
-export interface RecordsExport {
+interface RecordsExport {
   readonly topics: SavedTopics
   readonly exportRecords: ExportRecords
   /** Collects the names of topics that no longer exist. */
@@ -85,7 +100,7 @@ export interface RecordsExport {
 }
 
 /** Writes the records of a snapshot's topics. */
-export async function writeRecords(
+async function writeRecords(
   file: RecordsSink,
   snapshot: EtcdSnapshot,
   work: RecordsExport,
@@ -100,6 +115,56 @@ export async function writeRecords(
     }
   }
   await writer.end()
+}
+
+/** Passes the records file to `put`, and again from its start if it has to rewind. */
+export async function uploadRecords(
+  put: (contents: AsyncIterable<Uint8Array>) => Promise<void>,
+  snapshot: EtcdSnapshot,
+  work: RecordsExport,
+): Promise<void> {
+  const message = 'cannot save the records: they are removed faster than they are uploaded'
+  const rewound = new MetastoreError('offset-out-of-range', message)
+  for (let uploads = 1; ; uploads++) {
+    try {
+      return await put(streamRecords(snapshot, work, rewound))
+    } catch (error) {
+      if (error !== rewound || uploads === maxRecordsUploads) throw error
+    }
+  }
+}
+
+interface Write {
+  readonly bytes: Uint8Array
+  readonly done: () => void
+}
+
+/** Yields the records file, and throws `rewound` if it would have to take bytes back. */
+async function* streamRecords(
+  snapshot: EtcdSnapshot,
+  work: RecordsExport,
+  rewound: Error,
+): AsyncGenerator<Uint8Array, void> {
+  let deliver: (next: Write | Promise<never> | undefined) => void
+  const nextWrite = () =>
+    new Promise<Write | undefined>((resolve) => {
+      deliver = resolve
+    })
+  const sink: RecordsSink = {
+    write: (bytes) => new Promise((done) => deliver({ bytes, done })),
+    truncate: () => Promise.reject(rewound),
+    sync: async () => {},
+  }
+  let next = nextWrite()
+  writeRecords(sink, snapshot, work).then(
+    () => deliver(undefined),
+    (error: unknown) => deliver(Promise.reject(error)),
+  )
+  for (let write = await next; write !== undefined; write = await next) {
+    next = nextWrite()
+    yield write.bytes
+    write.done()
+  }
 }
 
 async function savePartition(
@@ -142,8 +207,11 @@ async function savePartition(
 }
 
 /** A records file is useless without its snapshot. Any other file is left alone. */
-async function removeRecords(files: FileSystem, path: string): Promise<boolean> {
-  if (!(await readingFile(files, path, isRecordsFile).catch(() => false))) return false
+async function removeRecords(
+  { files, isRecords = isRecordsFile }: SaveBackupOptions,
+  path: string,
+): Promise<boolean> {
+  if (!(await readingFile(files, path, isRecords).catch(() => false))) return false
   await files.remove(path)
   await files.syncDirectory(dirname(path))
   return true

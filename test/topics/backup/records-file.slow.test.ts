@@ -3,8 +3,14 @@ import { basename, dirname } from 'node:path'
 import { Readable } from 'node:stream'
 import { brotliDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { openTarget } from '../../../src/archive/target/index.js'
-import { systemFileSystem as files } from '../../../src/base/disk/file-system.js'
+import {
+  encrypt,
+  generateBackupKey,
+  openDecrypted,
+  openTarget,
+  parseBackupKeys,
+} from '../../../src/archive/target/index.js'
+import { systemFileSystem as files, readingFile } from '../../../src/base/disk/file-system.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { ScheduledBackups } from '../../../src/member/backup/scheduled-backups.js'
 import { uploadBackup } from '../../../src/member/backup/upload-backup.js'
@@ -176,8 +182,20 @@ function saveWith(
 const upload = async ({ path, ...source }) =>
   uploadBackup(await openTarget(dirname(path)), basename(path), source, {})
 
+/** Decrypts both files afterwards. */
+async function saveEncrypted(options) {
+  const keys = await parseBackupKeys(await generateBackupKey(), 'key')
+  const decrypt = (file) => openDecrypted(file, keys, 'file')
+  await saveBackup({ ...options, encryption: { encrypt: (all) => encrypt(keys, all), decrypt } })
+  for (const path of [options.path, `${options.path}.records`]) {
+    const read = async (file) => (await decrypt(file)).read(await file.size(), 0)
+    await writeFile(path, await readingFile(files, path, read))
+  }
+}
+
 test.each([
   ['save', saveBackup],
+  ['encrypted save', saveEncrypted],
   ['upload', upload],
 ])('a partition is read again if retention overtakes the %s', async (_, save) => {
   await using folder = await backupFolder()

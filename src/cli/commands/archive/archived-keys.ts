@@ -14,7 +14,7 @@ export function withArchivedKeys<T>(
   process: CommandProcess,
   work: (source: { store: RangeStore; at: number; signal: AbortSignal }) => Promise<T>,
 ): Promise<T> {
-  return withArchive(flags.from ?? '', process, ({ progress, ...archive }) =>
+  return withArchive(flags.from ?? '', flags, process, ({ progress, ...archive }) =>
     withTemporaryDirectory(process, (directory) =>
       withTemporaryWorkspace(directory, async (workspace) => {
         const { signal } = archive

@@ -11,6 +11,7 @@ import { ProcessRef } from '../../../base/time/process-ref.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal } from '../client-flags.js'
+import { type KeyFlags, keyFileOf } from './key-file.js'
 
 export interface OpenArchive {
   readonly target: Target
@@ -24,10 +25,11 @@ export interface OpenArchive {
 /** @throws MetastoreError `backup-not-found` if the location has no backups, or an error of the target */
 export async function withArchive<T>(
   location: string,
+  flags: KeyFlags,
   process: CommandProcess,
   work: (archive: OpenArchive) => Promise<T>,
 ): Promise<T> {
-  const target = await openTarget(location)
+  const target = await openTarget(location, { keyFile: keyFileOf(flags, process) })
   const signal = stopSignal(process, ['SIGHUP', 'SIGQUIT'])
   const progress = new ProgressLine(process.stderr)
   const run = async () => {

@@ -4,6 +4,7 @@ import {
   verifyArchive,
   withTemporaryWorkspace,
 } from '../../../archive/replay/index.js'
+import type { KeyUsage } from '../../../archive/target/index.js'
 import { escapeControls } from '../../../base/encoding/quoting.js'
 import { formatLocalTime } from '../../../base/time/point-in-time.js'
 import { counted, drained, formatTable, printLine, printProblem } from '../../output/printing.js'
@@ -18,7 +19,7 @@ export function listArchive(
 ): Promise<number> {
   const { stdout, stderr } = process
   const isJson = flags.json
-  return withArchive(location, process, async (archive) => {
+  return withArchive(location, flags, process, async (archive) => {
     const { target, catalogue, signal, progress } = archive
     const problems = new Set<string>()
     const report = (problem: string) => {
@@ -35,7 +36,8 @@ export function listArchive(
       const result = { location: target.locate(), ...jsonOf(catalogue), problems: [...problems] }
       printLine(stdout, JSON.stringify({ ...result, verified }))
     } else if (verified !== undefined) {
-      for (const line of ['', summaryOf(verified, problems.size)]) printLine(stdout, line)
+      const keys = (verified.keys ?? []).map((key, index) => keyLine(key, index, problems.size))
+      for (const line of ['', ...keys, summaryOf(verified, problems.size)]) printLine(stdout, line)
     }
     await drained(stdout, signal)
     return verified !== undefined && problems.size > 0 ? 1 : 0
@@ -55,6 +57,15 @@ function verify(
       onProgress: (done, total) => progress.showBar('verifying', done, total),
     }),
   )
+}
+
+function keyLine({ id, objects, example = '' }: KeyUsage, index: number, problems: number): string {
+  const key = `key ${index + 1} (${id})`
+  if (index === 0) return `${key}: current, needed by ${counted(objects, 'file')}`
+  if (objects > 0)
+    return `${key}: still needed by ${counted(objects, 'file')}, such as ${escapeControls(example)}`
+  if (problems > 0) return `${key}: keep it until the problems are solved`
+  return `${key}: not needed by this backup; files from snapshot save may still need it`
 }
 
 function summaryOf({ periods, snapshots, hashes }: Verification, problems: number): string {

@@ -44,8 +44,9 @@ export async function runExport(
   if (flags.report !== undefined && !flags.watch)
     throw configurationError('--report requires --watch')
   if (flags.from === '') throw configurationError('--from: must not be empty')
-  if (flags.timeline !== undefined && flags.from === undefined) {
-    throw configurationError('--timeline requires --from')
+  for (const name of ['timeline', 'backup-key-file'] as const) {
+    if (flags[name] !== undefined && flags.from === undefined)
+      throw configurationError(`--${name} requires --from`)
   }
   const warn = (message: string) => printProblem(process.stderr, `warning: ${message}`)
   if (path !== undefined) return exportToFile(new OutputFile(path, warn), command, process)

@@ -1,0 +1,186 @@
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { brotliDecompressSync } from 'node:zlib'
+import { beforeEach, expect, test, vi } from 'vitest'
+import { snapshotName } from '../../../../src/archive/format/index.js'
+import { generateBackupKey, openTarget } from '../../../../src/archive/target/index.js'
+import { systemFileSystem } from '../../../../src/base/disk/file-system.js'
+import { ArchivedState } from '../../../archive/archived-state.js'
+import { operation } from '../../../store/mvcc/state-harness.js'
+import { createMetastore } from '../../../support/embedded-server.js'
+import { runLine } from '../../../support/run-command.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
+
+/** One topic, `orders`, with the records `two` and `three`. */
+const fixture = `${import.meta.dirname}/../../../topics/backup/fixtures/format-1.db`
+const snapshot = brotliDecompressSync(await readFile(`${fixture}.br`))
+const [oldKey, newKey] = [await generateBackupKey(), await generateBackupKey()]
+
+let root: string
+const at = (name: string) => join(root, name)
+/** `@name` is a file in the test's folder. */
+const run = (line: string, env = {}) => runLine(line.replaceAll('@', `${root}/`), env)
+const admin = (name = 'old.key') => ({ METASTORE_BACKUP_KEY_FILE: at(name) })
+const prints = (text: string) => ({ code: 0, out: expect.stringContaining(text) })
+const fails = (text: string) => ({ code: 1, err: expect.stringContaining(text) })
+
+beforeEach(async () => {
+  const folder = await temporaryFolder('backup-key')
+  root = folder.path
+  await writeFile(at('old.key'), oldKey)
+  await writeFile(at('new.key'), newKey)
+  await writeFile(at('both.key'), newKey + oldKey)
+  return () => folder.remove()
+})
+
+/** Returns the name of its snapshot. */
+async function writeArchive(name: string, keyFile?: string): Promise<string> {
+  const archived = await ArchivedState.open(await openTarget(at(name), { keyFile }))
+  await archived.segment(operation.put('k', 'first', 0n))
+  const base = await archived.base()
+  await archived.segment(operation.put('k', 'second', 0n))
+  return base
+}
+
+const archiveReaders = [
+  'snapshot list @archive',
+  'snapshot list @archive --verify',
+  'export k --from @archive',
+  'snapshot restore --from @archive --data-dir @data',
+  'snapshot restore --from @archive --data-dir @data --dry-run',
+  'recover --from @archive --data-dir @data --yes',
+]
+const fileReaders = [
+  'snapshot status @archive/FILE',
+  'snapshot restore @archive/FILE --data-dir @data',
+  'snapshot restore @archive/FILE --data-dir @data --dry-run',
+  'recover --from @archive/FILE --data-dir @data --yes',
+]
+
+test.each([...archiveReaders, ...fileReaders])('%s asks for its key', async (template) => {
+  const line = template.replace('FILE', await writeArchive('archive', at('old.key')))
+  for (const [env, text] of [
+    [{}, 'is encrypted; give its key with --backup-key-file'],
+    [admin('new.key'), `not in ${at('new.key')}`],
+    [admin('lost.key'), 'cannot read the backup key file'],
+  ] as const) {
+    const result = await run(line, env)
+    expect(result).toMatchObject(fails(text))
+    expect(result.out + result.err).not.toMatch(/damaged|bbolt|no backups/)
+  }
+  expect(await run(`${line} --backup-key-file @both.key`, admin('new.key'))).toMatchObject({
+    code: 0,
+    err: '',
+  })
+})
+
+test.each(archiveReaders)('%s reads plaintext with admin/env only if told to', async (line) => {
+  await writeArchive('archive')
+  expect(await run(line, admin())).toMatchObject(fails('--backup-key-file ""'))
+  // The trailing space makes an empty word.
+  expect(await run(`${line} --backup-key-file `, admin())).toMatchObject({ code: 0, err: '' })
+})
+
+test.each(fileReaders)('%s reads plaintext with admin/env, and warns once', async (line) => {
+  const { code, err } = await run(line.replace('FILE', await writeArchive('archive')), admin())
+  expect([code, err]).toEqual([0, expect.stringMatching(/^.*is not encrypted.*\n$/)])
+})
+
+test("the member's settings come before admin/env, and the flag is for the named source", async () => {
+  await writeArchive('archive', at('old.key'))
+  await writeArchive('plain')
+  const settings = {
+    'data-dir': at('data'),
+    'backup-directory': at('archive'),
+    'backup-continuous': true,
+    'backup-key-file': at('old.key'),
+  }
+  await writeFile(at('member.yaml'), JSON.stringify(settings))
+  const member = (line: string) =>
+    run(`${line} --config-file @member.yaml --dry-run`, admin('new.key'))
+  expect(await member('snapshot restore --from @archive')).toMatchObject(prints('revision 3'))
+  for (const line of [
+    'recover',
+    'recover --backup-key-file @old.key',
+    'recover --from @plain --backup-key-file=',
+  ]) {
+    expect(await member(line)).toMatchObject({ ...prints('Plan: recover'), err: '' })
+  }
+  expect((await member('recover --backup-key-file @new.key')).err).toContain('has no effect')
+  const env = { ...admin('new.key'), ETCD_BACKUP_KEY_FILE: at('old.key') }
+  expect(await run('export k --from @archive', env)).toMatchObject(prints('second'))
+  expect((await run('export k --backup-key-file @old.key')).err).toContain('requires --from')
+})
+
+test('save encrypts the snapshot and its records, and writes no plaintext on the way', async () => {
+  await writeFile(at('a.db'), snapshot)
+  await writeFile(at('a.db.records'), await readFile(`${fixture}.records`))
+  await run('snapshot restore @a.db --data-dir @data')
+  await using server = await createMetastore({ dataDirectory: at('data') })
+  const save = `snapshot save @a.db --endpoints ${server.endpoints}`
+  let written = ''
+  const { open } = systemFileSystem
+  using _spy = vi.spyOn(systemFileSystem, 'open').mockImplementation(async (path, mode) => {
+    const file = await open.call(systemFileSystem, path, mode)
+    const write = file.write.bind(file)
+    file.write = (bytes, position) => {
+      if (!path.startsWith(at('data'))) written += Buffer.from(bytes).toString('latin1')
+      return write(bytes, position)
+    }
+    return file
+  })
+  expect(await run(`${save} --dry-run`, admin())).toMatchObject(prints('an encrypted snapshot'))
+  expect(await run(save, admin('lost.key'))).toMatchObject(fails('cannot read the backup key'))
+  expect(await run(`${save} --include-records`, admin('both.key'))).toMatchObject(
+    prints('encrypted with key'),
+  )
+  expect(written.match(/age-encryption|orders|three/g)).toEqual(Array(2).fill('age-encryption'))
+  expect(await run('snapshot restore @a.db --data-dir @copy', admin('new.key'))).toMatchObject(
+    prints('restored 2 records'),
+  )
+
+  await writeFile(at('cut.db'), (await readFile(at('a.db'))).subarray(0, -1))
+  expect(await run('snapshot status @cut.db', admin('new.key'))).toMatchObject(fails('damaged'))
+
+  expect((await run(`${save} --backup-key-file=`, admin())).err).toContain('removed')
+  expect(await run('snapshot status @a.db')).toMatchObject(prints('records: left out'))
+})
+
+test('save does not mix modes or keys in an archive', async () => {
+  await writeArchive('archive', at('old.key'))
+  await writeArchive('plain')
+  await using server = await createMetastore()
+  const save = (words: string, env = {}) =>
+    run(`snapshot save ${words} --endpoints ${server.endpoints}`, env)
+  const before = await readdir(root, { recursive: true })
+  expect(await save('@archive/a.db')).toMatchObject(fails('give its key'))
+  expect(await save('@archive/a.db --dry-run')).toMatchObject(fails('give its key'))
+  expect(await save('@archive/a.db', admin('new.key'))).toMatchObject(fails('add that key'))
+  expect(await save('@plain/a.db', admin())).toMatchObject(fails('unencrypted'))
+  expect(await readdir(root, { recursive: true })).toEqual(before)
+  expect(await save('@archive/a.db --json', admin())).toMatchObject(prints('"keyId"'))
+  expect(await save('@plain/a.db --backup-key-file=', admin())).toMatchObject(prints('saved'))
+})
+
+test('--verify shows when scheduled backups no longer need the old key', async () => {
+  const [older, newer] = [snapshotName(1000), snapshotName(2000)]
+  const open = (key: string) => openTarget(at('archive'), { keyFile: at(key) })
+  const verify = (key: string, flags = '') =>
+    run(`snapshot list @archive --verify${flags}`, admin(key))
+  await (await open('old.key')).put(older, snapshot)
+  const target = await open('both.key')
+  await target.put(newer, snapshot)
+  expect((await verify('both.key')).out).toMatch(new RegExp(`key 2 .*still needed.*${older}`))
+  const early = await verify('new.key')
+  expect(early).toMatchObject(fails('add that key'))
+  expect(early.out).not.toContain('problem')
+
+  await rm(target.locate(older))
+  await target.encryption?.reencrypt()
+  expect((await verify('both.key')).out).toMatch(/key 1 .*current.*\nkey 2 .*not needed/)
+  expect(JSON.parse((await verify('both.key', ' --json')).out).verified.keys[1].objects).toBe(0)
+  expect(await verify('new.key')).toMatchObject(prints('no problems'))
+
+  await writeFile(target.locate(older), 'its key is unknown')
+  expect((await verify('both.key')).out).toMatch(/key 2 .*keep it/)
+})
