@@ -48,6 +48,7 @@ function settingsOf(flags: MemberConfiguration): Settings {
       .join(),
     'initial-cluster-token': flags.initialClusterToken,
     'backup-directory': backups?.directory,
+    'backup-key-file': backups?.keyFile,
     'backup-continuous': backups?.continuous !== undefined,
     // The TLS settings are checked against these URLs.
     'listen-peer-urls': peerTls && flags.listenPeerUrls?.map(({ text }) => text).join(),

@@ -1,3 +1,4 @@
+export { finishKeyChange } from './key-change.js'
 export {
   type Backup,
   type BackupOwner,

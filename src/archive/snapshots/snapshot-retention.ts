@@ -181,7 +181,8 @@ export class SnapshotRetention {
       .then(readLineage)
       .catch((error: unknown) => {
         signal.throwIfAborted()
-        if (hasCode(error, 'backup-denied', 'backup-unreachable', 'backup-failed')) throw error
+        if (hasCode(error, 'backup-denied', 'backup-unreachable', 'backup-failed', 'backup-key'))
+          throw error
         return undefined
       })
   }

@@ -33,6 +33,8 @@ export interface KeyUsage {
 export interface Encryption {
   /** Reads the key file, and returns the IDs of its keys. */
   keyIds(): Promise<readonly string[]>
+  /** Rejects unless the key file has every key in use, and returns their IDs. Writes nothing. */
+  check(options?: TargetOptions): Promise<readonly string[]>
   /** The position of an object's key in the file. Undefined if the object is missing or damaged. */
   keyIndexOf(name: string, options?: TargetOptions): Promise<number | undefined>
   /** Reads every object's header. Returns one row per key, in the order of the key file. */

@@ -120,7 +120,8 @@ export class ContinuousBackup implements BaseArchive {
   onFailure(error: unknown): void {
     this.#merges.onFailure(error)
     const { origin } = this.#writer
-    if (origin !== undefined && !hasCode(error, 'backup-unreachable')) this.#retainIfDue(origin)
+    if (origin !== undefined && !hasCode(error, 'backup-unreachable', 'backup-key'))
+      this.#retainIfDue(origin)
   }
 
   /** Archives the remaining changes unless another member will, for a bounded time. Idempotent. */

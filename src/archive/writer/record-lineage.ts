@@ -55,7 +55,7 @@ export async function recordLineage(
   const mayBeUnforced = (isForced || claimed.length > 0) && !listed.has(next)
   if (!mayBeUnforced && (await target.size(key, { signal })) !== undefined) return
   const warn = (error: unknown) => {
-    if (signal.aborted || hasCode(error, 'backup-unreachable')) throw error
+    if (signal.aborted || hasCode(error, 'backup-unreachable', 'backup-key')) throw error
     logger.warn('cannot tell which timeline this cluster was restored from', { error })
     return undefined
   }

@@ -11,6 +11,7 @@ import type { BackupConfiguration } from '../configuration/index.js'
 import type { OpenedData } from '../open/open-data.js'
 import { BackupAhead } from './backup-ahead.js'
 import { keepTimelineCurrent } from './current-timeline.js'
+import { KeyCheck } from './key-check.js'
 import { RecoveryCheck } from './recovery-check.js'
 import { ScheduledBackups } from './scheduled-backups.js'
 
@@ -26,6 +27,7 @@ export class Backups {
   readonly #target: Target
   readonly #continuous: ContinuousBackup | undefined
   readonly #recovery: RecoveryCheck | undefined
+  readonly #key: KeyCheck
   readonly #closing = new AbortController()
   #scheduled: ScheduledBackups | undefined
   #gapFoundMs = Number.NEGATIVE_INFINITY
@@ -34,13 +36,14 @@ export class Backups {
     this.#data = data
     this.#configuration = configuration
     this.#target = target
+    this.#key = new KeyCheck(data, target)
     const continuous = this.#openContinuous()
     this.#continuous = continuous
     this.ahead = continuous && new BackupAhead(data, target, this.#closing.signal)
     data.statuses.registerBackups(() => this.#report())
     const log = data.store.appliedLog
     this.#recovery = continuous && log && new RecoveryCheck(data, target, continuous, log)
-    data.problems.register(() => [...(this.#recovery?.problems() ?? []), ...this.#gapProblems()])
+    data.problems.register(() => this.#problems())
   }
 
   start(topics: Topics): void {
@@ -58,7 +61,9 @@ export class Backups {
       dateMs: clock.dateMs,
       clusterStatus: this.#clusterStatus,
       onGap: this.#onGap,
+      onFailure: (error) => this.#key.onFailure(error),
     })
+    this.#key.start(this.#closing.signal)
     if (this.#continuous === undefined) return
     this.#continuous.start()
     // Closing does not wait for these, because a call to a hung file system cannot be canceled.
@@ -91,6 +96,25 @@ export class Backups {
 
   readonly #onGap = (): void => {
     this.#gapFoundMs = this.#data.environment.clock.nowMs()
+  }
+
+  #problems(): Problem[] {
+    const key = this.#key.problems()
+    // Without the key, a rehearsal can only repeat that.
+    const restore = key.length > 0 ? key : (this.#recovery?.problems() ?? [])
+    return [...restore, ...this.#locationProblems(), ...this.#gapProblems()]
+  }
+
+  /** Does not quote the URL, which may contain credentials. */
+  #locationProblems(): Problem[] {
+    if (!this.#configuration.isUnsupportedUrl) return []
+    const { name } = this.#data.configuration
+    return [
+      problem(
+        'backup-local',
+        `member ${name} has an unsupported backup URL, and treats it as a local directory`,
+      ),
+    ]
   }
 
   #gapProblems(): Problem[] {

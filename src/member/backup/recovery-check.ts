@@ -19,9 +19,12 @@ import type { ArchiveFacts } from '../decide/facts.js'
 import { votersOf } from '../decide/find-members.js'
 import { readArchive } from '../decide/read-archive.js'
 import type { OpenedData } from '../open/open-data.js'
+import { keyProblem } from './key-check.js'
 
 const intervalMs = 30 * 60_000
 const retries = { firstMs: 2000, maxMs: 5 * 60_000 }
+/** An operator who has corrected the key file waits for the result. */
+const keyRetries = { ...retries, maxMs: 10_000 }
 
 /**
  * Reports whether the backup would bring the cluster back after the loss of every volume. It plans a
@@ -83,10 +86,12 @@ export class RecoveryCheck {
     this.#archivedVoters = describeVoters(this.#log.membership.members)
     const state = `${writing} ${gaps} ${this.#archivedVoters}`
     const healthyMs = this.#spaceProblems().length === 0 ? intervalMs : retries.maxMs
-    const waitMs = this.#failures === 0 ? healthyMs : backoffBoundMs(retries, this.#failures - 1)
+    const backoff = this.#found[0]?.id === 'backup-key' ? keyRetries : retries
+    const waitMs = this.#failures === 0 ? healthyMs : backoffBoundMs(backoff, this.#failures - 1)
     if (state === this.#checked.state && clock.nowMs() < this.#checked.atMs + waitMs) return
     const found = await this.#rehearse(signal).catch((error: unknown) => {
       if (this.#failures > 0 && !signal.aborted) logger.warn('cannot restore the backup', { error })
+      if (hasCode(error, 'backup-key')) return [keyProblem(this.#data.configuration.name)]
       // The error names paths, and every user may read the status.
       return this.#unrestorable(
         hasCode(error, 'backup-denied')

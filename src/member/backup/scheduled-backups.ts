@@ -7,6 +7,7 @@ import {
 import {
   type Backup,
   type BackupOwner,
+  finishKeyChange,
   listBackups,
   markSaved,
   reserveName,
@@ -21,7 +22,7 @@ import { jobTable } from '../../base/async/job-table.js'
 import { startJob } from '../../base/async/jobs.js'
 import { Mutex } from '../../base/async/mutex.js'
 import { program } from '../../base/caller.js'
-import { invariant, MetastoreError } from '../../base/errors/errors.js'
+import { hasCode, invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
@@ -47,6 +48,7 @@ export interface ScheduledBackupsOptions {
   readonly dateMs: () => number
   /** Called when the backups that were in the target have disappeared. */
   readonly onGap?: () => void
+  readonly onFailure?: (error: unknown) => void
   readonly logger: Logger
 }
 
@@ -73,6 +75,7 @@ export class ScheduledBackups {
   readonly #queue = new Mutex()
   /** The last backup that this member wrote should have had records, but has none. */
   #lacksRecords = false
+  #isReencrypting = false
 
   constructor(options: ScheduledBackupsOptions) {
     const logger = options.logger.with({ caller: 'member/backup/scheduled-backups.ts' })
@@ -128,6 +131,7 @@ export class ScheduledBackups {
     } catch (error) {
       if (this.#closing.signal.aborted) return
       this.isBackupFailing = true
+      this.#options.onFailure?.(error)
       this.#options.archive?.onFailure?.(error)
       const lastBackup = this.lastBackupMs && new Date(this.lastBackupMs).toISOString()
       logger.error('backup failed', { error, lastBackup: lastBackup ?? 'none' })
@@ -214,7 +218,25 @@ export class ScheduledBackups {
     )
     this.lastBackupMs = startMs
     await retention.afterBackup(name)
+    // It can take long, and the next base must not wait for it.
+    void this.#reencrypt(origin)
     return base
+  }
+
+  /** Never rejects. */
+  async #reencrypt(origin: Origin | undefined): Promise<void> {
+    const { configuration, logger, signal } = this.#options
+    if (this.#isReencrypting) return
+    this.#isReencrypting = true
+    try {
+      const files = await finishKeyChange(this.#options, origin ?? configuration)
+      if (files !== undefined)
+        logger.info('re-encrypted the rest of the backup with the first key', { files })
+    } catch (error) {
+      if (!signal.aborted) logger.warn('failed to re-encrypt the backup', { error })
+    } finally {
+      this.#isReencrypting = false
+    }
   }
 
   #logSaved(name: string, saved: SavedBackup, lastAgeSeconds: number | undefined): void {
@@ -256,6 +278,7 @@ export class ScheduledBackups {
       exportRecords: configuration.includesRecords ? exportRecords : undefined,
       onRecordsFailure: (error: unknown) => {
         signal.throwIfAborted()
+        if (hasCode(error, 'backup-key')) throw error
         logger.error('backup of topic records failed; they are left out', { path, error })
       },
     }

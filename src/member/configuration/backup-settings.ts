@@ -11,6 +11,8 @@ import type { RawValues, SettingName, SettingValues } from './settings/settings.
 export interface BackupConfiguration {
   /** An absolute path, or `s3://bucket/prefix`. */
   readonly directory: string
+  /** Whether {@link directory} is a local path that was given as a URL, such as `gs://bucket`. */
+  readonly isUnsupportedUrl?: true
   /** An absolute path. Undefined if backups are not encrypted. */
   readonly keyFile?: string | undefined
   readonly everyMs: number
@@ -33,6 +35,7 @@ export function backupConfiguration(values: SettingValues): BackupConfiguration 
   const { 'backup-every': everyMs, 'backup-keep': keep, 'backup-key-file': keyFile } = values
   return {
     directory: backupLocation(directory, values['backup-continuous']),
+    ...(isUnsupportedUrl(directory) && { isUnsupportedUrl: true }),
     ...(keyFile !== undefined && { keyFile: resolve(keyFile) }),
     everyMs,
     keep,

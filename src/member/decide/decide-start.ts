@@ -2,7 +2,6 @@ import { WorkCounts } from '../../api/http/index.js'
 import { lazy } from '../../base/async/lazy.js'
 import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
-import { SeedOffer } from '../../wire/index.js'
 import { checkInitialCluster, type MemberConfiguration } from '../configuration/index.js'
 import type { DataDirectory } from '../data-directory/data-directory.js'
 import { isUnstartedSeed, RecoveryFile } from '../data-directory/recovery-record.js'
@@ -23,13 +22,10 @@ import { peersToAsk } from './find-members.js'
 import { archiveIntervalMs, Inquiry } from './inquiry.js'
 import type { DiskState } from './inspect-disk.js'
 import { logStart } from './log-start.js'
-import { mayRestore, ownOffer } from './plan-seeding.js'
+import { awaitKey, highestOffer, mayRestore, ownOffer } from './plan-seeding.js'
 import type { FoundArchive } from './read-archive.js'
 import { directoryOf, type FoundDisk, readDisk, readDiskState } from './read-disk.js'
 import { Waiting } from './waiting.js'
-
-/** Keeps the others from loading too, if they see more of the archive meanwhile. */
-const loadingOffer = SeedOffer.create({ appliedIndex: Number.MAX_SAFE_INTEGER })
 
 /** How to start, and where the data is. The sources stay open until it is installed. */
 export interface Decision {
@@ -83,8 +79,9 @@ async function untilInstalled(
       return await decideAndInstall(given, failure, attempt)
     } catch (error) {
       signal?.throwIfAborted()
-      if (!hasCode(error, 'backup-unreachable')) throw error
-      logger.warn('cannot reach the backup to restore; retrying', { error })
+      if (!hasCode(error, 'backup-unreachable', 'backup-key')) throw error
+      if (error.code === 'backup-key') logger.warn(awaitKey(error).reason, { error })
+      else logger.warn('cannot reach the backup to restore; retrying', { error })
     } finally {
       await attempt.close()
     }
@@ -125,7 +122,7 @@ async function decideAndInstall(
   })
   waiting.decided(start, inquiry.facts)
   const decision = { start, etcd, archive: inquiry.archive, setsAside: state.kind === 'data' }
-  const lastOffer = start.kind === 'restore' ? loadingOffer : offer()
+  const lastOffer = start.kind === 'restore' ? highestOffer : offer()
   offer = () => lastOffer
   inquiry.close()
 

@@ -13,6 +13,7 @@ import { startError } from '../errors.js'
 import { recoverCommand } from '../recover-command.js'
 import { canServe, type PeerWithData, type StartFacts } from './facts.js'
 import { haveAllResponded, listedPeers } from './find-members.js'
+import { keyErrorOf } from './plan-seeding.js'
 import { awaitResponses, type Rejection, reject, type StartPlan, type Wait } from './start-plan.js'
 
 /** Returns undefined unless the recovery record decides how the member starts. */
@@ -71,7 +72,7 @@ function planSeed(facts: StartFacts, seed: SeedRecord, identity: MemberIdentity)
     const problem = 'error' in archive ? archive.error.message : 'the backup has not responded yet'
     return awaitProof(
       [problem],
-      `make the backup reachable.\nTo continue without it, stop this member, and before you start it, run: ${recoverCommand(flags)} --from local`,
+      `${keyErrorOf(archive) ? 'correct --backup-key-file' : 'make the backup reachable'}.\nTo continue without it, stop this member, and before you start it, run: ${recoverCommand(flags)} --from local`,
     )
   }
   if (obstacles.length > 0) return awaitProof(obstacles, 'stop those members if this persists')

@@ -1,12 +1,15 @@
 // Restores and migrations. One member loads the data and the others join it, so no two copies have to agree.
 
 import { isAt } from '../../archive/format/index.js'
+import { isS3Url } from '../../archive/target/index.js'
+import type { MetastoreError } from '../../base/errors/errors.js'
+import { hintFor } from '../../base/problems/kinds.js'
 import { SeedOffer } from '../../wire/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import { otherClusterError, restoreError, startError, withManualRestore } from '../errors.js'
 import { problemWithEtcdOffers } from '../etcd/etcd-offers.js'
 import { recoveryAdvice } from '../recover-command.js'
-import { type DiskFacts, identityFromFlags, type StartFacts } from './facts.js'
+import { type ArchiveFacts, type DiskFacts, identityFromFlags, type StartFacts } from './facts.js'
 import {
   type Addressed,
   factsOf,
@@ -20,6 +23,19 @@ import { reject, type StartPlan, type Wait } from './start-plan.js'
 
 const newMemberGraceMs = 60_000
 
+/** Keeps the others from loading, however much of the archive they see. */
+export const highestOffer = SeedOffer.create({ appliedIndex: Number.MAX_SAFE_INTEGER })
+
+export function keyErrorOf(archive: ArchiveFacts): MetastoreError | undefined {
+  return 'error' in archive && archive.error.code === 'backup-key' ? archive.error : undefined
+}
+
+/** The backup may hold the cluster's data, or list members that still run. */
+export function awaitKey({ message }: MetastoreError): Wait {
+  const reason = "cannot open the backup with this member's keys; retrying"
+  return { kind: 'wait', reason, missing: [message], hint: hintFor('backup-key') }
+}
+
 /** Damaged data may still be newer than the archive. */
 export function mayRestore({ flags, disk, archive, recovery }: StartFacts): boolean {
   const isEmpty = disk.kind === 'empty' || disk.kind === 'lost'
@@ -28,10 +44,12 @@ export function mayRestore({ flags, disk, archive, recovery }: StartFacts): bool
 }
 
 /** What this member could load. Undefined while it cannot tell. */
-export function ownOffer({ disk, archive }: StartFacts): SeedOffer | undefined {
+export function ownOffer({ flags, disk, archive }: StartFacts): SeedOffer | undefined {
   if (disk.kind === 'etcd') return disk.offer
   if (archive.kind === 'empty') return SeedOffer.create()
   if (archive.kind === 'restorable') return SeedOffer.create({ appliedIndex: archive.revision })
+  // Unlike a bucket, a directory may be this member's own, and hold more than the others see.
+  if (keyErrorOf(archive) && !isS3Url(flags.backups?.directory ?? '')) return highestOffer
   return archive.kind === 'unusable' ? SeedOffer.create({ appliedIndex: 1 }) : undefined
 }
 

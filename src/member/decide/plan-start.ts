@@ -21,7 +21,15 @@ import {
   votersOf,
 } from './find-members.js'
 import { planRecovered } from './plan-recovered.js'
-import { awaitAll, mayRestore, planMigration, planRestore, unlessOffering } from './plan-seeding.js'
+import {
+  awaitAll,
+  awaitKey,
+  keyErrorOf,
+  mayRestore,
+  planMigration,
+  planRestore,
+  unlessOffering,
+} from './plan-seeding.js'
 import { awaitResponses, cannotJoin, reject, type StartPlan } from './start-plan.js'
 
 /**
@@ -63,6 +71,8 @@ function planWithoutData(facts: StartFacts): StartPlan {
     return reject(startError(flags, 'data-directory-unusable', incompatible.problem))
   }
   if (archive.kind === 'unread' || !haveAllResponded(facts)) return awaitResponses
+  const keyError = keyErrorOf(archive)
+  if (keyError !== undefined) return awaitKey(keyError)
   if (mayRestore(facts) && archive.kind !== 'empty') return planRestore(facts)
   return planCreation(facts)
 }

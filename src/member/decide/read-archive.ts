@@ -43,6 +43,7 @@ export async function readArchive(
     const location = target.locate()
     // Checked first, in case it is mounted during the listing.
     const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
+    await target.encryption?.check({ signal })
     const catalogue = await readCatalogue(target, signal)
     const claim = pendingClaim(catalogue)
     if (claim !== undefined || unmounted === undefined || catalogue.timelines.length > 0)

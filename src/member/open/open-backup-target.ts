@@ -10,7 +10,8 @@ export async function openBackupTarget(
   const { backups } = configuration
   if (backups === undefined) return undefined
   const open = environment.openBackupTarget ?? openTarget
-  const target = await open(backups.directory, { files, random: environment.random })
+  const { directory, keyFile } = backups
+  const target = await open(directory, { files, random: environment.random, keyFile })
   cleanup.defer(async () => target.close())
   return target
 }

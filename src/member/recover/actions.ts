@@ -57,7 +57,12 @@ export interface RecoveryContext {
 
 type RestoreSource =
   | ({ readonly kind: 'backup' } & Pick<ArchiveRestoreOptions, 'target' | 'point' | 'timeline'>)
-  | { readonly kind: 'snapshot'; readonly path: string; readonly files: Pick<FileSystem, 'open'> }
+  | {
+      readonly kind: 'snapshot'
+      readonly path: string
+      readonly files: Pick<FileSystem, 'open'>
+      readonly keyFile?: string | undefined
+    }
 
 export type SeedSource = { readonly kind: 'local' } | RestoreSource
 
@@ -266,7 +271,7 @@ async function restoreAlone(
   if (source.kind === 'snapshot') {
     const onRestored = () => signal?.throwIfAborted()
     const restored = await restoreFromFile(
-      { ...options, path: source.path, onRestored },
+      { ...options, path: source.path, keyFile: source.keyFile, onRestored },
       source.files,
     )
     return {

@@ -11,6 +11,8 @@ export interface RecoveryFacts {
   readonly peerUrls: readonly string[]
   /** This member's `metastore recover` command, for the next steps. */
   readonly command: string
+  /** The key file of the configured backup, for the next steps. */
+  readonly keyFile?: string | undefined
   /** The source that the operator has named. */
   readonly from: SourceKind | 'cluster' | undefined
   readonly local: LocalFacts
@@ -92,7 +94,8 @@ export type BackupFacts = {
     | undefined
 } & (
   | { readonly kind: 'empty' }
-  | { readonly kind: 'unreachable' | 'unusable'; readonly problem: string }
+  // A `locked` backup does not match this member's keys, which says nothing about its data.
+  | { readonly kind: 'unreachable' | 'locked' | 'unusable'; readonly problem: string }
   | { readonly kind: 'data'; readonly history: History; readonly timeline: string }
 )
 

@@ -42,6 +42,7 @@ export async function lookAtBackup(
   let found: Omit<BackupFacts, 'kind'> = { location: target.locate(), members: [] }
   try {
     const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
+    await target.encryption?.check({ signal })
     const catalogue = await readCatalogue(target, signal)
     const { timelines, problems, snapshots, claim } = catalogue
     found = {
@@ -71,6 +72,7 @@ export async function lookAtBackup(
     return { ...found, kind: 'data', history, timeline: timeline.id }
   } catch (error) {
     signal?.throwIfAborted()
+    if (hasCode(error, 'backup-key')) return { ...found, kind: 'locked', problem: error.message }
     const kind = hasCode(error, 'backup-unreachable', 'backup-denied', 'backup-failed')
       ? 'unreachable'
       : 'unusable'

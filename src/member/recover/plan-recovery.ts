@@ -275,10 +275,16 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
       'make it reachable, and run this command again',
     )
   }
+  if (backup?.kind === 'locked') {
+    return choose(
+      "the backup does not match this member's keys, and may have later writes",
+      'correct --backup-key-file, and run this command again',
+    )
+  }
   if (backup?.kind === 'unusable') {
     return choose(
       "the backup's latest state cannot be restored",
-      `to find a --timeline or --to that can: metastore snapshot list ${shellWord(backup.location)}`,
+      `to find a --timeline or --to that can: metastore snapshot list ${shellWord(backup.location)}${keyFlag(facts)}`,
     )
   }
   const old = runningPeers(facts).find(({ history }) => history === undefined)
@@ -424,9 +430,14 @@ function choices(facts: RecoveryFacts): string[] {
     : ['to restore a snapshot file or another backup, name it with --from']
 }
 
-function rehearsal({ backup }: RecoveryFacts): string {
+function keyFlag({ keyFile }: RecoveryFacts): string {
+  return keyFile === undefined ? '' : ` --backup-key-file ${shellWord(keyFile)}`
+}
+
+function rehearsal(facts: RecoveryFacts): string {
+  const { backup } = facts
   const source = backup?.kind === 'data' ? `--from ${shellWord(backup.location)}` : 'FILE'
-  return `to rehearse, restore a separate copy: metastore snapshot restore ${source} --data-dir rehearsal`
+  return `to rehearse, restore a separate copy: metastore snapshot restore ${source}${keyFlag(facts)} --data-dir rehearsal`
 }
 
 function describeEnd({ point, position }: NamedSource): string {

@@ -27,8 +27,12 @@ export interface RecoveryRequest {
     | 'local'
     | 'backup'
     | 'cluster'
-    | { readonly url: string }
-    | { readonly file: string; readonly files?: Pick<FileSystem, 'open'> }
+    | { readonly url: string; readonly keyFile?: string | undefined }
+    | {
+        readonly file: string
+        readonly files?: Pick<FileSystem, 'open'>
+        readonly keyFile?: string | undefined
+      }
     | undefined
   readonly to?: Point | undefined
   readonly timeline?: string | undefined
@@ -68,24 +72,32 @@ export async function recover(
   const { disk, random, openBackupTarget = openTarget } = environment
   const { from, to: point = { kind: 'latest' }, timeline } = request
   const cleanup = new CleanupStack()
-  const open = async (url: string) => {
-    const target = await openBackupTarget(url, { files: disk.fileSystem, random })
+  const open = async (url: string, keyFile: string | undefined) => {
+    const target = await openBackupTarget(url, { files: disk.fileSystem, random, keyFile })
     cleanup.defer(() => target.close())
     return target
   }
   try {
-    const configured = configuration.backups && (await open(configuration.backups.directory))
+    const { backups } = configuration
+    const configured = backups && (await open(backups.directory, backups.keyFile))
     const isUrl = typeof from === 'object' && 'url' in from
     let source: Run['source']
     if (isUrl || point.kind !== 'latest' || timeline !== undefined) {
-      const target = isUrl ? await open(from.url) : (from ?? 'backup') === 'backup' && configured
+      const target = isUrl
+        ? await open(from.url, from.keyFile)
+        : (from ?? 'backup') === 'backup' && configured
       if (!target)
         throw configurationError(
           'recover: --to and --timeline need a continuous backup; name one with --from',
         )
       source = { kind: 'backup', target, point, timeline }
     } else if (typeof from === 'object') {
-      source = { kind: 'snapshot', path: from.file, files: from.files ?? disk.fileSystem }
+      source = {
+        kind: 'snapshot',
+        path: from.file,
+        files: from.files ?? disk.fileSystem,
+        keyFile: from.keyFile,
+      }
     }
     return await lookAndAct({ configuration, environment, request, configured, source })
   } finally {
@@ -102,7 +114,8 @@ async function lookAndAct(run: Run): Promise<Recovery> {
     if (configuration.advertiseClientUrls !== undefined)
       await environment.network.checkAddresses(configuration)
     if (request.isDryRun || (await request.confirm?.(facts, plan)) === false) break
-    const isWritable = configuration.backups?.continuous && facts.backup?.kind !== 'unreachable'
+    const isClosed = facts.backup?.kind === 'unreachable' || facts.backup?.kind === 'locked'
+    const isWritable = configuration.backups?.continuous && !isClosed
     const backup = isWritable ? configured : undefined
     const hasLiveWriter =
       plan.action === 'seed' && backup !== undefined && (await provokeWriter(backup, environment))
@@ -141,6 +154,7 @@ async function look(run: Run, earlier?: RecoveryFacts): Promise<RecoveryFacts> {
     name: configuration.name,
     peerUrls: advertisedPeerUrls(configuration),
     command: request.command ?? 'metastore recover',
+    keyFile: configuration.backups?.keyFile,
     from: source?.kind ?? (typeof request.from === 'string' ? request.from : undefined),
     ...(await lookAtLocal(configuration, environment)),
   }

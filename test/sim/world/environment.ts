@@ -1,4 +1,4 @@
-import { isS3Url, openTarget } from '../../../src/archive/target/index.js'
+import { asArchive, isS3Url, openTarget } from '../../../src/archive/target/index.js'
 import type { Logger } from '../../../src/base/logging/logger.js'
 import type { Random } from '../../../src/base/random.js'
 import type { MemberDisk } from '../../../src/member/data-directory/member-disk.js'
@@ -69,7 +69,7 @@ export function simulatedEnvironment(
       const { bucket } = world
       if (!isS3Url(location)) return openTarget(location, directory)
       if (bucket === undefined) throw new Error('this simulation has no bucket')
-      return bucket.connect(options.name, options.process)
+      return asArchive(bucket.connect(options.name, options.process), directory ?? {})
     },
   }
 }

@@ -146,7 +146,7 @@ export class RunMerge {
       const bytes = await get(key)
       return bytes && decodeParts(key, bytes)
     } catch (error) {
-      if (signal?.aborted || hasCode(error, 'backup-unreachable')) throw error
+      if (signal?.aborted || hasCode(error, 'backup-unreachable', 'backup-key')) throw error
       this.#unusable.add(key)
       // Retention or another member's merge may have deleted it.
       if (!hasCode(error, 'backup-not-found')) onProblem(messageOf(error))

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
 import { isOwnSnapshot } from '../catalogue/bases.js'
 import { ArchiveReader } from '../catalogue/survey.js'
@@ -40,6 +40,8 @@ async function firstReadable<File>(
     try {
       if (await isIntact(file)) return file
     } catch (error) {
+      // A restore stops at such a file, instead of trying another.
+      if (hasCode(error, 'backup-key')) throw error
       failure ??= error
     }
   }

@@ -20,7 +20,7 @@ import {
   storedName,
   visibleNames,
 } from './layout.js'
-import { admitReader, admitWriter, markerOf, readMarkers } from './markers.js'
+import { admitReader, admitWriter, markerOf, readMarkers, requireAllKeys } from './markers.js'
 import { type Ciphertext, decrypt, encrypt, plaintextSize } from './payload.js'
 
 /** Smaller contents are stored with one write, and larger ones are encrypted as they are written. */
@@ -111,6 +111,10 @@ export class EncryptedTarget implements Target, Encryption {
 
   async keyIds(): Promise<readonly string[]> {
     return (await this.#readKeys()).ids
+  }
+
+  async check(options: TargetOptions = {}): Promise<readonly string[]> {
+    return requireAllKeys(this.#raw, await this.#readKeys(), options)
   }
 
   async keyIndexOf(name: string, options: TargetOptions = {}): Promise<number | undefined> {

@@ -36,6 +36,19 @@ export async function admitReader(
   else if (!ids.some((id) => keys.ids.includes(id))) throw wrongKey(raw.locate(), keys, ids[0])
 }
 
+/** Returns the IDs of the recorded keys. */
+export async function requireAllKeys(
+  raw: Target,
+  keys: BackupKeys,
+  options: TargetOptions,
+): Promise<string[]> {
+  const ids = await readMarkers(raw, options)
+  const missing = ids.find((id) => !keys.ids.includes(id))
+  if (missing !== undefined) throw wrongKey(raw.locate(), keys, missing)
+  if (ids.length === 0) await requireOwnOrEmpty(raw, keys, options)
+  return ids
+}
+
 /**
  * A writer needs all recorded keys, and records its first. Of two that race, at least one sees the
  * other's marker and withdraws its own.
@@ -45,19 +58,12 @@ export async function admitWriter(
   keys: BackupKeys,
   options: TargetOptions,
 ): Promise<void> {
-  const requireAll = async () => {
-    const ids = await readMarkers(raw, options)
-    const missing = ids.find((id) => !keys.ids.includes(id))
-    if (missing !== undefined) throw wrongKey(raw.locate(), keys, missing)
-    return ids
-  }
   const own = keys.ids[0] as string
-  const ids = await requireAll()
+  const ids = await requireAllKeys(raw, keys, options)
   if (ids.includes(own)) return
-  if (ids.length === 0) await requireOwnOrEmpty(raw, keys, options)
   await raw.put(markerOf(own), new Uint8Array(), options)
   try {
-    await requireAll()
+    await requireAllKeys(raw, keys, options)
     if (ids.length === 0) await requireOwnOrEmpty(raw, keys, options)
   } catch (error) {
     if (hasCode(error, 'backup-key')) await raw.delete(markerOf(own), options).catch(() => {})

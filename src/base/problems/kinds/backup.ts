@@ -18,6 +18,20 @@ export const backupKinds = {
     remedy:
       "Check that the backup directory or bucket exists, has room and is writable. The member's log has the error.",
   },
+  'backup-key': {
+    severity: 'critical',
+    scope: 'member',
+    title: "A member's keys do not match the backup",
+    remedy:
+      "Give the member a readable `--backup-key-file FILE` with every key that the backup uses. A corrected file takes effect without a restart. If the backup is not encrypted, give every member a new `--backup-directory BACKUP_URL` instead. The member's log has the error.",
+  },
+  'backup-local': {
+    severity: 'critical',
+    scope: 'member',
+    title: 'Backups go to the local disk instead of their URL',
+    remedy:
+      'Restart the member with `--backup-directory BACKUP_URL`, using a directory or `s3://BUCKET/PREFIX`. For another provider with an S3 API, also set `AWS_ENDPOINT_URL`.',
+  },
   'backup-behind': {
     severity: 'critical',
     scope: 'cluster',

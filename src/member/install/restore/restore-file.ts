@@ -14,6 +14,7 @@ import {
   type Target,
 } from '../../../archive/target/index.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
+import { hasCode } from '../../../base/errors/errors.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import {
   defaultRaise,
@@ -43,22 +44,33 @@ const maxOpened = 100
  * beside the file show them.
  */
 export async function restoreFromFile(
-  options: RestoreOptions & { readonly path: string },
+  options: RestoreOptions & {
+    readonly path: string
+    /** Opens the backups beside the file. `files` decrypts the file itself. */
+    readonly keyFile?: string | undefined
+  },
   files: Pick<FileSystem, 'open'>,
 ): Promise<RestoredFile> {
-  const { path, raisedBy, configuration, isSeed } = options
+  const { path, raisedBy, configuration, isSeed, keyFile } = options
   const { disk, random } = options.environment
   const { folder, name } = splitLocation(path)
   const target =
     snapshotDateMs(name) === undefined
       ? undefined
-      : await openTarget(folder, { files: disk.fileSystem, random })
+      : await openTarget(folder, { files: disk.fileSystem, random, keyFile })
   try {
     // The restore needs only the file itself.
-    const siblings = target && (await readSiblings(target, name).catch(() => undefined))
+    const warnings: string[] = []
+    const skip = (error: unknown) => {
+      if (hasCode(error, 'backup-key'))
+        warnings.push(`cannot read the backups beside this snapshot: ${error.message}`)
+      return undefined
+    }
+    const siblings = target && (await readSiblings(target, name).catch(skip))
     if (target === undefined || siblings === undefined) {
       const restored = await restoreDataDirectory(options, files)
-      return { ...restored, warnings: raisedBy === defaultRaise && !isSeed ? [unknownWarning] : [] }
+      if (raisedBy === defaultRaise && !isSeed) warnings.push(unknownWarning)
+      return { ...restored, warnings }
     }
     const { catalogue, restores } = siblings
     // The members of a cluster must get the same revision, whatever each finds beside its file.
@@ -90,7 +102,9 @@ async function readSiblings(target: Target, own: string): Promise<Siblings | und
     // Damage to a newer snapshot is a usual reason to restore an older one.
     const snapshot = await openObject(target, name, {})
       .then((file) => EtcdSnapshot.open(file))
-      .catch(() => undefined)
+      .catch((error: unknown) => {
+        if (hasCode(error, 'backup-key')) throw error
+      })
     if (snapshot === undefined) continue
     newerRevision = Math.max(newerRevision, snapshot.revision, snapshot.compactedRevision)
   }

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../../environment.js'
 import { withManualRestore } from '../../errors.js'
 import { defaultRaise, type Restored } from './restore.js'
@@ -26,7 +26,8 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
       logger.info('restore in progress', { step, percent: Math.floor((100 * done) / total) })
     },
   }).catch((error: unknown) => {
-    if (!(error instanceof MetastoreError) || error.code === 'backup-unreachable') throw error
+    if (!(error instanceof MetastoreError) || hasCode(error, 'backup-unreachable', 'backup-key'))
+      throw error
     throw withManualRestore(error, options.configuration)
   })
   const { replayed, recordsMs } = restored

@@ -1,0 +1,67 @@
+import type { Target } from '../../archive/target/index.js'
+import { startJob } from '../../base/async/jobs.js'
+import { hasCode } from '../../base/errors/errors.js'
+import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
+import type { OpenedData } from '../open/open-data.js'
+
+const intervalMs = 60_000
+
+/** The error names paths, and every user may read the status. */
+export function keyProblem(member: string): Problem {
+  return problem('backup-key', `member ${member} cannot open all of the backup`)
+}
+
+/** Finds a missing or wrong key on every member, before that member has to write or restore. */
+export class KeyCheck {
+  readonly #data: OpenedData
+  readonly #target: Target
+  #dueMs: number
+  /** The last check's error message, if it was about the key. */
+  #fault: string | undefined
+
+  constructor(data: OpenedData, target: Target) {
+    this.#data = data
+    this.#target = target
+    this.#dueMs = this.#ifEncrypted(0)
+  }
+
+  problems(): Problem[] {
+    return this.#fault === undefined ? [] : [keyProblem(this.#data.configuration.name)]
+  }
+
+  /** Runs until the signal aborts. Call only once. */
+  start(signal: AbortSignal): void {
+    const { clock } = this.#data.environment
+    startJob('checking the backup key', { clock, signal, run: () => this.#checkIfDue(signal) })
+  }
+
+  /** Reports a key error until a check passes. Any other failure says nothing about the key. */
+  onFailure(error: unknown): void {
+    if (!hasCode(error, 'backup-key')) return
+    if (error.message !== this.#fault) {
+      const { logger } = this.#data.environment
+      logger.error("this member's keys do not match the backup", {
+        error,
+        hint: hintFor('backup-key'),
+      })
+    }
+    this.#fault = error.message
+  }
+
+  async #checkIfDue(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#data.environment
+    if (this.#fault === undefined && clock.nowMs() < this.#dueMs) return
+    this.#dueMs = this.#ifEncrypted(clock.nowMs() + intervalMs)
+    try {
+      await (this.#target.encryption?.check({ signal }) ?? this.#target.list('', { signal }))
+      this.#fault = undefined
+    } catch (error) {
+      this.onFailure(error)
+    }
+  }
+
+  /** A member without a key learns of an encrypted backup from the schedule's listings. */
+  #ifEncrypted(dueMs: number): number {
+    return this.#target.encryption === undefined ? Number.POSITIVE_INFINITY : dueMs
+  }
+}
