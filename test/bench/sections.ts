@@ -8,6 +8,7 @@ import { type ClusterSizes, clusterGroups } from './rows/cluster-rows.js'
 import { configGroup } from './rows/config-rows.js'
 import { cpuCostGroups } from './rows/cpu-cost-rows.js'
 import { dataGroups } from './rows/data-rows.js'
+import { encryptionGroup } from './rows/encryption-rows.js'
 import { type EverydaySizes, everydayGroups } from './rows/everyday-rows.js'
 import { goClientGroups } from './rows/go-client-rows.js'
 import { growthGroup } from './rows/growth-rows.js'
@@ -46,5 +47,8 @@ export function allSections(
     { name: 'Go clients', groups: goClientGroups(time) },
     { name: 'topics', groups: [topicGroup] },
     { name: 'continuous backup', groups: [backupGroup(time)] },
+    ...(keys === 0
+      ? []
+      : [{ name: 'encrypted backup', groups: [encryptionGroup(keys, sizes.everyday)] }]),
   ]
 }

@@ -24,16 +24,14 @@ const pollIntervalMs = 50
 export function backupGroup(time: RunTime): Group {
   return {
     ...standalone(backupSteps(time)),
-    obstacle: (subject) => (hasContinuousBackup(subject) ? undefined : 'no continuous backup'),
+    obstacle: (subject) =>
+      hasFlag(subject, '--backup-continuous') ? undefined : 'no continuous backup',
   }
 }
 
-/** Returns false for etcd, and for a release from before continuous backup. */
-function hasContinuousBackup({ program }: BenchSubject): boolean {
-  return (
-    program !== undefined &&
-    execFileSync(process.execPath, [program, '--help']).includes('--backup-continuous')
-  )
+/** Returns false for etcd, and for a release from before the flag. */
+export function hasFlag({ program }: BenchSubject, flag: string): boolean {
+  return program !== undefined && execFileSync(process.execPath, [program, '--help']).includes(flag)
 }
 
 /** The archives grow with the measurement time. */
@@ -62,7 +60,7 @@ function backupSteps({ measureSeconds }: RunTime): readonly Step<Setup>[] {
   ]
 }
 
-function backupFlags(folder: string): string[] {
+export function backupFlags(folder: string): string[] {
   return ['--backup-directory', join(folder, 'archive'), '--backup-continuous']
 }
 
@@ -138,12 +136,19 @@ async function compactDuring(endpoint: string, load: Promise<unknown>): Promise<
   }
 }
 
-async function measureRestore(
+export async function measureRestore(
   program: string,
   folder: string,
   revision: number,
+  flags: readonly string[] = [],
 ): Promise<Measurement[]> {
-  const from = ['--from', join(folder, 'archive'), '--data-dir', join(folder, `at-${revision}`)]
+  const from = [
+    ...flags,
+    '--from',
+    join(folder, 'archive'),
+    '--data-dir',
+    join(folder, `at-${revision}`),
+  ]
   const restoring = run(process.execPath, [program, 'snapshot', 'restore', ...from, '--json'])
   const memory = peakMemoryMib(restoring.child)
   const { figure: tookMs, cpuMs = Number.NaN } = await timedCommand(() => restoring)

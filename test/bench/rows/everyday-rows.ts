@@ -21,6 +21,7 @@ interface Scenario extends EverydaySizes {
   readonly name: string
   readonly updatesPerSecond: number
   readonly delayed?: boolean
+  readonly sharedFlags?: readonly string[]
 }
 
 const memorySamples = 20
@@ -67,7 +68,8 @@ function idleStep(seconds: number): Step<Setup> {
   }
 }
 
-function loadStep({ name, seconds, objects, updatesPerSecond, delayed }: Scenario): Step<Setup> {
+export function loadStep(scenario: Scenario): Step<Setup> {
+  const { name, seconds, objects, updatesPerSecond, delayed, sharedFlags = [] } = scenario
   return {
     rows: rowsOf(name, [
       ...latencyRows.map((row) => ({ name: row.name, unit: 'ms' })),
@@ -79,7 +81,7 @@ function loadStep({ name, seconds, objects, updatesPerSecond, delayed }: Scenari
     ]),
     async measure(setup, time) {
       await using delays = delayed ? new Delays() : undefined
-      await using cluster = await startTlsCluster(setup, { mutual: true, delays })
+      await using cluster = await startTlsCluster(setup, { mutual: true, delays, sharedFlags })
       const { ports, identity, pids } = cluster
       const [port = 0] = ports
       const access = { tls: true, identity }

@@ -18,6 +18,8 @@ export interface TlsCluster extends Servers {
 interface TlsClusterOptions {
   /** Whether clients need a certificate, as peers always do. */
   readonly mutual?: boolean
+  /** Further flags for every member. */
+  readonly sharedFlags?: readonly string[]
   /** Gives each member a slow volume, and a slow link from its peers. */
   readonly delays?: Delays | undefined
 }
@@ -25,7 +27,7 @@ interface TlsClusterOptions {
 /** Starts three members whose clients and peers use TLS. */
 export async function startTlsCluster(
   { subject, folder }: Setup,
-  { mutual = false, delays }: TlsClusterOptions = {},
+  { mutual = false, delays, sharedFlags = [] }: TlsClusterOptions = {},
 ): Promise<TlsCluster> {
   const authority = await Authority.create()
   const ca = writeIdentity(folder, 'ca', authority.identity).cert
@@ -44,7 +46,7 @@ export async function startTlsCluster(
   const specs = members.map(({ spec }) => spec)
   const starts = await Promise.allSettled(
     members.map(({ spec, flags }) =>
-      subject.startOneOf(specs, spec, { identity, flags: [...tlsFlags, ...flags] }),
+      subject.startOneOf(specs, spec, { identity, flags: [...tlsFlags, ...sharedFlags, ...flags] }),
     ),
   )
   const started = starts.flatMap((start) =>
