@@ -12,14 +12,7 @@ import {
 import { openDecrypted } from './decrypted-file.js'
 import { type Header, maxHeaderBytes, openHeader } from './header.js'
 import type { BackupKeys } from './keys.js'
-import {
-  guardContents,
-  guardOf,
-  isSegment,
-  listContents,
-  storedName,
-  visibleNames,
-} from './layout.js'
+import { guardOf, isSegment, listContents, storedName, visibleNames } from './layout.js'
 import { admitReader, admitWriter, markerOf, readMarkers, requireAllKeys } from './markers.js'
 import { type Ciphertext, decrypt, encrypt, plaintextSize } from './payload.js'
 
@@ -55,9 +48,9 @@ export class EncryptedTarget implements Target, Encryption {
   ): Promise<void> {
     const { signal } = options
     const keys = await this.#admit('write', name, options)
-    const guard = guardOf(name)
-    if (guard !== undefined && (await this.#raw.size(guard, { signal })) === undefined) {
-      await this.#raw.put(guard, guardContents(), { signal })
+    const guard = guardOf(name, this.inspect !== undefined)
+    if (guard !== undefined && (await this.#raw.size(guard.name, { signal })) === undefined) {
+      await this.#raw.put(guard.name, guard.bytes, { signal })
     }
     await this.#change(name, () => this.#store(name, contents, keys, options))
   }

@@ -77,30 +77,15 @@ export async function openHeader(start: Buffer, keys: BackupKeys, label: string)
   const id = idPattern.exec(bytes.toString('latin1', 0, end))?.[1]
   const named = keys.ids.indexOf(id ?? '')
   for (const keyIndex of named < 0 ? keys.ids.keys() : [named]) {
-    const fileKey = await unwrap(bytes.subarray(0, end), keys.identity(keyIndex), label)
+    const fileKey = await keys.unwrap(keyIndex, bytes.subarray(0, end)).catch(() => {
+      throw damaged(label, 'invalid age header')
+    })
     if (fileKey === undefined) continue
     const header = { bytes, payloadKey: derivePayloadKey(fileKey, bytes.subarray(end)), keyIndex }
     lastOpened.set(keys, header)
     return header
   }
   throw named < 0 ? wrongKey(label, keys, id) : damaged(label, 'invalid age header')
-}
-
-/** Returns undefined if the header is well-formed, but not for `identity`. */
-async function unwrap(
-  header: Buffer,
-  identity: string,
-  label: string,
-): Promise<Uint8Array | undefined> {
-  const decrypter = new (await loadAge()).Decrypter()
-  const unmatched = new Error()
-  decrypter.addIdentity(identity)
-  // The package's errors have no codes, but it tries identities in order.
-  decrypter.addIdentity({ unwrapFileKey: () => Promise.reject(unmatched) })
-  return decrypter.decryptHeader(header).catch((error: unknown) => {
-    if (error !== unmatched) throw damaged(label, 'invalid age header')
-    return undefined
-  })
 }
 
 function nonceOffset(start: Buffer): number {

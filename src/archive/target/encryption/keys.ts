@@ -4,11 +4,16 @@ import { type FileSystem, readingFile } from '../../../base/disk/file-system.js'
 import { decodeText } from '../../../base/encoding/text-decoding.js'
 import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 
-export const maxKeyFileBytes = 64 * 1024
+const maxKeyFileBytes = 64 * 1024
 const maxKeys = 32
 const secretPattern = /AGE-SECRET-KEY-/i
 
-export const loadAge = lazy(() => import('age-encryption'))
+/** The package is an ES module, which Jest and Node 22 before 22.12 cannot require. */
+export const loadAge = lazy(() =>
+  import('age-encryption').catch((error: unknown) => {
+    throw keyError(`cannot load age-encryption, which encrypted backups need: ${messageOf(error)}`)
+  }),
+)
 
 /** The keys of an age identity file. The first encrypts, and any decrypts. */
 export interface BackupKeys {
@@ -18,8 +23,8 @@ export interface BackupKeys {
   readonly recipients: readonly string[]
   /** The first 16 hexadecimal digits of each recipient's SHA-256. */
   readonly ids: readonly string[]
-  /** A function, so that logging this object reveals no secret. */
-  identity(index: number): string
+  /** Returns the file key, or undefined if the header is not for that key. Rejects if it is invalid. */
+  unwrap(index: number, header: Uint8Array): Promise<Uint8Array | undefined>
 }
 
 export function keyError(message: string): MetastoreError {
@@ -56,8 +61,20 @@ export async function parseBackupKeys(
   }
   if (found.size === 0) throw invalid('it has no line that starts with AGE-SECRET-KEY-1')
   const recipients = [...found.keys()]
-  const identities = [...found.values()]
-  return { origin, recipients, ids: recipients.map(idOf), identity: (at) => identities[at] ?? '' }
+  const unmatched = new Error()
+  const decrypters = [...found.values()].map((identity) => {
+    const decrypter = new age.Decrypter()
+    decrypter.addIdentity(identity)
+    // The package's errors have no codes, but it tries identities in order.
+    decrypter.addIdentity({ unwrapFileKey: () => Promise.reject(unmatched) })
+    return decrypter
+  })
+  const unwrap: BackupKeys['unwrap'] = async (index, header) =>
+    decrypters[index]?.decryptHeader(header).catch((error: unknown) => {
+      if (error !== unmatched) throw error
+      return undefined
+    })
+  return { origin, recipients, ids: recipients.map(idOf), unwrap }
 }
 
 /** Returns a function that reads the file, and returns the same object until the file changes. */

@@ -11,7 +11,7 @@ export const encryptedOwners = 'encrypted-owners'
 const guardSuffix = '-ffffffffffffffff-metastore-9999-01-01T00-00-00.000Z.db.base'
 
 export const isSegment = (name: string): boolean => name.endsWith('.seg')
-export const isSnapshot = (name: string): boolean => /^metastore-.+Z\.db(?:\.records)?$/.test(name)
+const isSnapshot = (name: string): boolean => /^metastore-.+Z\.db(?:\.records)?$/.test(name)
 
 export function storedName(name: string): string {
   return name.split('/')[0] === plainOwners
@@ -28,14 +28,22 @@ export function visibleNames(folder: string, names: readonly string[]): string[]
     .sort()
 }
 
-/** The guard that must exist before `name` does, to stop releases before 0.8.0. */
-export function guardOf(name: string): string | undefined {
+/** The file that must exist before `name` does, to stop releases before 0.8.0. */
+export function guardOf(
+  name: string,
+  isDirectory: boolean,
+): { name: string; bytes: Buffer } | undefined {
+  // They cannot reserve a snapshot's name if a file has the folder's place. S3 allows both.
+  if (isDirectory && name.startsWith(`${plainOwners}/`))
+    return { name: plainOwners, bytes: Buffer.alloc(0) }
   const timeline = /^(continuous\/[\da-f]{16})-.+(?:\/run|\.base)$/.exec(name)?.[1]
-  return timeline && timeline + guardSuffix
+  return timeline === undefined
+    ? undefined
+    : { name: timeline + guardSuffix, bytes: futureManifest() }
 }
 
 /** The start of a base manifest, in a version that no release will read. */
-export function guardContents(): Buffer {
+function futureManifest(): Buffer {
   const bytes = Buffer.alloc(16)
   bytes.write('MSARCBAS')
   bytes.writeUInt32LE(1000, 8)

@@ -44,9 +44,12 @@ export async function requireAllKeys(
 ): Promise<string[]> {
   const ids = await readMarkers(raw, options)
   const missing = ids.find((id) => !keys.ids.includes(id))
-  if (missing !== undefined) throw wrongKey(raw.locate(), keys, missing)
   if (ids.length === 0) await requireOwnOrEmpty(raw, keys, options)
-  return ids
+  if (missing === undefined) return ids
+  const error = wrongKey(raw.locate(), keys, missing)
+  if (!ids.some((id) => keys.ids.includes(id))) throw error
+  const marker = raw.locate(markerOf(missing))
+  throw keyError(`${error.message}, or delete ${marker} if no backup was written with it`)
 }
 
 /**
@@ -68,10 +71,6 @@ export async function admitWriter(
   } catch (error) {
     if (hasCode(error, 'backup-key')) await raw.delete(markerOf(own), options).catch(() => {})
     throw error
-  }
-  // A file in place of this folder keeps older releases from writing snapshots. S3 allows both.
-  if (raw.inspect && !(await raw.list('', options)).includes(plainOwners)) {
-    await raw.put(plainOwners, new Uint8Array(), options)
   }
 }
 

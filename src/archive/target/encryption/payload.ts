@@ -2,6 +2,8 @@
 // is several times slower than Node's.
 
 import { createCipheriv, createDecipheriv } from 'node:crypto'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { concatenate } from '../target.js'
 import { createHeader, damaged, type Header, maxHeaderBytes, openHeader } from './header.js'
 import type { BackupKeys } from './keys.js'
 
@@ -54,9 +56,28 @@ export async function* decrypt(
     const header = await openHeader(front, keys, file.label)
     input.putBack(front.subarray(header.bytes.length))
     if (isAtFront) yield* openChunks(input, header, file.label, start, length)
-    else yield* decryptRange(file, header, start, length)
+    else yield* decryptUnlessReplaced(file, header, start, length)
   } finally {
     await input.close()
+  }
+}
+
+/** An object that is re-encrypted after its header was read is not damaged. */
+async function* decryptUnlessReplaced(
+  file: Ciphertext,
+  header: Header,
+  start: number,
+  length: number,
+): AsyncGenerator<Buffer> {
+  try {
+    yield* decryptRange(file, header, start, length)
+  } catch (error) {
+    if (!hasCode(error, 'data-corrupt')) throw error
+    if (header.bytes.equals(await concatenate(file.read(0, header.bytes.length)))) throw error
+    throw new MetastoreError(
+      'backup-failed',
+      `${file.label} changed while it was being read; try again`,
+    )
   }
 }
 
@@ -118,8 +139,10 @@ async function* openChunks(
     const from = start - index * chunkBytes
     const wanted = plain.subarray(Math.max(0, from), from + length)
     if (wanted.length > 0) yield wanted
-    if (isFinal || from + length <= chunkBytes) return
+    if (isFinal || from + length <= chunkBytes) break
   }
+  // Little is left, and a connection is reused only if its response was read to the end.
+  await input.has(sealedBytes)
 }
 
 /** A big-endian counter of 11 bytes, and a flag. */
