@@ -88,8 +88,10 @@ export async function runRecover(
   progress.show('reading the local data, the backup and the peers')
   const running =
     typeof from === 'object' && 'file' in from
-      ? withSnapshotFiles(from.file, { keyFile, progress, stderr: process.stderr }, (files) =>
-          run({ ...from, files }),
+      ? withSnapshotFiles(
+          from.file,
+          { keyFile, progress, stderr: process.stderr },
+          (files, keyFile) => run({ ...from, files, keyFile }),
         )
       : run(from)
   // A member's sockets and timers do not keep the process alive.

@@ -45,16 +45,20 @@ type Files = Pick<FileSystem, 'open'>
 
 /**
  * Passes `work` the files through which to read the snapshot at a path or S3 URL, and its records,
- * as plaintext.
+ * as plaintext. It also gets the key file for the backups beside the snapshot, if that is encrypted.
  */
 export async function withSnapshotFiles<T>(
   location: string,
   reading: SnapshotReading,
-  work: (files: Files) => Promise<T>,
+  work: (files: Files, keyFile: string | undefined) => Promise<T>,
 ): Promise<T> {
-  const { progress } = reading
+  const { progress, keyFile } = reading
   const decrypting = decrypter(reading)
-  if (!isS3Url(location)) return work(decrypting(files))
+  if (!isS3Url(location)) {
+    // An unreadable file is reported when `work` opens it.
+    const needsKey = keyFile && (await readingFile(files, location, isEncrypted).catch(() => true))
+    return work(decrypting(files), needsKey ? keyFile : undefined)
+  }
   return withObject(location, async (target, name) => {
     const object = await openObject(target, name, {})
     const direct = decrypting({ open: async () => object })
@@ -70,7 +74,7 @@ export async function withSnapshotFiles<T>(
       if (records !== undefined) return records
       throw Object.assign(new Error(`${path} does not exist`), { code: 'ENOENT' })
     }
-    return work(decrypting({ open }))
+    return work(decrypting({ open }), (await isEncrypted(object)) ? keyFile : undefined)
   })
 }
 

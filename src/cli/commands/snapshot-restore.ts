@@ -112,8 +112,8 @@ async function restoreFile(path: string, request: RestoreRequest): Promise<Resto
     request.progress.show(`restoring: ${counted(changes, 'change')}`)
   // Fails before a long download.
   if (isS3Url(path)) await checkedTarget(request)
-  const restored = await withSnapshotFiles(path, request, (files) =>
-    restoreFromFile({ ...request, path, onRestored }, files),
+  const restored = await withSnapshotFiles(path, request, (files, keyFile) =>
+    restoreFromFile({ ...request, path, keyFile, onRestored }, files),
   )
   return { ...restored, recordsPath: recordsPathOf(path) }
 }

@@ -80,6 +80,7 @@ const pathSettings: readonly SettingName[] = [
   'data-dir',
   'wal-dir',
   'backup-directory',
+  'backup-key-file',
   'peer-cert-file',
   'peer-key-file',
   'peer-client-cert-file',
