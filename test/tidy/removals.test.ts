@@ -94,7 +94,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   'store/mvcc/saved-index.ts': ['1 remove', 'the index is rebuilt from the rows'],
   'topics/backup/records-file.ts': ['1 truncate', 'a temporary file'],
   'topics/backup/save-backup.ts': [
-    '2 remove, 1 rename',
+    '2 remove, 1 rename, 1 truncate',
     'a temporary file, and the records of a backup that the user overwrites',
   ],
   'topics/partitions/recovery/inventory.ts': ['1 replaceFile', 'the inventory holds no records'],
