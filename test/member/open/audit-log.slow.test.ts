@@ -1,9 +1,11 @@
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
+import http2 from 'node:http2'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { connect, Metastore, TestClock } from '../../../src/index.js'
+import { runLine } from '../../support/run-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 
@@ -96,6 +98,67 @@ test('logs changes of users, and each denial once', async () => {
     { action: 'Lock.Lock', outcome: 'denied', error: 'invalid-auth-token', name: 'l' },
     { action: 'HTTP.Request', outcome: 'denied' },
     { action: 'Watch.Watch', outcome: 'denied', keys: [{ key: 'w' }] },
+  ])
+})
+
+test('logs downloads from every source, whether permitted or denied', async () => {
+  const users = { root: { password: 'secret' }, ann: { password: 'secret' } }
+  const { server, url, post, closeAndRead } = await start({ auth: { users, bcryptCost: 4 } })
+  await using _server = server
+  const { token } = await post('auth/authenticate', { name: 'root', password: 'secret' })
+  const headers = { authorization: token }
+  await server.client.put('a/k', 'secret')
+  await post(
+    'metastore/topics/create',
+    { name: 't', partitions: 1, replication_factor: 1 },
+    headers,
+  )
+  await post('metastore/topics/append', { topic: 't', records: ['secret'] }, headers)
+  const env = { ETCDCTL_ENDPOINTS: server.endpoints.join() }
+  for (const user of ['root', 'ann']) {
+    await runLine(`snapshot save ${folder}/${user}.db --include-records --user ${user}:secret`, env)
+  }
+  await (await fetch(`${url}/maintenance/snapshot`, { method: 'POST', body: '{}', headers })).text()
+  for await (const _ of server.store.snapshot());
+  for await (const _ of server.store.snapshot()) break
+  expect(await runLine(['export', '', '--user', 'root:secret'], env)).toMatchObject({ code: 0 })
+  for (const more of [
+    {},
+    { keys_only: true },
+    { count_only: true },
+    { key: 'a' },
+    { range_end: 'b' },
+  ]) {
+    await post('kv/range', { key: '\0', range_end: '\0', ...more }, headers)
+  }
+  const lines = await closeAndRead()
+  const action = 'Maintenance.Snapshot'
+  const byRoot = { author: 'root', outcome: 'ok' }
+  expect(lines.filter((line) => /Snapshot|Export|Range/.test(line.action))).toMatchObject([
+    { action, ...byRoot },
+    { action: 'Topics.ExportRecords', ...byRoot, topic: 't', partition: 0, offset: 0 },
+    { action, author: 'ann', outcome: 'denied' },
+    { action, ...byRoot },
+    { action, address: 'embedded', outcome: 'ok' },
+    { action, address: 'embedded', outcome: 'unknown' },
+    { action: 'KV.Range', ...byRoot },
+    { action: 'KV.Range', ...byRoot },
+  ])
+})
+
+test.each(['canceled', 'cut off by a shutdown'])('logs a snapshot that is %s', async (ending) => {
+  const { server, closeAndRead } = await start({})
+  await using _server = server
+  await server.client.put('k', 'secret'.repeat(200_000))
+  const session = http2.connect(`http://${server.endpoints[0]}`).on('error', () => {})
+  const path = '/etcdserverpb.Maintenance/Snapshot'
+  const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' }
+  const stream = session.request(headers).on('error', () => {})
+  await once(stream.end(Buffer.alloc(5)), 'readable')
+  if (ending === 'canceled') session.destroy()
+  expect(await closeAndRead().finally(() => session.destroy())).toMatchObject([
+    { action: 'KV.Put' },
+    { action: 'Maintenance.Snapshot', outcome: 'unknown' },
   ])
 })
 

@@ -11,7 +11,7 @@ import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../../../w
 import { methodRows } from '../../../wire/methods.js'
 import { credentialsOf } from '../permissions.js'
 import { type AuditLog, type AuditOrigin, denials } from './audit-log.js'
-import { actionOf } from './audit-methods.js'
+import { actionOf, isDownload } from './audit-methods.js'
 
 type Services = Pick<HostOptions, 'routes' | 'interceptors'>
 
@@ -38,7 +38,8 @@ function auditInterceptor(log: AuditLog, requests: Requests): Interceptor {
       const request = requests.get(context)
       if (kind === 'unary') requests.delete(context)
       const error = errorOf(status)
-      if (isRead && (error === undefined || !denials.includes(error))) return
+      const isDenied = error !== undefined && denials.includes(error)
+      if (isRead && !isDenied && !isDownload(action, request)) return
       log.record({ action, origin: originOf(context), request, response, error })
     }
     if (kind === 'unary') return { onRequest, onEnd }

@@ -68,6 +68,7 @@ interface Response {
   readonly skipped?: number
   readonly succeeded?: boolean
   readonly baseOffset?: number | bigint
+  readonly offset?: number | bigint
 }
 
 /** Describes a request and its response. Either may be undefined. */
@@ -103,7 +104,7 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
     settings: request.config && listOf(request.config, ({ name }) => name),
     dryRun: request.dryRun || undefined,
     records: request.records?.length,
-    offset: response.baseOffset,
+    offset: response.baseOffset ?? response.offset,
     targetRevision: request.targetRevision || request.revision || undefined,
     succeeded: response.succeeded,
     deleted: response.deleted,

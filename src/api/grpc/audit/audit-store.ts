@@ -1,21 +1,26 @@
 // Audits in-process requests, which pass no interceptor.
+import type { ErrorCode } from '../../../base/errors/error-catalogue.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { inProcessPeer } from '../../../net/rpc/in-process-peer.js'
 import type { CallOptions, SetupStore, Step } from '../../../store/index.js'
 import { methodRows } from '../../../wire/methods.js'
 import type { AuditLog } from './audit-log.js'
-import { actionOf } from './audit-methods.js'
+import { actionOf, isDownload } from './audit-methods.js'
 
-/** Records the changes that the embedding program makes. */
+/** Records the changes and downloads that the embedding program makes. */
 export function auditStep(log: AuditLog): Step {
-  return ({ path, takes }, next) => {
-    if (methodRows.get(path)?.effect === 'read') return next
+  return ({ path, takes, isStream }, next) => {
+    const isRead = methodRows.get(path)?.effect === 'read'
     const action = actionOf(path)
-    return (argument, options) => {
+    return (...args) => {
+      const [argument, options] = args
+      if (isRead && !isDownload(action, argument)) return next(...args)
       const request =
         takes === 'nothing' ? undefined : takes === 'targetId' ? { targetId: argument } : argument
       const { reason } = (options ?? {}) as CallOptions
-      return recorded(log, { action, request, reason }, () => next(argument, options))
+      const call = { action, request, reason }
+      if (isStream) return recordedStream(log, call, next(...args) as AsyncIterable<unknown>)
+      return recorded(log, call, () => next(...args))
     }
   }
 }
@@ -37,7 +42,7 @@ export function auditedSetup(store: SetupStore, log: AuditLog): SetupStore {
   }
 }
 
-interface Change {
+interface Call {
   readonly action: string
   readonly request: unknown
   readonly reason: string | undefined
@@ -45,7 +50,7 @@ interface Change {
 
 async function recorded<Response>(
   log: AuditLog,
-  { action, request, reason }: Change,
+  { action, request, reason }: Call,
   run: () => Response | Promise<Response>,
 ): Promise<Response> {
   const origin = { address: inProcessPeer.address, reason }
@@ -53,10 +58,31 @@ async function recorded<Response>(
   try {
     response = await run()
   } catch (thrown) {
-    const error = thrown instanceof MetastoreError ? thrown.code : 'server-failed'
-    log.record({ action, origin, request, error })
+    log.record({ action, origin, request, error: codeOf(thrown) })
     throw thrown
   }
   log.record({ action, origin, request, response })
   return response
+}
+
+async function* recordedStream(
+  log: AuditLog,
+  { action, request, reason }: Call,
+  responses: AsyncIterable<unknown>,
+): AsyncGenerator<unknown> {
+  // Remains if the reader stops early.
+  let error: ErrorCode | undefined = 'context-canceled'
+  try {
+    yield* responses
+    error = undefined
+  } catch (thrown) {
+    error = codeOf(thrown)
+    throw thrown
+  } finally {
+    log.record({ action, origin: { address: inProcessPeer.address, reason }, request, error })
+  }
+}
+
+function codeOf(thrown: unknown): ErrorCode {
+  return thrown instanceof MetastoreError ? thrown.code : 'server-failed'
 }
