@@ -1,4 +1,4 @@
-# Attaches the npm tarball and the archives to a draft release of the tag. publish.yml builds the other artifacts.
+# Attaches the npm tarball, the archives and a bill of materials to a draft release of the tag. publish.yml builds the other artifacts.
 name: Release
 
 on:
@@ -55,6 +55,14 @@ jobs:
           npm pack --pack-destination release
           cd release
           for file in *.tgz; do sha256sum "$file" >"$file.sha256"; done
+      # With --omit dev, npm would leave out the web UI's bundled libraries, and runtime dependencies that a tool also uses.
+      - name: Write the bill of materials
+        if: matrix.runner == 'ubuntu-24.04'
+        run: |
+          file="metastore-${GITHUB_REF_NAME#v}.cdx.json"
+          npm sbom --sbom-format cyclonedx --package-lock-only >"release/$file"
+          cd release
+          sha256sum "$file" >"$file.sha256"
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
