@@ -20,6 +20,7 @@ const addedFields: Record<string, readonly string[]> = {
     'wait',
   ],
   CertificateStatus: ['caValidFrom', 'caValidUntil', 'trusted', 'validFrom'],
+  ChangeAuth: ['remembersName'],
   CommandHeader: [
     'allRights',
     'bypassesQuota',

@@ -34,6 +34,8 @@ const storedFormats = {
   topicDeletion: { name: 'topic deletion record', introducedIn: { 1: '0.5.0' } },
   /** A member row. It stays at 1 without early compaction, and 0.5.0 reads 2 as 1. */
   bootstrapRecord: { name: 'bootstrap record', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
+  /** A row that earlier releases keep but ignore, so it does not raise `min-version`. Its absence needs no migration. */
+  removedUsers: { name: 'removed users', introducedIn: { 1: '0.8.0' } },
   snapshot: { name: 'snapshot', introducedIn: { 2: first } },
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
   /** The topic records beside a backup. It is not in a data directory. */

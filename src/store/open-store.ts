@@ -93,6 +93,8 @@ export interface OpenStoreOptions {
   readonly progressIntervalMs: number
   /** Password hasher, owned by the store. Defaults to bcrypt with etcd's default cost. */
   readonly passwords?: Passwords | undefined
+  /** Whether this member verifies client certificates. It only affects warnings. */
+  readonly certificatesLogIn?: boolean | undefined
   /** Idle timeout of a simple token. */
   readonly tokenTtlMs?: number | undefined
   /** Issue JWTs at login. Defaults to simple tokens, which members keep in memory. */
@@ -276,6 +278,7 @@ function connect(
   const auth = new AuthService({
     ...context,
     passwords: options.passwords ?? new BcryptPasswords(storeDefaults.bcryptCost),
+    certificatesLogIn: options.certificatesLogIn ?? false,
     tokenTtlMs: options.tokenTtlMs ?? storeDefaults.tokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
     onPermissionsChanged: () => hub.permissionsChanged(),

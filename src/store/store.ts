@@ -20,6 +20,7 @@ import type {
   ChangeAuthResponse,
   ChangesRequest,
   ChangesResponse,
+  CheckUserNameResponse,
   CompactionRequest,
   CompactionResponse,
   DeleteRangeRequest,
@@ -128,6 +129,8 @@ export interface Auth {
   /** Like {@link status}, with the caller's identity. */
   whoAmI(options: CallerOptions): WhoAmIResponse
   user(name: string, options: CallerOptions): Promise<AuthUserGetResponse>
+  /** Whether a removed user's certificate could log in under this name. The API requires the root role. */
+  checkUserName(name: string): CheckUserNameResponse
   users(options: CallerOptions): Promise<AuthUserListResponse>
   role(name: string, options: CallerOptions): Promise<AuthRoleGetResponse>
   roles(options: CallerOptions): Promise<AuthRoleListResponse>

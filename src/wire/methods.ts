@@ -57,7 +57,8 @@ export interface EmbeddedMethod {
 
 export interface MethodRow extends MethodOptions {
   /**
-   * `read`: audited only if denied. `write`: always audited, and never fails with a status that
+   * `read`: audited only if denied, or if it downloads the store or a partition.
+   * `write`: always audited, and never fails with a status that
    * clients retry as safe. `enqueue`: always audited, but safe to retry, because it leaves the queue
    * before failing and a retry reuses the key of its lease.
    */
@@ -193,6 +194,7 @@ const table: MethodTable = {
     GetRaftStatus: read('users', ['metastore/raft/status'], { withoutData: true }),
     GetClusterStatus: read('users', ['metastore/cluster/status'], { withoutData: true }),
     WhoAmI: read('everyone', ['metastore/whoami'], { cost: 'uncounted' }),
+    CheckUserName: read('root', ['metastore/users/check-name']),
     GetPrefixSizes: read('root', ['metastore/top/prefixes'], {
       cost: 'uncounted',
       withoutQuorum: true,

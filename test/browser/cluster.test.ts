@@ -343,6 +343,37 @@ test('users and roles created in the web UI can log in', async () => {
   expect(await page.getByRole('button', { name: 'New user' }).count()).toBe(0)
 })
 
+test('deleting a user and reusing its name warn where certificates log in', async () => {
+  await using folder = await temporaryFolder('browser')
+  const { cert, key } = writeIdentity(folder.path, 'north', await selfSigned({}))
+  const urls = 'http://127.0.0.1:0,https://127.0.0.1:0'
+  const tls = ['--cert-file', cert, '--key-file', key, '--trusted-ca-file', cert]
+  await using served = await serveKeys({}, '--listen-client-urls', urls, ...tls)
+  await using visitor = await visit(browser, `${served.url}/#/users`)
+  const { page } = visitor
+  const click = (name: string) => page.getByRole('button', { name }).last().click()
+  const warning = page.getByRole('alert').getByText('a new name')
+  const create = async () => {
+    await click('New user')
+    await page.getByLabel('Name').fill('ann')
+    await page.getByLabel('Password').fill('first')
+    await click('Create')
+  }
+  await create()
+  await click('Delete user')
+  await warning.waitFor()
+  await click('Delete user')
+  await page.getByText('No users.').waitFor()
+  await create()
+  await warning.waitFor()
+  await click('Cancel')
+  await warning.waitFor({ state: 'detached' })
+  expect((await served.member.store.auth.users()).users).toEqual([])
+  await click('Create')
+  await click('Reuse name')
+  await page.getByRole('heading', { name: 'User ann' }).waitFor()
+})
+
 test('a topic shows partition leaders, record counts and lag', async () => {
   await using served = await serveKeys({}, '--name', 'north')
   const call = (path: string, request: object) =>

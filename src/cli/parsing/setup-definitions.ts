@@ -5,6 +5,9 @@ const sanFlag = repeatable(
   flag('--san <host>', "Additional DNS name or IP address in a member's certificates; repeatable"),
 )
 
+const revokesNothing =
+  'Earlier certificates for this name stay valid. If a key has leaked, remove its user and choose a new name.'
+
 const sharedFlags = [
   flag('--days <number>', 'Validity of the certificates, from 1 to 3650 (default: 365)'),
   flag('--dir <path>', 'Where admin/ and the other folders are (default: the working directory)'),
@@ -45,12 +48,14 @@ const cert = {
     {
       name: 'client',
       summary: 'Write a folder with a client certificate for a user',
+      details: revokesNothing,
       operands: [user],
       flags: sharedFlags,
     },
     {
       name: 'browser',
       summary: "Write a user's client certificate as a PKCS#12 file, and print its password",
+      details: revokesNothing,
       operands: [user],
       flags: sharedFlags,
     },

@@ -1,5 +1,6 @@
 import { abortable, writeCanceledError } from '../../base/async/cancel-signal.js'
 import { anonymous, type Caller, program } from '../../base/caller.js'
+import { abridge } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
   type Admission,
@@ -12,12 +13,19 @@ import {
   AuthUserListResponse,
   ChangeAuth,
   type ChangeAuthResponse,
+  CheckUserNameResponse,
   CommandHeader,
   type GrantTokenResponse,
   WhoAmIResponse,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import type { AuthListener, AuthTable, RequiredPermission } from '../mvcc/index.js'
+import {
+  type AuthListener,
+  type AuthTable,
+  type RequiredPermission,
+  removedUsersVersion,
+  wasUserRemoved,
+} from '../mvcc/index.js'
 import { refreshed } from '../proposer.js'
 import type { Auth, CallerOptions, Credentials } from '../store.js'
 import { admissionOf, confirmAdmission } from './admissions.js'
@@ -28,7 +36,19 @@ import type { Passwords } from './passwords.js'
 import { logIndexOf, randomTokenPrefix, SimpleTokens } from './simple-tokens.js'
 
 export interface AuthServiceParts
-  extends Pick<StoreContext, 'state' | 'node' | 'headers' | 'proposer' | 'clock' | 'random'> {
+  extends Pick<
+    StoreContext,
+    | 'state'
+    | 'node'
+    | 'headers'
+    | 'proposer'
+    | 'clock'
+    | 'random'
+    | 'engine'
+    | 'versions'
+    | 'logger'
+  > {
+  readonly certificatesLogIn: boolean
   readonly passwords: Passwords
   /** Idle timeout of a simple token. */
   readonly tokenTtlMs: number
@@ -161,6 +181,34 @@ export class AuthService implements Auth, AuthListener {
     // Authorize first, because hashing a password is expensive.
     this.require('root', options)
     const changeAuth = await this.#withHashes(ChangeAuth.create(init), options)
+    const { userAdd, userDelete } = changeAuth
+    const { versions, certificatesLogIn, logger } = this.#parts
+    // An older member would not write the row, and all members should have the same rows.
+    if (userDelete !== undefined && !versions.anyOlderThan(removedUsersVersion)) {
+      changeAuth.remembersName = true
+    }
+    const response = await this.#propose(changeAuth, options)
+    // etcd's clients cannot be warned in the response.
+    if (userAdd !== undefined && certificatesLogIn && this.#wasRemoved(userAdd.name)) {
+      logger.warn("a removed user's name was reused, so its certificates log in again", {
+        user: abridge(userAdd.name),
+        hint: 'if one may be in the wrong hands, remove this user and choose a new name',
+      })
+    }
+    return response
+  }
+
+  checkUserName(name: string): CheckUserNameResponse {
+    const { certificatesLogIn } = this.#parts
+    return CheckUserNameResponse.create({ wasRemoved: this.#wasRemoved(name), certificatesLogIn })
+  }
+
+  /** `auth enable` re-creates root, which can have no other name. */
+  #wasRemoved(name: string): boolean {
+    return name !== 'root' && wasUserRemoved(this.#parts.engine, name)
+  }
+
+  #propose(changeAuth: ChangeAuth, options: CallerOptions): Promise<ChangeAuthResponse> {
     const { caller, signal } = options
     const { proposer } = this.#parts
     // Without credentials to revalidate, a change is never proposed twice.

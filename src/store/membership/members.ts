@@ -156,6 +156,15 @@ export class MemberVersions {
     return this.#problemWith(version) === undefined
   }
 
+  /** Whether another member has published an older version. One that has never run does not count. */
+  anyOlderThan(version: string): boolean {
+    const { engine, memberId } = this.#parts
+    return this.#members().some((id) => {
+      const record = recordedMember(engine, id)
+      return id !== memberId && !!record?.version && isOlder(record.version, version)
+    })
+  }
+
   /**
    * etcd's cluster version, such as 3.7.0. Undefined until all members have published their
    * version.

@@ -1,5 +1,6 @@
 export { restoreApplyState } from './apply-state.js'
 export type { AuthContents, AuthListener, AuthTable } from './auth/auth-table.js'
+export { wasUserRemoved } from './auth/removed-users.js'
 export { permissionsForRange, type RequiredPermission } from './auth/required-permissions.js'
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'
 export { costOf, kindOf, leasesChangedBy, specOf, thisRelease } from './commands/command-rules.js'
@@ -38,6 +39,7 @@ export {
   namedGrantsVersion,
   quotaBypassVersion,
   type Release,
+  removedUsersVersion,
   userPrefixVersion,
 } from './release.js'
 export type {

@@ -14,7 +14,7 @@ import {
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import type { KeyValue, RangeResponse } from '../base/messages.js'
-import { CallError, type Server } from '../base/server.js'
+import { CallError, emptyIfUnknownRoute, type Server } from '../base/server.js'
 
 const invalidArgument = 3
 const notFound = 5
@@ -99,12 +99,7 @@ async function readAtomicLimits(
 ): Promise<TransactionLimits | undefined> {
   const limits = await server
     .call<Record<string, string>>('metastore/keys/import-limits', {}, signal)
-    .catch((error): Record<string, string> => {
-      // A load balancer may have chosen an older member, whose 404 need not be JSON.
-      if (error instanceof CallError && (error.code === notFound || /HTTP 404/.test(error.message)))
-        return {}
-      throw error
-    })
+    .catch(emptyIfUnknownRoute)
   const maxOperations = Number(limits.max_operations ?? 0)
   return maxOperations > 0 ? { maxOperations, maxBytes: Number(limits.max_bytes) } : undefined
 }

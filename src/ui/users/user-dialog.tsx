@@ -2,7 +2,8 @@ import { useRef, useState } from 'preact/hooks'
 import type { Question } from '../base/confirmation.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { useSurroundings } from '../base/hooks.js'
-import type { User } from './user-store.js'
+import type { Server } from '../base/server.js'
+import { checkUserName, type User } from './user-store.js'
 
 export interface ChangingProps {
   /** Called after a change on the server. */
@@ -20,13 +21,15 @@ export function useChange(onChanged: () => void) {
     path: string,
     request: object,
     done: string,
-    question?: Question,
+    question?: Question | ((server: Server) => Promise<Question | undefined>),
   ): Promise<boolean> => {
     const id = JSON.stringify([path, request])
-    if (pending.has(id) || (question !== undefined && !(await confirm(question)))) return false
+    if (pending.has(id)) return false
     pending.add(id)
     try {
-      await server.call(`auth/${path}`, request)
+      const asked = typeof question === 'function' ? await question(server) : question
+      if (asked !== undefined && !(await confirm(asked))) return false
+      await server.call(`auth/${path}`, request).finally(onChanged)
       setOutcome({ text: done, failed: false })
       return true
     } catch (error) {
@@ -34,7 +37,6 @@ export function useChange(onChanged: () => void) {
       return false
     } finally {
       pending.delete(id)
-      onChanged()
     }
   }
   const said = (
@@ -116,15 +118,34 @@ export function UserDialog({
       <DialogEnd
         title="Delete user"
         run={() =>
-          change('user/delete', { name }, `Deleted ${name}.`, {
-            title: `Delete user ${name}?`,
-            consequence: `Clients that log in as ${name} lose all access. This cannot be undone.`,
-            action: 'Delete user',
-          })
+          change('user/delete', { name }, `Deleted ${name}.`, (server) =>
+            deletionQuestion(server, name),
+          )
         }
       />
     </Dialog>
   )
+}
+
+async function deletionQuestion(server: Server, name: string): Promise<Question> {
+  const warning = (await checkUserName(server, name)).certificates_log_in
+    ? ' Its certificates are not revoked, and would log in as any new user of that name. Give its replacement a new name.'
+    : ''
+  return {
+    title: `Delete user ${name}?`,
+    consequence: `Clients that log in as ${name} lose all access. This cannot be undone.${warning}`,
+    action: 'Delete user',
+  }
+}
+
+async function reuseQuestion(server: Server, name: string): Promise<Question | undefined> {
+  const check = await checkUserName(server, name)
+  if (!check.certificates_log_in || !check.was_removed) return undefined
+  return {
+    title: `Reuse the name ${name}?`,
+    consequence: `A user named ${name} was deleted earlier, and its certificates will log in as the new user. If one may be in the wrong hands, choose a new name.`,
+    action: 'Reuse name',
+  }
 }
 
 interface DialogEndProps {
@@ -165,7 +186,8 @@ export function NewDialog({ kind, onMade, onClose }: NewDialogProps) {
   const [password, setPassword] = useState('')
   const make = async () => {
     const request = kind === 'user' ? { name, password } : { name }
-    if (await change(`${kind}/add`, request, '')) onMade(name)
+    const question = kind === 'user' ? (server: Server) => reuseQuestion(server, name) : undefined
+    if (await change(`${kind}/add`, request, '', question)) onMade(name)
   }
   return (
     <Dialog title={`New ${kind}`} onClose={onClose}>

@@ -1,5 +1,5 @@
 import { type Bytes, fromBase64, prefixRange } from '../base/bytes.js'
-import { CallError, type Server } from '../base/server.js'
+import { CallError, emptyIfUnknownRoute, type Server } from '../base/server.js'
 
 export interface User {
   readonly name: string
@@ -42,6 +42,16 @@ export async function readAccess(server: Server): Promise<Access> {
     const roles = await Promise.all(user.roles.map((role) => readRole(server, role)))
     return { isEnabled: enabled, isManager: false, users: [user], roles }
   }
+}
+
+interface NameCheck {
+  readonly was_removed?: boolean
+  readonly certificates_log_in?: boolean
+}
+
+/** Whether a removed user's certificate could log in under this name. */
+export function checkUserName(server: Server, name: string): Promise<NameCheck> {
+  return server.call<NameCheck>('metastore/users/check-name', { name }).catch(emptyIfUnknownRoute)
 }
 
 async function readUser(server: Server, name: string): Promise<User> {

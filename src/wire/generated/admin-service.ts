@@ -1,5 +1,7 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
 import {
+  CheckUserNameRequest,
+  CheckUserNameResponse,
   GetClientActivityRequest,
   GetClientActivityResponse,
   GetClusterStatusRequest,
@@ -47,10 +49,18 @@ export const whoAmIMethod = {
   response: WhoAmIResponse,
 } as const
 
+export const checkUserNameMethod = {
+  path: '/metastore.v1.Admin/CheckUserName',
+  kind: 'unary',
+  request: CheckUserNameRequest,
+  response: CheckUserNameResponse,
+} as const
+
 export const AdminService = {
   getRaftStatus: getRaftStatusMethod,
   getClusterStatus: getClusterStatusMethod,
   getPrefixSizes: getPrefixSizesMethod,
   getClientActivity: getClientActivityMethod,
   whoAmI: whoAmIMethod,
+  checkUserName: checkUserNameMethod,
 } as const

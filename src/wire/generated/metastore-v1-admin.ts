@@ -100,6 +100,94 @@ function writeWhoAmIResponse(message: WhoAmIResponse, writer: Writer): void {
   if (message.authEnabled) writer.bool(8, message.authEnabled)
 }
 
+export interface CheckUserNameRequest {
+  name: string
+}
+
+export const CheckUserNameRequest: MessageCodec<CheckUserNameRequest> = {
+  name: 'metastore.v1.CheckUserNameRequest',
+  create: (init = {}) => ({
+    name: init.name ?? '',
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeCheckUserNameRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readCheckUserNameRequest(new Reader(bytes)),
+  read: readCheckUserNameRequest,
+  write: writeCheckUserNameRequest,
+}
+
+function readCheckUserNameRequest(reader: Reader): CheckUserNameRequest {
+  let name = ''
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        name = reader.string()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    name,
+  }
+}
+
+function writeCheckUserNameRequest(message: CheckUserNameRequest, writer: Writer): void {
+  if (message.name !== '') writer.string(10, message.name)
+}
+
+export interface CheckUserNameResponse {
+  wasRemoved: boolean
+  certificatesLogIn: boolean
+}
+
+export const CheckUserNameResponse: MessageCodec<CheckUserNameResponse> = {
+  name: 'metastore.v1.CheckUserNameResponse',
+  create: (init = {}) => ({
+    wasRemoved: init.wasRemoved ?? false,
+    certificatesLogIn: init.certificatesLogIn ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeCheckUserNameResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readCheckUserNameResponse(new Reader(bytes)),
+  read: readCheckUserNameResponse,
+  write: writeCheckUserNameResponse,
+}
+
+function readCheckUserNameResponse(reader: Reader): CheckUserNameResponse {
+  let wasRemoved = false
+  let certificatesLogIn = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        wasRemoved = reader.bool()
+        break
+      case 16:
+        certificatesLogIn = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    wasRemoved,
+    certificatesLogIn,
+  }
+}
+
+function writeCheckUserNameResponse(message: CheckUserNameResponse, writer: Writer): void {
+  if (message.certificatesLogIn) writer.bool(16, message.certificatesLogIn)
+  if (message.wasRemoved) writer.bool(8, message.wasRemoved)
+}
+
 export type GetClusterStatusRequest = Record<string, never>
 
 export const GetClusterStatusRequest: MessageCodec<GetClusterStatusRequest> = {

@@ -1175,6 +1175,7 @@ export interface ChangeAuth {
   roleDelete: AuthRoleDeleteRequest | undefined
   roleGrantPermission: AuthRoleGrantPermissionRequest | undefined
   roleRevokePermission: AuthRoleRevokePermissionRequest | undefined
+  remembersName?: boolean | undefined
 }
 
 export const ChangeAuth: MessageCodec<ChangeAuth> = {
@@ -1191,6 +1192,7 @@ export const ChangeAuth: MessageCodec<ChangeAuth> = {
     roleDelete: init.roleDelete,
     roleGrantPermission: init.roleGrantPermission,
     roleRevokePermission: init.roleRevokePermission,
+    remembersName: init.remembersName,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1214,6 +1216,7 @@ function readChangeAuth(reader: Reader): ChangeAuth {
   let roleDelete: AuthRoleDeleteRequest | undefined
   let roleGrantPermission: AuthRoleGrantPermissionRequest | undefined
   let roleRevokePermission: AuthRoleRevokePermissionRequest | undefined
+  let remembersName: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1404,6 +1407,9 @@ function readChangeAuth(reader: Reader): ChangeAuth {
         reader.leave(outer)
         break
       }
+      case 96:
+        remembersName = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -1420,10 +1426,12 @@ function readChangeAuth(reader: Reader): ChangeAuth {
     roleDelete,
     roleGrantPermission,
     roleRevokePermission,
+    remembersName,
   }
 }
 
 function writeChangeAuth(message: ChangeAuth, writer: Writer): void {
+  if (message.remembersName !== undefined) writer.bool(96, message.remembersName)
   if (message.roleRevokePermission !== undefined) {
     const mark = writer.mark()
     AuthRoleRevokePermissionRequest.write(message.roleRevokePermission, writer)

@@ -11,6 +11,7 @@ import {
   AuthUserListResponse,
   ChangeAuthResponse,
   ChangesResponse,
+  CheckUserNameResponse,
   CompactionResponse,
   DeleteRangeResponse,
   DiffResponse,
@@ -87,6 +88,7 @@ export class FakeStore implements Store {
     authenticate: (request, options) =>
       this.#answer('auth.authenticate', request, options, AuthenticateResponse.create({ header })),
     status: () => AuthStatusResponse.create({ header }),
+    checkUserName: () => CheckUserNameResponse.create({}),
     whoAmI: () => WhoAmIResponse.create({}),
     user: (name, options) =>
       this.#answer('auth.user', { name }, options, AuthUserGetResponse.create({ header })),

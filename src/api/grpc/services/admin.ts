@@ -43,6 +43,7 @@ export function adminRoutes(options: AdminOptions): Route[] {
       options.store.prefixSizes(request, call),
     ),
     storeRoute(AdminService.whoAmI, (_request, call) => options.store.auth.whoAmI(call)),
+    unary(AdminService.checkUserName, ({ name }) => options.store.auth.checkUserName(name)),
   ]
 }
 

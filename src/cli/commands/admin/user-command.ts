@@ -4,7 +4,7 @@
 import { quote, shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode } from '../../../base/errors/errors.js'
 import { connectStore, extraCredentials, type RemoteStore } from '../../../client/index.js'
-import { AuthService } from '../../../wire/generated/services.js'
+import { AdminService, AuthService } from '../../../wire/generated/services.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { printPreview } from '../../output/dry-run.js'
 import { formatTable, printProblem } from '../../output/printing.js'
@@ -64,6 +64,7 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
     const kept = (!created && held) || []
     const notes = topicNotes(name, wanted, kept, flags.endpoints[0])
     for (const note of notes) printProblem(process.stderr, note)
+    if (created) await warnOfReuse(store, name, process)
     const fields = {
       name,
       created,
@@ -96,6 +97,22 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
     const line = `${created ? 'Created' : 'Updated'} user ${quote(name)}${access}`
     await printResult([line], fields, command, process)
   })
+}
+
+async function warnOfReuse(
+  store: RemoteStore,
+  name: string,
+  { stderr }: CommandProcess,
+): Promise<void> {
+  const check = await checkUserName(store, name)
+  if (!check?.certificatesLogIn || !check.wasRemoved) return
+  const warning = `warning: a user named ${quote(name)} was removed earlier, and its certificates log in as any new user of that name, even if you issue a new key; if one may be in the wrong hands, remove this user and choose a new name`
+  printProblem(stderr, warning)
+}
+
+/** Returns undefined for etcd and for releases before 0.8.0. */
+function checkUserName(store: RemoteStore, name: string) {
+  return store.call(AdminService.checkUserName, { name }, asRead).catch(ignoring('unimplemented'))
 }
 
 function checkAddition(command: Subcommand<'user add'>, process: CommandProcess): void {
@@ -150,6 +167,11 @@ export function removeUser(
     if (revoked.length > 0) {
       if (sharer !== undefined) throw sharedRoleError(name, sharer)
       return revoke(store, held ?? [], command, process)
+    }
+    // Before the removal, because administrators can remove themselves.
+    if ((await checkUserName(store, name))?.certificatesLogIn) {
+      const warning = `warning: certificates for ${quote(name)} are not revoked, and would log in as any new user of that name; give its replacement a new name`
+      printProblem(process.stderr, warning)
     }
     const fields = { name }
     if (command.flags['dry-run']) {
@@ -235,7 +257,7 @@ export function changePassword(
 }
 
 function noPasswordError(name: string): Error {
-  const remedy = name === root ? '' : '; to give it a password, remove it and add it again'
+  const remedy = name === root ? '' : '; for a password, add a user with a new name'
   return new Error(`user ${quote(name)} logs in only by certificate${remedy}`)
 }
 

@@ -39,6 +39,7 @@ import {
   StopCorruptMemberResponse,
   type TxnRequest,
 } from '../../../wire/index.js'
+import { rememberRemovedUser } from '../auth/removed-users.js'
 import { Rejection } from '../rejection.js'
 import { clusterVersion, namedGrantsVersion } from '../release.js'
 import { clusterVersionRow, downgradeRow, leaseRow } from '../rows/rows.js'
@@ -210,6 +211,8 @@ export function applySetDowngrade(
 
 export function applyChangeAuth(context: CommandContext, request: ChangeAuth): CommandResult {
   context.auth.change(context.stage, request)
+  const { userDelete, remembersName } = request
+  if (userDelete !== undefined && remembersName) rememberRemovedUser(context.stage, userDelete.name)
   return { response: ChangeAuthResponse.create({ header: header(context) }) }
 }
 

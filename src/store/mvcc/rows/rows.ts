@@ -28,6 +28,7 @@ import { KeyValue } from '../../../wire/index.js'
  *     n<member8>         a member's published attributes
  *     o                  metadata of the installed snapshot
  *     p                  who owns the keys under `__metastore/`; see `prefix-reservation.ts`
+ *     q                  the names of removed users; see `auth/removed-users.ts`
  *     r                  the minimum metastore version that can read the state, if any
  *     s                  the storage quota, if any
  *     t<name>            a role
@@ -47,6 +48,7 @@ export const infoSummaryRow = 'l'
 export const metaRow = 'm'
 export const snapshotMetadataRow = 'o'
 export const prefixOwnerRow = 'p'
+export const removedUsersRow = 'q'
 export const requiredVersionRow = 'r'
 export const quotaRow = 's'
 export const clusterVersionRow = 'v'

@@ -8,6 +8,7 @@ import {
   metaRow,
   prefixOwnerRow,
   quotaRow,
+  removedUsersRow,
   requiredVersionRow,
 } from './rows.js'
 import { skippedRowsError } from './scan-errors.js'
@@ -21,6 +22,7 @@ const singleRows = [
   infoSummaryRow,
   metaRow,
   prefixOwnerRow,
+  removedUsersRow,
   requiredVersionRow,
   quotaRow,
   clusterVersionRow,

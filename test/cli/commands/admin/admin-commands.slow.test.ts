@@ -145,6 +145,28 @@ test('a certificate user can use config, run, watches and locks under its prefix
     '2\n',
   )
   expect((await run(shop, 'user add shop --write other/')).err).toContain('permission denied')
+
+  expect((await run(root, 'user passwd shop --password-stdin')).err).toContain(
+    'add a user with a new name',
+  )
+  expect(await run(root, 'user add shop2 --read shop/ --password-stdin')).toMatchObject({ err: '' })
+  expect((await run(shop, 'get shop/env/port --user shop2:secret')).out).toBe('2')
+  const warned = { code: 0, err: expect.stringMatching(/^[^\n]*warning: .* a new name\n$/) }
+  expect(await run(root, 'user remove shop2')).toEqual({ ...warned, out: 'Removed user "shop2"\n' })
+  expect(await run(root, 'user add shop2 --cert-only')).toEqual({
+    ...warned,
+    out: 'Created user "shop2"\n',
+  })
+})
+
+test('a name is reused without a warning where no certificate logs in', async () => {
+  const { run } = await start()
+  for (const line of ['add a --cert-only', 'remove a', 'add a --cert-only']) {
+    expect(await run(`user ${line}`)).toMatchObject({
+      code: 0,
+      err: expect.not.stringContaining('certificate'),
+    })
+  }
 })
 
 test('a removal may not cost the quorum', async () => {

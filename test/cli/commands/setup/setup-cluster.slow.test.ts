@@ -134,6 +134,28 @@ test('a named administrator manages users and compacts, until it is removed', as
   expect(await cluster.as('ann', 'get k')).toContain('permission denied')
 })
 
+test('reusing a removed name warns after a restart too, and a new name shuts out the old key', async () => {
+  const cluster = await createCluster(['a'])
+  await cluster.start('a')
+  const add = (name) => cluster.as('admin', `user add ${name} --cert-only --write shop/`)
+  for (const name of ['shop', 'shop2']) await cluster.setUp(`cert client ${name}`)
+  await add('shop')
+  expect(await cluster.as('admin', 'user remove shop --write shop/')).not.toContain('warning')
+  expect(await cluster.as('admin', 'user remove shop')).toContain('give its replacement a new name')
+  await cluster.stop('a')
+  await cluster.start('a')
+  for (const words of ['shop --dry-run', 'shop']) {
+    expect(await add(words)).toContain('remove this user and choose a new name')
+  }
+  expect(await add('shop')).not.toContain('warning')
+
+  await cluster.as('admin', 'user remove shop')
+  expect(await add('shop2')).not.toContain('warning')
+  expect(await cluster.as('shop2', 'put shop/k 1')).toBe('OK\n')
+  expect(await cluster.as('shop', 'get shop/k')).toContain('permission denied')
+  expect(cluster.lines.filter(({ message }) => message.includes('name was reused'))).toHaveLength(1)
+})
+
 test.each(['kept', 'lost'])(
   'no request fails during a rotation, with admin %s',
   async (admin) => {

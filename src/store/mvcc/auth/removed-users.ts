@@ -1,0 +1,30 @@
+// Remembers the names of removed users, because a certificate outlives its user. The row holds the
+// format (1 byte), then the CRC-32C of each name (4 bytes, little-endian), oldest first. It only
+// causes warnings, so hashes and backups omit it, and any other format counts as empty.
+
+import { crc32c } from '../../../base/encoding/crc32c.js'
+import { currentFormat } from '../../../base/formats.js'
+import { removedUsersRow } from '../rows/rows.js'
+import type { Stage } from '../writes/stage.js'
+
+const maxNames = 1000
+const format = currentFormat('removedUsers')
+
+export function wasUserRemoved(rows: Pick<Stage, 'get'>, name: string): boolean {
+  return readChecksums(rows).includes(crc32c(Buffer.from(name)))
+}
+
+export function rememberRemovedUser(rows: Pick<Stage, 'get' | 'set'>, name: string): void {
+  const added = crc32c(Buffer.from(name))
+  const kept = [...readChecksums(rows).filter((each) => each !== added), added].slice(-maxNames)
+  const row = Buffer.alloc(1 + 4 * kept.length)
+  row[0] = format
+  for (const [at, checksum] of kept.entries()) row.writeUInt32LE(checksum, 1 + 4 * at)
+  rows.set(removedUsersRow, row)
+}
+
+function readChecksums(rows: Pick<Stage, 'get'>): number[] {
+  const row = rows.get(removedUsersRow)
+  if (row?.[0] !== format) return []
+  return Array.from({ length: (row.length - 1) >> 2 }, (_, at) => row.readUInt32LE(1 + 4 * at))
+}

@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest'
+import { createMetastore } from '../support/embedded-server.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { unpackFixture } from './fixture.js'
+
+test.each([
+  ['removed-users', true],
+  ['b60abb0', false],
+])('the data of %s opens, and remembers a removed user: %s', async (fixture, wasRemoved) => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture(fixture, 'level', folder.path)
+  await using server = await createMetastore({ dataDirectory: folder.path, engine: 'level' })
+  expect(server.replicatedStore.auth.checkUserName('gone')).toMatchObject({ wasRemoved })
+})
