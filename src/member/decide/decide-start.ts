@@ -2,6 +2,7 @@ import { WorkCounts } from '../../api/http/index.js'
 import { lazy } from '../../base/async/lazy.js'
 import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
+import { SeedOffer } from '../../wire/index.js'
 import { checkInitialCluster, type MemberConfiguration } from '../configuration/index.js'
 import type { DataDirectory } from '../data-directory/data-directory.js'
 import { isUnstartedSeed, RecoveryFile } from '../data-directory/recovery-record.js'
@@ -22,10 +23,13 @@ import { peersToAsk } from './find-members.js'
 import { archiveIntervalMs, Inquiry } from './inquiry.js'
 import type { DiskState } from './inspect-disk.js'
 import { logStart } from './log-start.js'
-import { awaitKey, highestOffer, mayRestore, ownOffer } from './plan-seeding.js'
+import { awaitKey, mayRestore, ownOffer } from './plan-seeding.js'
 import type { FoundArchive } from './read-archive.js'
 import { directoryOf, type FoundDisk, readDisk, readDiskState } from './read-disk.js'
 import { Waiting } from './waiting.js'
+
+/** Keeps the others from loading too, if they see more of the archive meanwhile. */
+const loadingOffer = SeedOffer.create({ appliedIndex: Number.MAX_SAFE_INTEGER })
 
 /** How to start, and where the data is. The sources stay open until it is installed. */
 export interface Decision {
@@ -122,7 +126,7 @@ async function decideAndInstall(
   })
   waiting.decided(start, inquiry.facts)
   const decision = { start, etcd, archive: inquiry.archive, setsAside: state.kind === 'data' }
-  const lastOffer = start.kind === 'restore' ? highestOffer : offer()
+  const lastOffer = start.kind === 'restore' ? loadingOffer : offer()
   offer = () => lastOffer
   inquiry.close()
 

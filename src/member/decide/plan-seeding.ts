@@ -23,9 +23,6 @@ import { reject, type StartPlan, type Wait } from './start-plan.js'
 
 const newMemberGraceMs = 60_000
 
-/** Keeps the others from loading, however much of the archive they see. */
-export const highestOffer = SeedOffer.create({ appliedIndex: Number.MAX_SAFE_INTEGER })
-
 export function keyErrorOf(archive: ArchiveFacts): MetastoreError | undefined {
   return 'error' in archive && archive.error.code === 'backup-key' ? archive.error : undefined
 }
@@ -49,7 +46,7 @@ export function ownOffer({ flags, disk, archive }: StartFacts): SeedOffer | unde
   if (archive.kind === 'empty') return SeedOffer.create()
   if (archive.kind === 'restorable') return SeedOffer.create({ appliedIndex: archive.revision })
   // Unlike a bucket, a directory may be this member's own, and hold more than the others see.
-  if (keyErrorOf(archive) && !isS3Url(flags.backups?.directory ?? '')) return highestOffer
+  if (keyErrorOf(archive) && !isS3Url(flags.backups?.directory ?? '')) return undefined
   return archive.kind === 'unusable' ? SeedOffer.create({ appliedIndex: 1 }) : undefined
 }
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import * as v from 'valibot'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { openHeader } from '../../../../src/archive/format/files/envelope.js'
 import { decodeParts } from '../../../../src/archive/format/files/segment.js'
 import {
@@ -16,6 +16,7 @@ import {
   readCatalogue,
   readEntries,
 } from '../../../../src/archive/format/index.js'
+import { MetastoreError } from '../../../../src/base/errors/errors.js'
 import { hourMs, id, position, range, SampleArchive } from '../sample-archive.js'
 
 /** Writer `f` has no run, so that all runs are complete. */
@@ -281,4 +282,13 @@ test('a merged segment of 0.5.0 is split into its originals', async () => {
   const bytes = readFileSync(new URL('../fixtures/merged-1.seg', import.meta.url))
   const originals = keys.map(async (each) => decodeParts(each, await archive.get(each)))
   expect(decodeParts(key, bytes)).toEqual((await Promise.all(originals)).flat())
+})
+
+test('a segment that no key opens is not damaged, and is merged once the key is back', async () => {
+  const { archive } = await sample(4)
+  const { finish, problems } = mergerOf(archive)
+  vi.spyOn(archive, 'get').mockRejectedValueOnce(new MetastoreError('backup-key'))
+  await expect(finish()).rejects.toMatchObject({ code: 'backup-key' })
+  await finish()
+  expect([spans(archive), problems]).toEqual(['2-4', []])
 })
