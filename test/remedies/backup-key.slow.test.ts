@@ -42,7 +42,7 @@ test.for(faults.flatMap((each) => [restoring, scheduled].map((mode) => ({ ...eac
     const remedy = remedyIn(await remediesOf(cluster, 'a'), 'Give the member a readable')
     giveKeys('a', oldKey)
     if (flags.length > 0) await restart('a', ...remedy.flag('--backup-key-file', { FILE: keyFile }))
-    await cluster.until(() => problemsOf('a').length === 0, settleMs)
+    await cluster.until(() => problemsOf('a').length === 0, 2 * settleMs)
     const { statuses } = cluster.machine('a').port.services
     await cluster.until(() => !statuses.backups().isFailing)
     expect(await findingsOf(cluster, 'a')).toEqual([])
@@ -68,7 +68,7 @@ test('a standby reports a key that only the others have, and an outage neither r
   expect(reporting()).toEqual([standby])
   cluster.bucket.isUnreachable = () => false
   giveKeys(standby, oldKey, newKey)
-  await cluster.advance(settleMs)
+  await cluster.advance(2 * settleMs)
   expect(reporting()).toEqual([])
 })
 

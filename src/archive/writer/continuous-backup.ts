@@ -36,6 +36,7 @@ export interface ContinuousBackupOptions
   readonly everyMs: number
   readonly store: ArchiveWriterOptions['store'] & Pick<ReplicatedStore, 'getRaftStatus'>
   readonly memberStatuses: (signal: CancelSignal) => Promise<readonly MemberStatus[]>
+  readonly onFailure?: (error: unknown) => void
   readonly merge?: MergeTuning | undefined
 }
 
@@ -118,6 +119,7 @@ export class ContinuousBackup implements BaseArchive {
 
   /** Deleting expired files may make room. A target that hangs must not get further calls. */
   onFailure(error: unknown): void {
+    this.#options.onFailure?.(error)
     this.#merges.onFailure(error)
     const { origin } = this.#writer
     if (origin !== undefined && !hasCode(error, 'backup-unreachable', 'backup-key'))

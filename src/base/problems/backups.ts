@@ -20,6 +20,8 @@ export function archiveOf(observations: readonly Observation[]): ArchiveSummary 
 export function backupProblems(observations: readonly Observation[]): Problem[] {
   const problems = observations
     .filter(({ details }) => details?.archive?.failing || details?.backups?.failing)
+    // That problem has the cause, and another remedy.
+    .filter(({ details }) => !details?.problems?.findings.some(({ id }) => id === 'backup-key'))
     .map((each) =>
       problem('backup-failing', `the last backup attempt of member ${nameOf(each)} failed`),
     )

@@ -144,6 +144,7 @@ export class Backups {
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),
       memberStatuses: async (signal) => (await this.#clusterStatus(signal)).members,
       onGap: this.#onGap,
+      onFailure: (error) => this.#key.onFailure(error),
       compress: tuning?.archive?.compress ?? compressInThreadPool,
       runSegments: tuning?.archive?.runSegments ?? maxRunSegments,
       merge: tuning?.archive?.merge,

@@ -5,10 +5,13 @@ import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
 import type { OpenedData } from '../open/open-data.js'
 
 const intervalMs = 60_000
+/** A writer retries within this time, and may fail at a file that the check does not read. */
+const quietMs = 5000
 
 /** The error names paths, and every user may read the status. */
-export function keyProblem(member: string): Problem {
-  return problem('backup-key', `member ${member} cannot open all of the backup`)
+export function keyProblem(member: string, keyIds?: readonly string[]): Problem {
+  const keys = keyIds === undefined ? '' : ` (its keys: ${keyIds.join(', ') || 'none'})`
+  return problem('backup-key', `member ${member} cannot open all of the backup${keys}`)
 }
 
 /** Finds a missing or wrong key on every member, before that member has to write or restore. */
@@ -16,8 +19,9 @@ export class KeyCheck {
   readonly #data: OpenedData
   readonly #target: Target
   #dueMs: number
-  /** The last check's error message, if it was about the key. */
-  #fault: string | undefined
+  /** The last key error, until a check passes. */
+  #fault: { readonly message: string; readonly atMs: number } | undefined
+  #keyIds: readonly string[] | undefined
 
   constructor(data: OpenedData, target: Target) {
     this.#data = data
@@ -26,7 +30,9 @@ export class KeyCheck {
   }
 
   problems(): Problem[] {
-    return this.#fault === undefined ? [] : [keyProblem(this.#data.configuration.name)]
+    return this.#fault === undefined
+      ? []
+      : [keyProblem(this.#data.configuration.name, this.#keyIds)]
   }
 
   /** Runs until the signal aborts. Call only once. */
@@ -38,14 +44,15 @@ export class KeyCheck {
   /** Reports a key error until a check passes. Any other failure says nothing about the key. */
   onFailure(error: unknown): void {
     if (!hasCode(error, 'backup-key')) return
-    if (error.message !== this.#fault) {
-      const { logger } = this.#data.environment
+    const { clock, logger } = this.#data.environment
+    if (this.#fault === undefined) this.#keyIds = undefined
+    if (error.message !== this.#fault?.message) {
       logger.error("this member's keys do not match the backup", {
         error,
         hint: hintFor('backup-key'),
       })
     }
-    this.#fault = error.message
+    this.#fault = { message: error.message, atMs: clock.nowMs() }
   }
 
   async #checkIfDue(signal: AbortSignal): Promise<void> {
@@ -54,9 +61,10 @@ export class KeyCheck {
     this.#dueMs = this.#ifEncrypted(clock.nowMs() + intervalMs)
     try {
       await (this.#target.encryption?.check({ signal }) ?? this.#target.list('', { signal }))
-      this.#fault = undefined
+      if (clock.nowMs() >= (this.#fault?.atMs ?? 0) + quietMs) this.#fault = undefined
     } catch (error) {
       this.onFailure(error)
+      this.#keyIds = (await this.#target.encryption?.keyIds().catch(() => [])) ?? []
     }
   }
 

@@ -1,14 +1,16 @@
 import { expect, test } from 'vitest'
 import { parseBackupKeys } from '../../../src/archive/target/index.js'
 import { AppendRequest, CreateTopicRequest } from '../../../src/wire/index.js'
+import { findingsOf } from '../../remedies/simulated-operator.js'
 import { encryptedCluster, newKey, oldKey, settleMs } from '../../sim/archive/encrypted-cluster.js'
 import { put, read } from '../../sim/scenarios/requests.js'
 import { bucketUrl } from '../../sim/world/bucket.js'
+import { waitFor } from '../../support/wait-for.js'
 
 const continuous = ['--backup-continuous', '--backup-retention=10s']
 const scheduled = ['--backup-keep=3']
 const often = '--backup-every=5s'
-const hashPrefix = '$2a$04$'
+const hashPrefix = '$2b$04$'
 const secrets = ['known-key', 'known-value', 'known-record', 'known-user', hashPrefix]
 /** Segments are compressed, so their header is what shows that they are not encrypted. */
 const segmentMagic = 'MSARCSEG'
@@ -33,11 +35,16 @@ async function exposedBy(...flags: string[]): Promise<string[]> {
   await cluster.complete(
     topics.append(AppendRequest.create({ topic: 't', records: [Buffer.from('known-record')] }), {}),
   )
-  await cluster.complete(
-    cluster.store('a').auth.change({
-      userAdd: { name: 'known-user', password: 'pw', hashedPassword: '' },
-    }),
-  )
+  let hasUser = false
+  const userAdd = { name: 'known-user', password: 'pw', hashedPassword: '' }
+  void cluster
+    .store('a')
+    .auth.change({ userAdd })
+    .then(() => {
+      hasUser = true
+    })
+  // Passwords are hashed on a real thread, which simulated time must not outrun.
+  await waitFor('the user', () => cluster.advance(5).then(() => hasUser))
   const exposed = new Set<string>()
   const search = (files: Iterable<[string, Buffer | string]>) => {
     for (const [name, contents] of files) {
@@ -160,4 +167,14 @@ test('a restored cluster starts no timeline until it can open the record of its 
   lock()
   await cluster.advance(settleMs)
   expect(filesOf('-lineage')).toHaveLength(1)
+})
+
+test('a writer that loses its key reports that at once, and not as a failure of the target', async () => {
+  const { cluster, giveKeys } = await encryptedCluster('a', '--backup-continuous')
+  const { ids } = await parseBackupKeys(newKey, 'new')
+  giveKeys('a', newKey)
+  await cluster.advance(2 * settleMs)
+  expect(await findingsOf(cluster, 'a')).toMatchObject([
+    { id: 'backup-key', detail: `member a cannot open all of the backup (its keys: ${ids[0]})` },
+  ])
 })

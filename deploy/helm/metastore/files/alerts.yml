@@ -250,7 +250,7 @@ groups:
           problem: backup-key
         annotations:
           summary: A member's keys do not match the backup{{ range $i, $s := printf "metastore_problem{problem='backup-key',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Give the member a readable `--backup-key-file FILE` with every key that the backup uses. A corrected file takes effect without a restart. If the backup is not encrypted, or a key is lost, give every member a new `--backup-directory BACKUP_URL` instead. The member's log has the error.
+          description: Give the member a readable `--backup-key-file FILE` with every key that the backup uses; the member that last wrote it has them. Append keys instead of overwriting a file, which may hold the only copy. That takes effect without a restart. If the backup is not encrypted, or a key is lost, give every member a new `--backup-directory BACKUP_URL` instead.
       - alert: MetastoreBackupLocal
         expr: max by (job, namespace) (metastore_problem{problem="backup-local"} == 1)
         for: 1m

@@ -23,7 +23,7 @@ export const backupKinds = {
     scope: 'member',
     title: "A member's keys do not match the backup",
     remedy:
-      "Give the member a readable `--backup-key-file FILE` with every key that the backup uses. A corrected file takes effect without a restart. If the backup is not encrypted, or a key is lost, give every member a new `--backup-directory BACKUP_URL` instead. The member's log has the error.",
+      'Give the member a readable `--backup-key-file FILE` with every key that the backup uses; the member that last wrote it has them. Append keys instead of overwriting a file, which may hold the only copy. That takes effect without a restart. If the backup is not encrypted, or a key is lost, give every member a new `--backup-directory BACKUP_URL` instead.',
   },
   'backup-local': {
     severity: 'critical',
