@@ -287,8 +287,14 @@ test('a merged segment of 0.5.0 is split into its originals', async () => {
 test('a segment that no key opens is not damaged, and is merged once the key is back', async () => {
   const { archive } = await sample(4)
   const { finish, problems } = mergerOf(archive)
-  vi.spyOn(archive, 'get').mockRejectedValueOnce(new MetastoreError('backup-key'))
+  const get = archive.get.bind(archive)
+  const locked = vi
+    .spyOn(archive, 'get')
+    .mockImplementation((name, options) =>
+      name.endsWith('.seg') ? Promise.reject(new MetastoreError('backup-key')) : get(name, options),
+    )
   await expect(finish()).rejects.toMatchObject({ code: 'backup-key' })
+  locked.mockRestore()
   await finish()
   expect([spans(archive), problems]).toEqual(['2-4', []])
 })
