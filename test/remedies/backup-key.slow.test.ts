@@ -54,7 +54,7 @@ test('a standby reports a key that only the others have, and an outage neither r
   const { cluster, giveKeys, problemsOf } = await encryptedCluster(
     'abc',
     continuous,
-    '--backup-every=30s',
+    '--backup-every=10s',
     '--heartbeat-interval=500',
     '--election-timeout=2500',
   )
@@ -62,9 +62,9 @@ test('a standby reports a key that only the others have, and an outage neither r
   const reporting = () =>
     cluster.running.filter((name) => problemsOf(name).some(({ id }) => id === 'backup-key'))
   giveKeys('abc'.replace(standby, ''), newKey, oldKey)
-  await cluster.until(() => reporting().length > 0, 130_000)
+  await cluster.until(() => reporting().length > 0, 50_000)
   cluster.bucket.isUnreachable = () => true
-  await cluster.advance(70_000)
+  await cluster.advance(25_000)
   expect(reporting()).toEqual([standby])
   cluster.bucket.isUnreachable = () => false
   giveKeys(standby, oldKey, newKey)

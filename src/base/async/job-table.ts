@@ -70,7 +70,7 @@ export const jobTable = {
   'keeping the timeline current': { everyMs: 5000, firstMs: 0 },
   // Rehearses a restore only after a change or a failure, and every 30 minutes.
   'checking that the backup restores': { everyMs: 500, firstMs: 0 },
-  // Reads the backup every minute if it is encrypted, and on each run while the key is in doubt.
+  // Reads the backup every 15 seconds if it is encrypted, and on each run while the key is in doubt.
   'checking the backup key': { everyMs: 5000, firstMs: 0 },
   // Reads the backup only without a leader, and then every 30 seconds.
   'checking whether the backup is ahead': { everyMs: 1000, firstMs: 0 },

@@ -4,7 +4,8 @@ import { hasCode } from '../../base/errors/errors.js'
 import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
 import type { OpenedData } from '../open/open-data.js'
 
-const intervalMs = 60_000
+/** A check costs one listing. */
+const intervalMs = 15_000
 /** A writer retries within this time, and may fail at a file that the check does not read. */
 const quietMs = 5000
 
