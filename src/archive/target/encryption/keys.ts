@@ -1,9 +1,10 @@
-import { createHash } from 'node:crypto'
+import { createHash, getCiphers } from 'node:crypto'
 import { lazy } from '../../../base/async/lazy.js'
 import { type FileSystem, readingFile } from '../../../base/disk/file-system.js'
 import { decodeText } from '../../../base/encoding/text-decoding.js'
 import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 
+export const algorithm = 'chacha20-poly1305'
 const maxKeyFileBytes = 64 * 1024
 const maxKeys = 32
 const secretPattern = /AGE-SECRET-KEY-/i
@@ -46,6 +47,9 @@ export async function parseBackupKeys(
 ): Promise<BackupKeys> {
   const invalid = (problem: string) => keyError(`invalid backup key file ${origin}: ${problem}`)
   const lines = decodeKeyFile(Buffer.from(contents), invalid).split('\n')
+  if (!getCiphers().includes(algorithm)) {
+    throw keyError(`encrypted backups need the cipher ${algorithm}, which this runtime lacks`)
+  }
   const age = await loadAge()
   const found = new Map<string, string>()
   for (const [index, written] of lines.entries()) {

@@ -46,10 +46,7 @@ export async function requireAllKeys(
   const missing = ids.find((id) => !keys.ids.includes(id))
   if (ids.length === 0) await requireOwnOrEmpty(raw, keys, options)
   if (missing === undefined) return ids
-  const error = wrongKey(raw.locate(), keys, missing)
-  if (!ids.some((id) => keys.ids.includes(id))) throw error
-  const marker = raw.locate(markerOf(missing))
-  throw keyError(`${error.message}, or delete ${marker} if no backup was written with it`)
+  throw wrongKey(raw.locate(), keys, missing)
 }
 
 /**

@@ -5,14 +5,13 @@ import { createCipheriv, createDecipheriv } from 'node:crypto'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { concatenate } from '../target.js'
 import { createHeader, damaged, type Header, maxHeaderBytes, openHeader } from './header.js'
-import type { BackupKeys } from './keys.js'
+import { algorithm, type BackupKeys } from './keys.js'
 
 const chunkBytes = 64 * 1024
 const tagBytes = 16
 const sealedBytes = chunkBytes + tagBytes
 /** The most that is encrypted between two writes, which is when the event loop runs. */
 const batchChunks = 8
-const algorithm = 'chacha20-poly1305'
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 

@@ -107,12 +107,12 @@ test.each([undefined, newKey])(
   },
 )
 
-test('the marker of a rival that crashed stops writes until it is deleted', async () => {
+test('the marker of a rival that crashed stops writes until its key is added', async () => {
   const { target, raw } = await written(oldKey)
   await raw.put(`encryption/v1-${ids[1]}`, Buffer.of())
-  const { message } = await target.put(current, secret).catch((error) => error)
+  await expect(target.put(current, secret)).rejects.toThrow(/add that key$/)
   expect(await target.get(current)).toEqual(secret)
-  rmSync(/or delete (\S+)/.exec(message)[1])
+  writeFileSync(target.keyFile, oldKey + newKey)
   expect(await outcomeOf(target.put(current, secret))).toBe('ok')
 })
 
