@@ -152,6 +152,20 @@ const repeats: Projects = {
     include: ['test/compat/**/*.test.ts'],
     exclude: ['**/{examples,finds-differences}.*'],
   },
+  encrypted: {
+    ...cluster,
+    ...withSetup('test/s3/global-setup.ts'),
+    setupFiles: [...isolated.setupFiles, 'test/runner/encrypted-setup.ts'],
+    include: [
+      'test/archive/{replay,snapshots}/*.slow.test.ts',
+      'test/member/backup/scheduled-backups.test.ts',
+      'test/member/decide/restore.slow.test.ts',
+      'test/cli/commands/archive/archive-commands.slow.test.ts',
+      'test/cluster/continuous-backup.slow.test.ts',
+      'test/cluster/recover/{incidents,lost-quorum}.*.test.ts',
+      'test/s3/{target,snapshots}.test.ts',
+    ],
+  },
   'io-threads': {
     ...ordinary,
     env: { METASTORE_TEST_IO_THREADS: '2' },

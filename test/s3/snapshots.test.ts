@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { brotliDecompressSync } from 'node:zlib'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { generateBackupKey, openRawTarget, openTarget } from '../../src/archive/target/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { startMember } from '../support/member-process.js'
@@ -56,6 +56,8 @@ test('save, status and restore accept URLs, and a failed save changes nothing', 
 })
 
 test('an encrypted snapshot is saved with its records, and read only with its key', async () => {
+  vi.stubEnv('METASTORE_TEST_KEY_FILE', undefined)
+  onTestFinished(() => void vi.unstubAllEnvs())
   await using folder = await temporaryFolder('s3')
   using bucket = await restoreFixture(`${folder.path}/old`)
   await using server = await createMetastore({ dataDirectory: `${folder.path}/old` })
@@ -81,7 +83,9 @@ test('an encrypted snapshot is saved with its records, and read only with its ke
 test("scheduled backups have their records, and leave another cluster's alone", async () => {
   await using folder = await temporaryFolder('s3')
   using bucket = await restoreFixture(`${folder.path}/a`)
-  const { url, target } = bucket
+  const { url } = bucket
+  const target = await openTarget(url)
+  onTestFinished(() => target.close())
   const start = (name: string, ...flags: string[]) =>
     startMember({
       engine: 'level',

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { openTarget } from '../../src/archive/target/index.js'
+import { openRawTarget, openTarget } from '../../src/archive/target/index.js'
 import { chunksOf, testTargetContract } from '../archive/target/target-contract.js'
 import { newS3Url } from './s3-url.js'
 import { bucket } from './seaweed.js'
 
-async function open(url = newS3Url()) {
-  const target = await openTarget(url)
+async function open(url = newS3Url(), opener = openTarget) {
+  const target = await opener(url)
   onTestFinished(() => target.close())
   return target
 }
@@ -23,7 +23,7 @@ test('a large object is uploaded in parts', async () => {
 })
 
 test('a listing has more than one page', async () => {
-  const target = await open()
+  const target = await open(newS3Url(), openRawTarget)
   const names = Array.from({ length: 1010 }, (_, at) => String(1000 + at))
   await Promise.all(names.map((name) => target.put(name, Buffer.alloc(0))))
   expect(await target.list('')).toEqual(names)

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { appendFileSync, existsSync, renameSync, rmSync } from 'node:fs'
+import { appendFileSync, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
@@ -10,7 +10,7 @@ import { Member } from '../../src/member/member.js'
 import { system } from '../../src/member/system/index.js'
 import { withBoundStore } from './bound-store.js'
 import { type Line, recordingLogger } from './recording-logger.js'
-import { runLine } from './run-command.js'
+import { runLine, testKeyVariables } from './run-command.js'
 import { temporaryFolder } from './temporary-folder.js'
 
 export interface BackupSetup {
@@ -74,8 +74,12 @@ export async function createCluster(names: readonly string[], backup?: BackupSet
   })
   const members = names.map((name) => `${name}=${cluster.host(name)}:${port}`)
   const flags = backup ? ['--backup-url', cluster.backupUrl] : []
-  if (backup?.isEncrypted) flags.push('--encrypt-backups')
+  const testKey = backup && testKeyVariables().METASTORE_BACKUP_KEY_FILE
+  if (backup?.isEncrypted || testKey) flags.push('--encrypt-backups')
   await cluster.setUp(['init', ...members, ...flags].join(' '))
+  if (testKey)
+    for (const name of ['admin', ...names])
+      copyFileSync(testKey, cluster.path(`${name}/backup.key`))
   for (const name of names)
     appendFileSync(cluster.path(`${name}/metastore.yaml`), backup?.settings ?? '')
   return cluster

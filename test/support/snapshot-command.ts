@@ -1,4 +1,5 @@
 import { runCommand } from '../../src/cli/command.js'
+import { testKeyVariables } from './run-command.js'
 
 /** Runs `metastore snapshot …` as if from a terminal. Returns the exit code and output. */
 export async function snapshotCommand(...words: string[]): Promise<[number, string]> {
@@ -15,7 +16,8 @@ export async function interruptedSnapshotCommand(
 ): Promise<[number, string]> {
   let printed = ''
   const stream = { isTTY: true, write: (text: string) => (printed += text) }
-  const process = { argv: ['node', 'metastore', 'snapshot', ...words], env: {}, on: onSignal }
+  const env = testKeyVariables()
+  const process = { argv: ['node', 'metastore', 'snapshot', ...words], env, on: onSignal }
   const code = await runCommand({ ...process, stdout: stream, stderr: stream } as never)
   return [code, printed]
 }

@@ -6,6 +6,7 @@ import { openTarget } from '../../src/archive/target/index.js'
 import { knownFormats } from '../../src/base/formats.js'
 import { KvService } from '../../src/wire/generated/services.js'
 import { entryPoint, startMember } from '../support/member-process.js'
+import { runLine } from '../support/run-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { readArchivedContents } from './archive-contents.js'
@@ -56,3 +57,15 @@ test('an archive of 0.5.0 with a restore in its history gives the restored timel
     async () => (await readCurrent(target))?.passedOver.length === 2,
   )
 })
+
+test.each(knownFormats('archiveEncryption'))(
+  'an encrypted backup of version %i needs its key',
+  async (version) => {
+    await using folder = await temporaryFolder('upgrade')
+    unpackFixture(`archive-encrypted-${version}`, 'level', folder.path)
+    const line = `export key --from ${folder.path}/archive`
+    expect((await runLine(line, {})).err).toContain('is encrypted')
+    const exported = await runLine(`${line} --backup-key-file ${folder.path}/backup.key`, {})
+    expect(exported).toMatchObject({ code: 0, out: expect.stringContaining('hunter2') })
+  },
+)

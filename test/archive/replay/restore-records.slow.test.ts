@@ -71,7 +71,7 @@ test('the newest usable records are restored, and no consumer is left ahead of t
   expect(printed).toContain(`3 records in 1 topic from ${archive}/${oldest}`)
   expect(printed).toContain(`used older topic records: ${archive}/${older}`)
 
-  await rm(`${archive}/owners`, { recursive: true })
+  await rm((await openTarget(archive)).locate('owners'), { recursive: true })
   expect(await restore('damaged')).toEqual([1, expect.stringContaining(`${older}.records`)])
   await rm(`${archive}/${older}.records`)
   expect((await restore('unowned'))[1]).toContain(`${oldest} has topic records, but is not known`)

@@ -1,4 +1,4 @@
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { decodeBase, encodeBase, snapshotName } from '../../../src/archive/format/index.js'
 import { maxStallMs } from '../../../src/archive/snapshots/stall-limit.js'
@@ -7,6 +7,7 @@ import { systemFileSystem as files } from '../../../src/base/disk/file-system.js
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { ScheduledBackups } from '../../../src/member/backup/scheduled-backups.js'
 import { MemberStatus, StatusResponse } from '../../../src/wire/index.js'
+import { listArchive, putInArchive } from '../../support/archive-files.js'
 import { withoutStallTimer } from '../../support/backup-clock.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { type Line, recordingLogger } from '../../support/recording-logger.js'
@@ -80,7 +81,7 @@ test('a replacement applies retention to the backups of a removed member', async
     await using member = await startBackups(folder.path, 0n, () => server.store.snapshot(), options)
     await member.idle()
   }
-  expect(minutesOf(await readdir(folder.path))).toEqual(['20'])
+  expect(minutesOf(await listArchive(folder.path))).toEqual(['20'])
 })
 
 test('a clock that steps back is no gap in the backups, but their deletion afterwards is', async () => {
@@ -93,7 +94,7 @@ test('a clock that steps back is no gap in the backups, but their deletion after
   await member.idle()
   nowMs = 10 * minuteMs
   await member.next()
-  expect([gaps, minutesOf(await readdir(folder.path))]).toEqual([0, ['10', '30']])
+  expect([gaps, minutesOf(await listArchive(folder.path))]).toEqual([0, ['10', '30']])
   for (const minute of [10, 30]) await rm(`${folder.path}/${snapshotName(minute * minuteMs)}`)
   await member.next()
   expect(gaps).toBe(1)
@@ -103,7 +104,7 @@ test('clusters that share a target keep their own backups, even with the same ti
   await using folder = await temporaryFolder('bucket')
   await using server = await openStore()
   const snapshot = () => server.store.snapshot()
-  const snapshots = async () => minutesOf(await readdir(folder.path))
+  const snapshots = async () => minutesOf(await listArchive(folder.path))
   await using first = await startBackups(folder.path, 1n, snapshot)
   await using second = await startBackups(folder.path, 2n, snapshot)
   await Promise.all([first.idle(), second.idle()])
@@ -131,11 +132,12 @@ test.each([
   await using member = await startBackups(folder.path, 1n, snapshot, { target })
   await member.idle()
   expect(member.backups).toMatchObject({ isBackupFailing: true, lastBackupMs: undefined })
-  expect(await readdir(folder.path, { recursive: true })).toEqual(['owners'])
+  expect(await listArchive(folder.path)).toEqual(['owners'])
+  expect(await listArchive(folder.path, 'owners')).toEqual([])
   isDamaged = false
   await member.next()
-  expect(minutesOf(await readdir(folder.path))).toEqual(['01'])
-  expect(await readdir(`${folder.path}/owners`)).toEqual([expect.stringMatching(/\.db\.1$/)])
+  expect(minutesOf(await listArchive(folder.path))).toEqual(['01'])
+  expect(await listArchive(folder.path, 'owners')).toEqual([expect.stringMatching(/\.db\.1$/)])
 })
 
 test('a target that hangs holds neither the snapshot nor the shutdown', async () => {
@@ -145,14 +147,14 @@ test('a target that hangs holds neither the snapshot nor the shutdown', async ()
   async function* snapshot() {
     try {
       state = 'open'
-      yield { blob: Buffer.of(1), remainingBytes: 1 }
+      yield { blob: Buffer.alloc(1 << 20), remainingBytes: 1 }
     } finally {
       state = 'closed'
     }
   }
   const file = { write: () => new Promise(() => {}), close: async () => {} }
   const open = async (path, mode) =>
-    path.endsWith('.part') && !path.includes('owners') ? file : files.open(path, mode)
+    path.endsWith('.part') && !/owners|encryption/.test(path) ? file : files.open(path, mode)
   const overrides = { target: await openTarget(folder.path, { files: { ...files, open } }), clock }
   const { backups } = await startBackups(folder.path, 1n, snapshot, overrides)
   await waitFor('the snapshot is open', () => state === 'open')
@@ -174,8 +176,9 @@ test('a base outlives --backup-keep', async () => {
   await writer.backups.close()
   expect(bases.map(({ snapshot }) => snapshot)).toEqual([expect.any(String), base.snapshot])
   const { key } = encodeBase(base, Buffer.of())
-  expect(decodeBase(key, await readFile(`${folder.path}/${key}`))).toEqual(base)
-  const file = await readFile(`${folder.path}/${base.snapshot}`)
+  const target = await openTarget(folder.path)
+  expect(decodeBase(key, await target.get(key))).toEqual(base)
+  const file = await target.get(base.snapshot)
   expect(base).toMatchObject({
     position: { revision: header.revision },
     sizeBytes: file.length,
@@ -186,13 +189,13 @@ test('a base outlives --backup-keep', async () => {
     ],
   })
 
-  await writeFile(`${folder.path}/${base.snapshot}.records`, 'records')
+  await putInArchive(folder.path, `${base.snapshot}.records`, 'records')
   await using empty = await openStore()
   const later = { startMs: 2 * minuteMs }
   await using successor = await startBackups(folder.path, 1n, snapshotOf(empty), later)
   await successor.idle()
   await successor.next()
-  const names = await readdir(folder.path)
+  const names = await listArchive(folder.path)
   expect(minutesOf(names)).toEqual(['00', '00', '03'])
   expect(names).toContain(`${base.snapshot}.records`)
 })
@@ -202,7 +205,7 @@ test("archives that share a directory leave each other's unfinished bases alone"
   await using server = await openStore()
   // Neither writer reserves this name, which would make the file its own.
   const part = `${snapshotName(1)}.1234.part`
-  await writeFile(`${folder.path}/${part}`, 'being written')
+  await putInArchive(folder.path, part, 'being written')
   const names = new Set()
   const start = (digit: string) => {
     const archive = {
@@ -218,7 +221,11 @@ test("archives that share a directory leave each other's unfinished bases alone"
   await using first = one
   await using second = other
   await Promise.all([first.idle(), second.idle()])
-  expect(await readdir(folder.path)).toEqual(['continuous', ...[part, ...names].sort(), 'owners'])
+  expect(await listArchive(folder.path)).toEqual([
+    'continuous',
+    ...[part, ...names].sort(),
+    'owners',
+  ])
   expect(names.size).toBe(2)
 })
 
@@ -226,14 +233,18 @@ test('backups without an owner are kept and reported once, and do not delay the 
   await using folder = await temporaryFolder('bucket')
   await using server = await openStore()
   const unowned = [snapshotName(1), `${snapshotName(1)}.records`, `${snapshotName(2)}.1234.part`]
-  for (const name of unowned) await writeFile(`${folder.path}/${name}`, 'of 0.4.0')
+  for (const name of unowned) await putInArchive(folder.path, name, 'of 0.4.0')
   const snapshot = () => server.store.snapshot()
   await using member = await startBackups(folder.path, 1n, snapshot, { startMs: 10 })
   await member.idle()
   expect(member.backups.lastBackupMs).toBe(10)
   await member.next()
   await member.next()
-  expect(await readdir(folder.path)).toEqual([...unowned, expect.stringMatching(/db$/), 'owners'])
+  expect(await listArchive(folder.path)).toEqual([
+    ...unowned,
+    expect.stringMatching(/db$/),
+    'owners',
+  ])
   expect(warningsOf(member)).toMatchObject([
     { message: expect.stringContaining('without a recorded owner'), fields: { count: 2 } },
   ])
@@ -266,10 +277,10 @@ test('snapshots whose manifest failed neither pile up nor displace earlier backu
   await using writer = await startBackups(folder.path, 1n, snapshot, options)
   await writer.idle()
   for (let left = 3; left > 0; left--) await expect(writer.backups.takeBase()).rejects.toThrow()
-  expect(minutesOf(await readdir(folder.path))).toEqual(['00', '10', '10'])
+  expect(minutesOf(await listArchive(folder.path))).toEqual(['00', '10', '10'])
   isDenied = false
   await writer.next()
-  expect(minutesOf(await readdir(folder.path))).toEqual(['00', '11'])
+  expect(minutesOf(await listArchive(folder.path))).toEqual(['00', '11'])
 })
 
 test('a missing delete permission is a warning, and retention catches up once it is granted', async () => {
@@ -282,13 +293,13 @@ test('a missing delete permission is a warning, and retention catches up once it
   })
   await member.idle()
   await member.next()
-  expect(minutesOf(await readdir(folder.path))).toHaveLength(2)
+  expect(minutesOf(await listArchive(folder.path))).toHaveLength(2)
   expect(member.backups.isBackupFailing).toBe(false)
   expect(member.lines.map(({ level }) => level)).toEqual(['info', 'warn', 'info', 'warn'])
   isDenied = false
   await member.next()
-  expect(minutesOf(await readdir(folder.path))).toHaveLength(1)
-  expect(await readdir(`${folder.path}/owners`)).toHaveLength(1)
+  expect(minutesOf(await listArchive(folder.path))).toHaveLength(1)
+  expect(await listArchive(folder.path, 'owners')).toHaveLength(1)
 })
 
 test('attempts slow down while their files cannot be deleted', async () => {
@@ -301,10 +312,10 @@ test('attempts slow down while their files cannot be deleted', async () => {
   await using member = await startBackups(folder.path, 1n, snapshot, { target, configuration })
   await member.idle()
   for (let left = 12; left > 0; left--) await member.clock.advance(minuteMs).then(member.idle)
-  expect(minutesOf(await readdir(folder.path))).toEqual(['00', '01', '02', '03', '05', '09'])
+  expect(minutesOf(await listArchive(folder.path))).toEqual(['00', '01', '02', '03', '05', '09'])
   isDenied = false
   await member.clock.advance(minuteMs).then(member.idle)
-  expect(minutesOf(await readdir(folder.path))).toEqual(['13'])
+  expect(minutesOf(await listArchive(folder.path))).toEqual(['13'])
 })
 
 test('in a directory, a snapshot gets its name after its records', async () => {
@@ -316,6 +327,6 @@ test('in a directory, a snapshot gets its name after its records', async () => {
   const options = { target, configuration: { includesRecords: true } }
   await using member = await startBackups(folder.path, 1n, () => server.store.snapshot(), options)
   await member.idle()
-  const suffixes = named.map((path) => path.replace(/.*\.db/, ''))
+  const suffixes = named.flatMap((path) => /\.db(.*)/.exec(path)?.[1] ?? [])
   expect(suffixes).toEqual(['.1.part', '.records', '', '.1'])
 })

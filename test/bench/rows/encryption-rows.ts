@@ -18,7 +18,7 @@ import { backupFlags, hasFlag, measureRestore } from './backup-rows.js'
 import { type EverydaySizes, loadStep } from './everyday-rows.js'
 import { memoryGrowthMib } from './process-usage.js'
 
-const objectBytes = 4000
+const objectBytes = 4096
 const snapshotTimeoutMs = 600_000
 
 /** `keyFile` is undefined for the unencrypted run. Returns one number per row. */

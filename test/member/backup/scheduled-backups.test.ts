@@ -1,9 +1,10 @@
-import { readdir, rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { writesBackup } from '../../../src/archive/writer/writer-choice.js'
 import { ScheduledBackups } from '../../../src/member/backup/scheduled-backups.js'
 import { MemberStatus, StatusResponse } from '../../../src/wire/index.js'
+import { listArchive, putInArchive } from '../../support/archive-files.js'
 import { withoutStallTimer } from '../../support/backup-clock.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { FakeClock } from '../../support/fake-clock.js'
@@ -90,15 +91,21 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
 
   const first = start()
   await isIdle()
-  expect(await readdir(directory)).toEqual([nameAt(0), 'owners'])
-  await writeFile(`${directory}/${nameAt(0)}.1234.part`, 'left by a crash')
-  await writeFile(`${directory}/notes.txt`, 'of somebody else')
+  expect(await listArchive(directory)).toEqual([nameAt(0), 'owners'])
+  await putInArchive(directory, `${nameAt(0)}.1234.part`, 'left by a crash')
+  await putInArchive(directory, 'notes.txt', 'of somebody else')
   const farAhead = 'metastore-1999-01-01T00-00-00.000Z.db'
-  await writeFile(`${directory}/${farAhead}`, 'dated by a wrong clock')
+  await putInArchive(directory, farAhead, 'dated by a wrong clock')
   await passMinute()
   expect(first.backups.lastBackupMs).toBe(0)
   await passMinute()
-  expect(await readdir(directory)).toEqual([nameAt(0), nameAt(2), farAhead, 'notes.txt', 'owners'])
+  expect(await listArchive(directory)).toEqual([
+    nameAt(0),
+    nameAt(2),
+    farAhead,
+    'notes.txt',
+    'owners',
+  ])
   await rm(`${directory}/${farAhead}`)
   await first.backups.close()
   expect(clock.timerCount).toBe(0)
@@ -117,7 +124,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   expect(second.backups.isBackupFailing).toBe(true)
   member.isBroken = false
   await passMinute()
-  expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt', 'owners'])
+  expect(await listArchive(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt', 'owners'])
   expect(lines.at(-1)).toMatchObject({ message: 'saved backup', fields: { lastAgeSeconds: 180 } })
 
   expect(second.backups.isBackupFailing).toBe(false)
@@ -125,7 +132,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   await passMinute()
   await passMinute()
   await passMinute()
-  expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt', 'owners'])
+  expect(await listArchive(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt', 'owners'])
   await second.backups.close()
   const [code, status] = await snapshotCommand('status', `${directory}/${nameAt(5)}`)
   expect([code, status]).toEqual([0, expect.stringContaining('checksum: valid')])
@@ -163,9 +170,9 @@ test.each([
     await clock.advance(minuteMs)
   }
   await backUpTwice('old', 3)
-  await writeFile(`${directory}/${nameAt(1)}.records`, 'records')
+  await putInArchive(directory, `${nameAt(1)}.records`, 'records')
   await backUpTwice('new', writes)
   const lost = [nameAt(0), nameAt(1), `${nameAt(1)}.records`]
-  expect(await readdir(directory)).toEqual([...lost, nameAt(2), nameAt(3), 'owners'])
-  expect(await readdir(`${directory}/owners`)).toEqual([`${nameAt(2)}.1`, `${nameAt(3)}.1`])
+  expect(await listArchive(directory)).toEqual([...lost, nameAt(2), nameAt(3), 'owners'])
+  expect(await listArchive(directory, 'owners')).toEqual([`${nameAt(2)}.1`, `${nameAt(3)}.1`])
 })
