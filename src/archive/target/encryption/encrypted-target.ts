@@ -64,7 +64,8 @@ export class EncryptedTarget implements Target, Encryption {
     const keys = await this.#admit('read', name, options)
     const stored = storedName(name)
     const file: Ciphertext = {
-      label: name,
+      // As in other reports of damage, snapshots go by their path and the rest by their name.
+      label: name.includes('/') ? name : this.locate(name),
       size: async () => (await this.#raw.size(stored, { signal })) ?? 0,
       read: (start, length) =>
         this.#raw.stream(stored, { signal, start, ...(Number.isFinite(length) && { length }) }),
