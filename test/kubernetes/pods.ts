@@ -49,9 +49,15 @@ export class Pods implements AsyncDisposable {
     return pods
   }
 
-  /** Creates or updates the projected volume. As with a kubelet, one rename swaps all its files. */
+  /** Creates or updates the projected volumes. */
   project(secrets: Secrets): void {
-    const { name, projected } = this.#spec.volumes.find((volume) => volume.projected)
+    for (const volume of this.#spec.volumes) {
+      if (volume.projected) this.#projectVolume(volume, secrets)
+    }
+  }
+
+  /** As with a kubelet, one rename swaps all the files. */
+  #projectVolume({ name, projected }, secrets: Secrets): void {
     const volume = join(this.#folder, name)
     const version = fs.mkdtempSync(join(volume, '..version-'))
     fs.chmodSync(version, 0o755)
