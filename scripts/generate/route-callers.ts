@@ -51,6 +51,7 @@ const checkedByHandler: Readonly<Record<string, readonly string[]>> = {
     'Topics.DeleteTopic',
     'Topics.CreatePartitions',
     'Topics.AlterTopicConfig',
+    'Topics.AlterReplicas',
     'Topics.ReassignPartitions',
     'Topics.ElectPreferredLeaders',
     'Topics.AcceptDataLoss',

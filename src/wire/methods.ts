@@ -231,6 +231,7 @@ const table: MethodTable = {
     ListTopics: read('by-keys', ['metastore/topics/list'], { movable: true, cost: 'waits' }),
     CreatePartitions: write('by-keys', ['metastore/topics/partitions/create'], { cost: 'waits' }),
     AlterTopicConfig: write('by-keys', ['metastore/topics/config/alter'], { cost: 'waits' }),
+    AlterReplicas: write('by-keys', ['metastore/topics/replicas/alter'], { cost: 'waits' }),
     ReassignPartitions: write('by-keys', ['metastore/topics/partitions/reassign'], {
       cost: 'waits',
     }),

@@ -385,6 +385,7 @@ test('a topic shows partition leaders, record counts and lag', async () => {
   await call('append', { topic: 'orders', partition: 1, records: [btoa('first'), btoa('second')] })
   await using visitor = await visit(browser, `${served.url}/#/topics`)
   const { page } = visitor
+  await page.getByText('single copy').waitFor()
   await page.getByText('2 partitions, 1 replica each').click()
   await page.getByRole('row', { name: '0 north north 0' }).waitFor()
   await page.getByRole('row', { name: '1 north north 2' }).waitFor()

@@ -26,7 +26,10 @@ const storeMethods: Methods = {
 }
 
 const topicsMethods: Methods = {
-  ...optionsAt(1, 'create delete createPartitions alterConfig reassign electPreferred'),
+  ...optionsAt(
+    1,
+    'create delete createPartitions alterConfig alterReplicas reassign electPreferred',
+  ),
   ...optionsAt(1, 'describe acceptLoss quorum append read follow wait exportRecords'),
   catalog: { ...optionsAt(1, 'describe list reassignments'), find: 2 },
   brokers: { ...optionsAt(1, 'list register unregister'), registerAll: 0 },

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { acceptLossCommand } from '../../base/errors/accept-loss-command.js'
-import { configurationError } from '../../base/errors/errors.js'
+import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { nextTurn } from '../../base/time/timers.js'
-import type { RemoteStore } from '../../client/index.js'
-import { TopicsService } from '../../wire/generated/services.js'
+import { type RemoteStore, replicasUnsupported, singleCopyWarning } from '../../client/index.js'
+import { ClusterService, TopicsService } from '../../wire/generated/services.js'
 import {
   Broker,
   type ImpairedReplica,
@@ -30,6 +30,8 @@ type TopicSubcommand = Subcommand<Extract<CommandName, `topic ${string}`>>
 
 /** Sized for topic creation, the slowest request. */
 const timeoutMs = 45_000
+/** A larger count would wrap around in a request. */
+const maxInt32 = 2 ** 31 - 1
 /** Limits for a batch of lines from standard input. */
 const maxBatchRecords = 1000
 const maxBatchBytes = 1024 * 1024
@@ -92,10 +94,11 @@ class TopicCommand {
   }
 
   async #create({ flags }: Subcommand<'topic create'>): Promise<void> {
+    const replicas = this.#number(flags, 'replicas')
     const request = {
       name: this.#name,
       partitions: this.#number(flags, 'partitions') ?? 1,
-      replicationFactor: this.#number(flags, 'replicas') ?? 1,
+      replicationFactor: replicas ?? 1,
       dryRun: flags['dry-run'],
     }
     const { topic, warnings } = await this.#showing('waiting for partition leaders', () =>
@@ -103,6 +106,13 @@ class TopicCommand {
     )
     if (topic !== undefined) this.#printTopic(topic)
     for (const warning of warnings) printProblem(this.#process.stderr, warning)
+    if (replicas === undefined) await this.#warnOfSingleCopy()
+  }
+
+  async #warnOfSingleCopy(): Promise<void> {
+    const members = this.#retried(ClusterService.memberList, {})
+    const warning = await singleCopyWarning(this.#name, members, (count) => `--replicas ${count}`)
+    if (warning !== undefined) printProblem(this.#process.stderr, `warning: ${warning}`)
   }
 
   async #list(): Promise<void> {
@@ -118,9 +128,15 @@ class TopicCommand {
   }
 
   async #describe(): Promise<void> {
+    const topic = await this.#printCurrent()
+    if (topic?.replicationFactor === 1) await this.#warnOfSingleCopy()
+  }
+
+  async #printCurrent(): Promise<Topic | undefined> {
     const request = { name: this.#name, linearizable: true }
     const { topic } = await this.#retried(TopicsService.describeTopic, request)
     if (topic !== undefined) this.#printTopic(topic)
+    return topic
   }
 
   async #delete({ flags }: Subcommand<'topic delete'>): Promise<void> {
@@ -141,9 +157,11 @@ class TopicCommand {
   async #alter({ flags, operands: [, ...settings] }: Subcommand<'topic alter'>): Promise<void> {
     const name = this.#name
     const partitions = this.#number(flags, 'partitions') ?? 0
-    if (partitions === 0 && settings.length === 0) {
+    // A variable that is set for `topic create` must not remove replicas.
+    const replicas = flags.replicas === undefined ? undefined : this.#number(flags, 'replicas')
+    if (partitions === 0 && replicas === undefined && settings.length === 0) {
       throw configurationError(
-        'topic alter: requires --partitions or a setting such as retention.ms=1000',
+        'topic alter: requires --partitions or a setting such as retention.ms=1000, or --replicas',
       )
     }
     const config = settings.map((setting) => {
@@ -152,7 +170,8 @@ class TopicCommand {
         throw configurationError(`topic alter: expected NAME=VALUE, not ${excerpt(setting)}`)
       return TopicConfig.create({ name: setting.slice(0, end), value: setting.slice(end + 1) })
     })
-    if (flags['dry-run']) return this.#preview((topic) => topic.alter(partitions, config))
+    if (replicas !== undefined) await this.#alterReplicas(replicas, flags['dry-run'])
+    if (flags['dry-run']) return this.#preview((topic) => topic.alter(partitions, config, replicas))
     if (config.length > 0) {
       await this.#retried(TopicsService.alterTopicConfig, { name, config })
     }
@@ -162,7 +181,29 @@ class TopicCommand {
       )
       for (const warning of warnings) printProblem(this.#process.stderr, warning)
     }
-    await this.#describe()
+    const topic = await this.#printCurrent()
+    if (replicas !== undefined && topic?.partitions.some(({ movingTo }) => movingTo.length > 0)) {
+      const notice = `the change is complete once "metastore topic reassignments ${name}" lists no partitions`
+      printProblem(this.#process.stderr, notice)
+    }
+  }
+
+  async #alterReplicas(replicationFactor: number, dryRun: boolean): Promise<void> {
+    if (replicationFactor < 1 || replicationFactor > maxInt32) {
+      throw configurationError(
+        `--replicas: must be between 1 and the number of members, not ${replicationFactor}`,
+      )
+    }
+    try {
+      await this.#retried(TopicsService.alterReplicas, {
+        name: this.#name,
+        replicationFactor,
+        dryRun,
+      })
+    } catch (error) {
+      if (!hasCode(error, 'unimplemented')) throw error
+      throw new MetastoreError('unimplemented', replicasUnsupported, { cause: error })
+    }
   }
 
   async #reassign({

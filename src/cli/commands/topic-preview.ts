@@ -37,7 +37,7 @@ export class TopicPreview {
   }
 
   /** A count of 0 keeps the partitions. */
-  alter(count: number, settings: readonly TopicConfig[]): Preview {
+  alter(count: number, settings: readonly TopicConfig[], replicas: number | undefined): Preview {
     const { name, partitionCount, replicationFactor, config } = this.#topic
     const changes = settings.map((setting) => ({
       name: setting.name,
@@ -48,6 +48,9 @@ export class TopicPreview {
       checkTopic({ name, partitions: count, replicationFactor })
       if (count < partitionCount) throw this.#invalid('the partition count cannot be reduced')
       changes.push({ name: 'partitions', before: partitionCount, after: count })
+    }
+    if (replicas !== undefined) {
+      changes.push({ name: 'replicas', before: replicationFactor, after: replicas })
     }
     const texts = changes.map((each) => `${each.name} from ${each.before} to ${each.after}`)
     return { action: `change topic ${name}: ${texts.join(', ')}`, fields: { name, changes } }

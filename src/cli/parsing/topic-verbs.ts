@@ -10,7 +10,7 @@ import { flag } from './flag.js'
 const topicName: Operand = ['<name>', 'Topic name', 'not-empty']
 const topicFlags = {
   partitions: flag('--partitions <number>', 'Total number of partitions (default for create: 1)'),
-  replicas: flag('--replicas <number>', 'Replication factor (default: 1)'),
+  replicas: flag('--replicas <number>', 'Copies of each partition (default for create: 1)'),
   dryRun: flag('--dry-run', 'Validate the request without creating the topic'),
   partition: flag('--partition <number>', 'Partition index (default: 0)'),
   readPartition: flag('--partition <number>', 'Partition index (default: all partitions)'),
@@ -60,12 +60,13 @@ export const topicCommands = [
   {
     ...topicDefaults('partition', 'from', 'cancel'),
     name: 'alter',
-    summary: "Change a topic's partition count or retention",
+    summary: "Change a topic's partition count, replica count or retention",
     details:
       'retention.ms=86400000 sets how long to retain records (-1 means forever), and ' +
-      'retention.bytes=1000000 how many bytes to retain per partition.',
+      'retention.bytes=1000000 how many bytes to retain per partition. Replicas are added or ' +
+      'removed in the background; "metastore topic reassignments" lists what is left.',
     operands: [topicName, ['[setting...]', 'Settings of the form NAME=VALUE']],
-    flags: [topicFlags.partitions, dryRunFlag, ...commonFlags],
+    flags: [topicFlags.partitions, topicFlags.replicas, dryRunFlag, ...commonFlags],
   },
   {
     ...topicDefaults(),

@@ -1,6 +1,8 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { memberListMethod } from '../../wire/generated/cluster-service.js'
 import {
+  alterReplicasMethod,
   alterTopicConfigMethod,
   appendMethod,
   createPartitionsMethod,
@@ -25,9 +27,13 @@ export const topicRetryPolicy: RetryPolicy = {
   abortError: (_, lastError) => lastError,
 }
 
+const topicsUnsupported = 'the server does not support topics: they require metastore, not etcd'
+export const replicasUnsupported =
+  "the server cannot change a topic's replica count: that requires metastore 0.8.0 or later"
+
 type Signal = CancelSignal | undefined
 
-/** The methods of metastore.v1.Topics that the client uses. */
+/** The methods that the client uses for topics. */
 export class TopicCalls {
   readonly create = this.#method(createTopicMethod, waitsForPartitions)
   // A repeated delete could remove a topic that was created in between.
@@ -37,6 +43,8 @@ export class TopicCalls {
   })
   readonly grow = this.#method(createPartitionsMethod, waitsForPartitions)
   readonly alter = this.#method(alterTopicConfigMethod)
+  readonly alterReplicas = this.#method(alterReplicasMethod, { unsupported: replicasUnsupported })
+  readonly members = this.#method(memberListMethod)
   readonly list = this.#method(listTopicsMethod)
   readonly append = this.#method(appendMethod)
   readonly read = this.#method(readMethod)
@@ -57,7 +65,7 @@ export class TopicCalls {
 
   #method<Request extends object, Response>(
     method: Method<Request, Response>,
-    { serverWaitMs = 0, repeatable = true } = {},
+    { serverWaitMs = 0, repeatable = true, unsupported = topicsUnsupported } = {},
   ): (init: Partial<Request>, signal?: Signal, options?: RpcOptions) => Promise<Response> {
     return async (init, signal, options) => {
       const { waitMs = serverWaitMs } = init as Partial<ReadRequest>
@@ -65,8 +73,7 @@ export class TopicCalls {
         return await this.#rpc.call(method, init, { signal, repeatable, waitMs, ...options })
       } catch (error) {
         if (!hasCode(error, 'unimplemented')) throw error
-        const message = 'the server does not support topics: they require metastore, not etcd'
-        throw new MetastoreError('unimplemented', message, { cause: error })
+        throw new MetastoreError('unimplemented', unsupported, { cause: error })
       }
     }
   }

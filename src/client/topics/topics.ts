@@ -3,10 +3,12 @@ import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { type Broker, type Partition, type Topic, TopicConfig } from '../../wire/index.js'
 import type { ClientContext } from '../context.js'
+import { warn } from '../listeners.js'
 import { checkOptions } from '../values.js'
 import { checkInteger, checkName, maxPartitions } from './arguments.js'
 import { Consumer, type ConsumerOptions } from './consumer.js'
 import { Producer, type ProducerOptions } from './producer.js'
+import { singleCopyWarning } from './single-copy.js'
 import { TopicCalls } from './topic-calls.js'
 
 export interface TopicSummary {
@@ -32,6 +34,8 @@ export interface PartitionDescription {
   readonly leader: string | undefined
   /** Member names. */
   readonly replicas: readonly string[]
+  /** The members that will hold the replicas. Present only until a move is complete. */
+  readonly movingTo?: readonly string[]
   readonly isOffline: boolean
   readonly isUnderReplicated: boolean
 }
@@ -44,6 +48,8 @@ export interface TopicCallOptions {
 export interface AlterTopicOptions extends TopicCallOptions {
   /** The total number of partitions, which can only grow. A new topic has 1 by default. */
   readonly partitions?: number | undefined
+  /** Copies of each partition. They are added or removed in the background: see `movingTo`. */
+  readonly replicas?: number | undefined
   /** Removes records older than this. -1, the default, keeps them. */
   readonly retentionMs?: number | undefined
   /** Removes a partition's oldest records beyond this size. -1, the default, keeps them. */
@@ -51,11 +57,11 @@ export interface AlterTopicOptions extends TopicCallOptions {
 }
 
 export interface CreateTopicOptions extends AlterTopicOptions {
-  /** Copies of each partition. Defaults to 1; use 3 in a cluster. */
+  /** Copies of each partition. Use 3 in a cluster, where the default of 1 causes a warning. */
   readonly replicas?: number | undefined
 }
 
-const alterOptions = ['partitions', 'retentionMs', 'retentionBytes', 'signal'] as const
+const alterOptions = ['partitions', 'replicas', 'retentionMs', 'retentionBytes', 'signal'] as const
 
 /**
  * Replicated, partitioned logs. Topic names are cluster-wide, whatever the client's namespace.
@@ -76,21 +82,28 @@ export class Topics<Value, Input = Value> {
    */
   create(name: string, options: CreateTopicOptions = {}): Promise<TopicDescription> {
     return this.#context.run(async () => {
-      checkOptions(options, ...alterOptions, 'replicas')
+      checkOptions(options, ...alterOptions)
       checkChange(name, options)
-      checkInteger('replicas', options.replicas, 1, 2 ** 31 - 1)
       const { partitions = 1, replicas: replicationFactor = 1, signal } = options
       await this.#calls.create({ name, partitions, replicationFactor }, signal)
+      if (options.replicas === undefined) {
+        const members = this.#calls.members({}, signal)
+        const warning = await singleCopyWarning(name, members, (count) => `{ replicas: ${count} }`)
+        if (warning !== undefined) warn(warning)
+      }
       return this.#configure(name, options)
     })
   }
 
-  /** Adds partitions or changes retention. Settings that are not given are unchanged. */
+  /** Adds partitions, or changes the replica count or retention. Other settings are unchanged. */
   alter(name: string, options: AlterTopicOptions): Promise<TopicDescription> {
     return this.#context.run(async () => {
       checkOptions(options, ...alterOptions)
       checkChange(name, options)
-      const { partitions, signal } = options
+      const { partitions, replicas, signal } = options
+      if (replicas !== undefined) {
+        await this.#calls.alterReplicas({ name, replicationFactor: replicas }, signal)
+      }
       if (partitions !== undefined) await this.#calls.grow({ name, partitions }, signal)
       return this.#configure(name, options)
     })
@@ -162,6 +175,7 @@ export class Topics<Value, Input = Value> {
 function checkChange(name: string, options: AlterTopicOptions): void {
   checkName(name)
   checkInteger('partitions', options.partitions, 1, maxPartitions)
+  checkInteger('replicas', options.replicas, 1, 2 ** 31 - 1)
   checkInteger('retentionMs', options.retentionMs, -1)
   checkInteger('retentionBytes', options.retentionBytes, -1)
 }
@@ -188,6 +202,7 @@ function partitionOf(described: Partition): PartitionDescription {
     partition,
     leader: leader && nameOf(leader),
     replicas: replicas.map(nameOf),
+    ...(movingTo.length > 0 && { movingTo: movingTo.map(nameOf) }),
     isOffline,
     isUnderReplicated,
   }

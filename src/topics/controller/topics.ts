@@ -6,6 +6,7 @@ import type { Clock } from '../../base/time/clock.js'
 import type { CallerOptions, ReplicatedStore } from '../../store/index.js'
 import type {
   AcceptDataLossRequest,
+  AlterReplicasRequest,
   AppendRequest,
   AppendResponse,
   DescribeQuorumRequest,
@@ -31,7 +32,8 @@ import { type BrokerNetwork, LocalBroker } from './local-broker.js'
 import { Brokers } from './metadata/brokers.js'
 import { type BackupDatabase, startMetadataBackup } from './metadata/metadata-backup.js'
 import { startHealer } from './placement/healer.js'
-import { replicaCapacity } from './placement/replica-capacity.js'
+import { type ReplicaCapacity, replicaCapacity } from './placement/replica-capacity.js'
+import { alterReplicas } from './placement/replica-count.js'
 import { Resizer } from './placement/resizer.js'
 import { describeQuorum } from './quorum.js'
 import { AppendOrder, type OrderOptions } from './routing/append-order.js'
@@ -61,6 +63,7 @@ type Handler<Request, Response> = (request: Request, options: CallerOptions) => 
 /** Components that run once topic metadata exists. */
 interface Work {
   readonly broker: LocalBroker
+  readonly capacity: ReplicaCapacity
   readonly backup: Job | undefined
   readonly healer: Job
   readonly sweeper: Job
@@ -121,6 +124,14 @@ export class Topics {
     const { broker, partitions } = await this.#begin()
     const parts = { broker, partitions, clock, store }
     return { ...(await acceptLoss(stored, partition, parts, options)), header: store.header() }
+  }
+
+  /** See {@link alterReplicas}. */
+  async alterReplicas(request: AlterReplicasRequest, options: CallerOptions) {
+    const { clock, store } = this.#options
+    const { catalog, brokers } = this
+    const { broker, capacity } = await this.#begin()
+    return alterReplicas(request, { store, clock, capacity, broker, brokers, catalog }, options)
   }
 
   /** See {@link describeQuorum}. */
@@ -282,6 +293,7 @@ export class Topics {
     }
     return {
       broker,
+      capacity,
       backup: open && startMetadataBackup({ store, clock, counts, warnings, open }),
       healer: startHealer({ store, clock, capacity, warnings, brokers, metadata: broker.metadata }),
       sweeper: startSweeper({ store, clock, warnings, metadata }),

@@ -18,6 +18,7 @@ export interface Partition {
   readonly partition?: number
   readonly leader_id?: string
   readonly replicas?: readonly Broker[]
+  readonly moving_to?: readonly Broker[]
   /** The record count, if the leader reported it. */
   readonly records: number | undefined
   /** Replication lag in log entries, keyed by broker ID. */

@@ -28,7 +28,8 @@ export function Topics() {
       </header>
       {topics.length === 0 && (
         <p class="hint">
-          No topics yet. Create one with <code>metastore topic create orders</code>.
+          No topics yet. Create one with <code>metastore topic create orders --replicas 3</code>, or
+          with <code>--replicas 1</code> on a single member.
         </p>
       )}
       {topics.length > 0 && (
@@ -54,6 +55,14 @@ function TopicRow({ topic }: { readonly topic: Topic }) {
           <span class="quiet">
             {`${formatCounted(partitions, 'partition')}, ${formatCounted(replicas, 'replica')} each`}
           </span>
+          {replicas === 1 && (
+            <span
+              class="tag"
+              title="Losing one member can lose records. Add copies with metastore topic alter --replicas."
+            >
+              single copy
+            </span>
+          )}
         </summary>
         {isOpen && <Partitions topic={name} />}
         {isOpen && <LatestRecords topic={name} partitionCount={partitions} />}
@@ -87,23 +96,28 @@ function Partitions({ topic }: { readonly topic: string }) {
         </tr>
       </thead>
       <tbody>
-        {partitions.map(({ partition = 0, leader_id, replicas = [], records, lags }) => {
-          const leader = replicas.find(({ broker_id }) => broker_id === leader_id)
-          return (
-            <tr key={partition}>
-              <td>{partition}</td>
-              <td>{leader === undefined ? <span class="tag bad">none</span> : nameOf(leader)}</td>
-              <td>
-                {replicas.map((broker) => (
-                  <span key={broker.broker_id} class={broker.is_online ? 'tag' : 'tag bad'}>
-                    {describeReplica(broker, lags.get(broker.broker_id))}
-                  </span>
-                ))}
-              </td>
-              <td>{records === undefined ? '–' : formatCount(records)}</td>
-            </tr>
-          )
-        })}
+        {partitions.map(
+          ({ partition = 0, leader_id, replicas = [], moving_to = [], records, lags }) => {
+            const leader = replicas.find(({ broker_id }) => broker_id === leader_id)
+            return (
+              <tr key={partition}>
+                <td>{partition}</td>
+                <td>{leader === undefined ? <span class="tag bad">none</span> : nameOf(leader)}</td>
+                <td>
+                  {replicas.map((broker) => (
+                    <span key={broker.broker_id} class={broker.is_online ? 'tag' : 'tag bad'}>
+                      {describeReplica(broker, lags.get(broker.broker_id))}
+                    </span>
+                  ))}
+                  {moving_to.length > 0 && (
+                    <span class="quiet">{` moving to ${moving_to.map(nameOf).join(', ')}`}</span>
+                  )}
+                </td>
+                <td>{records === undefined ? '–' : formatCount(records)}</td>
+              </tr>
+            )
+          },
+        )}
       </tbody>
     </table>
   )

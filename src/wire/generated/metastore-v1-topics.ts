@@ -1450,6 +1450,110 @@ function writeAlterTopicConfigResponse(message: AlterTopicConfigResponse, writer
   }
 }
 
+export interface AlterReplicasRequest {
+  name: string
+  replicationFactor: number
+  dryRun: boolean
+}
+
+export const AlterReplicasRequest: MessageCodec<AlterReplicasRequest> = {
+  name: 'metastore.v1.AlterReplicasRequest',
+  create: (init = {}) => ({
+    name: init.name ?? '',
+    replicationFactor: init.replicationFactor ?? 0,
+    dryRun: init.dryRun ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeAlterReplicasRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readAlterReplicasRequest(new Reader(bytes)),
+  read: readAlterReplicasRequest,
+  write: writeAlterReplicasRequest,
+}
+
+function readAlterReplicasRequest(reader: Reader): AlterReplicasRequest {
+  let name = ''
+  let replicationFactor = 0
+  let dryRun = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        name = reader.string()
+        break
+      case 16:
+        replicationFactor = reader.int32()
+        break
+      case 24:
+        dryRun = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    name,
+    replicationFactor,
+    dryRun,
+  }
+}
+
+function writeAlterReplicasRequest(message: AlterReplicasRequest, writer: Writer): void {
+  if (message.dryRun) writer.bool(24, message.dryRun)
+  if (message.replicationFactor !== 0) writer.int32(16, message.replicationFactor)
+  if (message.name !== '') writer.string(10, message.name)
+}
+
+export interface AlterReplicasResponse {
+  header: ResponseHeader | undefined
+}
+
+export const AlterReplicasResponse: MessageCodec<AlterReplicasResponse> = {
+  name: 'metastore.v1.AlterReplicasResponse',
+  create: (init = {}) => ({
+    header: init.header,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeAlterReplicasResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readAlterReplicasResponse(new Reader(bytes)),
+  read: readAlterReplicasResponse,
+  write: writeAlterReplicasResponse,
+}
+
+function readAlterReplicasResponse(reader: Reader): AlterReplicasResponse {
+  let header: ResponseHeader | undefined
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(header)
+        header = ResponseHeader.read(reader)
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    header,
+  }
+}
+
+function writeAlterReplicasResponse(message: AlterReplicasResponse, writer: Writer): void {
+  if (message.header !== undefined) {
+    const mark = writer.mark()
+    ResponseHeader.write(message.header, writer)
+    writer.message(10, mark)
+  }
+}
+
 export interface ReassignPartitionsRequest {
   name: string
   reassignments: readonly Reassignment[]

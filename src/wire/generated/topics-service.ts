@@ -2,6 +2,8 @@
 import {
   AcceptDataLossRequest,
   AcceptDataLossResponse,
+  AlterReplicasRequest,
+  AlterReplicasResponse,
   AlterTopicConfigRequest,
   AlterTopicConfigResponse,
   AppendRequest,
@@ -101,6 +103,13 @@ export const alterTopicConfigMethod = {
   response: AlterTopicConfigResponse,
 } as const
 
+export const alterReplicasMethod = {
+  path: '/metastore.v1.Topics/AlterReplicas',
+  kind: 'unary',
+  request: AlterReplicasRequest,
+  response: AlterReplicasResponse,
+} as const
+
 export const reassignPartitionsMethod = {
   path: '/metastore.v1.Topics/ReassignPartitions',
   kind: 'unary',
@@ -181,6 +190,7 @@ export const TopicsService = {
   listTopics: listTopicsMethod,
   createPartitions: createPartitionsMethod,
   alterTopicConfig: alterTopicConfigMethod,
+  alterReplicas: alterReplicasMethod,
   reassignPartitions: reassignPartitionsMethod,
   listReassignments: listReassignmentsMethod,
   electPreferredLeaders: electPreferredLeadersMethod,

@@ -127,6 +127,7 @@ const table: Record<string, Record<string, Sample>> = {
       'writer',
       { ...topic, config: [{ name: 'retention.ms', value: '9000000' }] },
     ],
+    AlterReplicas: ['writer', { ...topic, replication_factor: 1 }],
     ReassignPartitions: ['writer', { ...topic, reassignments: [{ partition: 0 }] }],
     ListReassignments: ['reader', topic],
     ElectPreferredLeaders: ['writer', topic],

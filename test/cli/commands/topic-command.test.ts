@@ -139,6 +139,8 @@ test.each([
   ],
   ['create', 'topic create: missing topic name'],
   ['alter orders', 'topic alter: requires --partitions or a setting'],
+  ['alter orders --replicas 0', '--replicas: must be between 1 and'],
+  ['alter orders --replicas 4294967297', '--replicas: must be between 1 and'],
   ['alter orders retention.ms', 'topic alter: expected NAME=VALUE, not retention.ms'],
   ['reassign orders', 'topic reassign: requires either a list of brokers or --cancel'],
   ['accept-loss orders', 'topic accept-loss: requires --partition'],
@@ -173,6 +175,7 @@ test('topic access follows key permissions', async () => {
   expect((await run('append orders one --user ann:hers'))[0]).toBe(0)
   expect(await run('read orders --user bob:his')).toEqual([0, 'one\n'])
   expect(await run('append orders two --user bob:his')).toEqual(denied)
+  expect(await run('alter orders --replicas 1 --user bob:his')).toEqual(denied)
   expect(await run('delete orders --user bob:his')).toEqual(denied)
   expect(await run('accept-loss orders --partition 0 --user bob:his')).toEqual(denied)
   expect(await run('list --user bob:his')).toEqual(denied)

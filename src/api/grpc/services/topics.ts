@@ -23,6 +23,7 @@ export function topicsRoutes(topics: Topics): Route[] {
     storeRoute(service.alterTopicConfig, (request, options) =>
       topics.alterConfig(request, options),
     ),
+    storeRoute(service.alterReplicas, (request, options) => topics.alterReplicas(request, options)),
     storeRoute(service.reassignPartitions, (request, options) => topics.reassign(request, options)),
     storeRoute(service.listReassignments, (request, options) =>
       catalog.reassignments(request, options),

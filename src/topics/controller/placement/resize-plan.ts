@@ -1,3 +1,4 @@
+import { MetastoreError } from '../../../base/errors/errors.js'
 import { hostsOf, type TopicMetadata } from '../metadata/metadata-schema.js'
 
 /** The cluster as it is without the member that leaves, if any. */
@@ -72,6 +73,41 @@ export function planGrowth(
     if (topic.moves.has(partition) || !replicas.every((id) => members.includes(id))) continue
     const target = filled(replicas, topic.replicationFactor, room)
     if (target.length > replicas.length) targets.set(partition, target)
+  }
+  return targets
+}
+
+/**
+ * Plans the moves to a topic's new replication factor, using only working replicas and running
+ * brokers. A target is too short if the brokers lack room.
+ * @param works see {@link planDrain}
+ * @throws MetastoreError `too-few-brokers`
+ */
+export function planReplicaCount(
+  topic: TopicMetadata,
+  room: Remaining['room'],
+  works: (partition: number, broker: bigint) => boolean,
+): TopicMetadata['moves'] {
+  const { name, replicationFactor: count } = topic
+  const targets = new Map<number, readonly bigint[]>()
+  for (const [partition, replicas] of topic.partitions.entries()) {
+    const isWorking = (id: bigint) => works(partition, id)
+    const before = topic.moves.get(partition) ?? replicas
+    if (before.length === count && (replicas.length === count || before.every(isWorking))) continue
+    if (count > room.size) {
+      const message = `replication factor ${count} exceeds the number of online brokers (${room.size}): start or add members, or use fewer replicas`
+      throw new MetastoreError('too-few-brokers', message)
+    }
+    // Complete copies come before those that a move has only begun.
+    const complete = before.filter((id) => replicas.includes(id))
+    const hosts = [...new Set([...complete, ...before, ...hostsOf(topic, partition)])]
+    const target = filled(hosts.filter(isWorking).slice(0, count), count, room)
+    // Without a majority, the newest records may be only on the replicas that would be dropped.
+    if (replicas.filter(isWorking).length * 2 <= replicas.length || !target.every(isWorking)) {
+      const message = `partition ${partition} of topic ${name} has too few working replicas to change their number (see "metastore topic describe ${name}"): start or repair them first`
+      throw new MetastoreError('too-few-brokers', message)
+    }
+    targets.set(partition, target)
   }
   return targets
 }

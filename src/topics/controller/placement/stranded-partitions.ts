@@ -164,7 +164,9 @@ export class StrandedPartitions {
     const sole = new Map([...seeds].map(([partition, seed]) => [partition, [seed]]))
     const targets = [...seeds].map(([partition, seed]) => {
       const all = new Set([seed, ...this.survivorsOf(topic, partition)])
-      return [partition, [...all].slice(0, topic.replicationFactor)] as const
+      // A replication factor that was just lowered must not drop a survivor with newer records.
+      const size = Math.max(topic.replicationFactor, topic.partitions[partition]?.length ?? 0)
+      return [partition, [...all].slice(0, size)] as const
     })
     const next = withMoves(withReplicas(topic, sole), new Map(targets))
     const revision = await this.#limits.write(
