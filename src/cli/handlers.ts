@@ -66,6 +66,7 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   'topic reassign': topic,
   'topic reassignments': topic,
   'topic elect': topic,
+  'topic consumers': topic,
   'topic quorum': topic,
   'topic accept-loss': topic,
 }

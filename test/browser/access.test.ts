@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { connect } from '../../src/client/index.js'
 import { Authority, writeIdentity } from '../support/certificates.js'
 import { grant, turnOnAuth } from '../support/users.js'
 import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
@@ -152,4 +153,24 @@ test('a restricted user searches every readable prefix, range and key, once each
   await page.getByRole('searchbox').fill('needle')
   await page.getByText('6 found.').waitFor()
   expect(await page.getByRole('treeitem').locator('.name').allInnerTexts()).toEqual(readable)
+})
+
+test('a restricted user sees the lag of the consumers that she may read', async () => {
+  await using served = await serveKeys({})
+  await using client = connect(served.url)
+  await client.topics.create('jobs')
+  for (const namespace of ['mine/', 'private/']) {
+    await using consumer = client.namespace(namespace).topics.consumer('jobs', { name: 'worker' })
+    await consumer.ready()
+  }
+  await turnOnAuth(served.member.store)
+  await grant(served.member.store, 'a', '__metastore/topics/', '__metastore/topics0')
+  await grant(served.member.store, 'a', 'mine/', 'mine0')
+  await using visitor = await visit(browser, `${served.url}/#/topics`)
+  const { page } = visitor
+  await logIn(page, 'ann', 'hers')
+  await page.getByText('jobs').click()
+  await page.getByText('Only consumers whose offsets you may read').waitFor()
+  await page.getByText('worker in mine/ lag 0').waitFor()
+  expect(await button(page, 'worker').count()).toBe(1)
 })

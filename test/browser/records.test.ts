@@ -1,5 +1,6 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { connect } from '../../src/client/index.js'
 import type { ServedMember } from '../support/served-member.js'
 import { launchBrowser, serveKeys, visit } from './browser.js'
 
@@ -75,4 +76,30 @@ test('keeps the newest records at the byte limit, and names a partition that fai
   await page.getByText('latest 2 of 4 records').waitFor()
   const rows = await page.locator('.records li').allTextContents()
   expect(rows.map((row) => row.slice(0, 4))).toEqual(['3ddd', '2ccc'])
+})
+
+test("shows each consumer's lag, and more than 100 consumers on request", async () => {
+  await call('create', { name: 'jobs', partitions: 1, replication_factor: 1 })
+  await append('jobs', 0, ['a', 'b', 'c'])
+  await using client = connect(served.url)
+  const consumer = client
+    .namespace('app/')
+    .topics.consumer('jobs', { name: markup, start: { 0: 1 } })
+  await consumer.ready()
+  await consumer.close()
+  await using visitor = await visit(browser, `${served.url}/#/topics`)
+  await visitor.page.getByText('jobs').click()
+  const section = visitor.page.getByLabel('Consumers of jobs')
+  await section.getByText(`${markup} in app/ lag 2`).waitFor()
+  await section.getByRole('button', { name: markup }).click()
+  await section.getByRole('row', { name: '0 1 3 2' }).waitFor()
+
+  const offsets = await client.get(`app/__consumers/jobs/${markup}`)
+  await Promise.all(
+    Array.from({ length: 100 }, (_, at) => client.put(`z/__consumers/jobs/${at}`, offsets)),
+  )
+  await section.getByRole('button', { name: 'Update lag' }).click()
+  await section.getByRole('button', { name: 'Find all consumers' }).click()
+  await section.getByText('99 in z/').waitFor()
+  expect(await section.getByText('lag 2').count()).toBe(101)
 })

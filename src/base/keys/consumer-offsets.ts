@@ -21,13 +21,13 @@ export interface StoredValue extends StoredTopic {
  * any other value. The key must stay, or a `latest` consumer would skip the start of a re-created
  * topic. So must the owner, or its consumer would report a takeover.
  */
-export function withoutOffsets(value: Buffer, topicIds: readonly number[]): Buffer | undefined {
-  const stored = parseOffsets(value.toString())
+export function withoutOffsets(value: string, topicIds: readonly number[]): string | undefined {
+  const stored = parseOffsets(value)
   if (stored === undefined || stored.isDeleted === true) return undefined
   const { topicId, owner } = stored
   if (!topicIds.includes(topicId)) return undefined
   const cleared: StoredValue = { topicId, owner, offsets: {}, isDeleted: true }
-  return Buffer.from(JSON.stringify(cleared))
+  return JSON.stringify(cleared)
 }
 
 /** Returns undefined if the text is not a consumer's value. */

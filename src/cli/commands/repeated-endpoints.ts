@@ -31,6 +31,7 @@ const readers: readonly CommandName[] = [
   'topic describe',
   'topic read',
   'topic reassignments',
+  'topic consumers',
   'topic quorum',
 ]
 

@@ -23,6 +23,7 @@ import { jsonOfImpaired, jsonOfReplica, jsonOfSummary, jsonOfTopic } from '../ou
 import type { CommandName, Subcommand } from '../parsing/subcommands.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { ClientFlags, stopSignal, withStore } from './client-flags.js'
+import { reportConsumers } from './topic-consumers.js'
 import type { TopicPreview } from './topic-preview.js'
 import { isLost, TopicReader } from './topic-reader.js'
 
@@ -86,6 +87,8 @@ class TopicCommand {
         return this.#listReassignments()
       case 'topic elect':
         return this.#elect(command)
+      case 'topic consumers':
+        return this.#printConsumers()
       case 'topic quorum':
         return this.#printQuorum()
       case 'topic accept-loss':
@@ -235,6 +238,15 @@ class TopicCommand {
       this.#retried(TopicsService.electPreferredLeaders, { name: this.#name }),
     )
     if (topic !== undefined) this.#printTopic(topic)
+  }
+
+  async #printConsumers(): Promise<void> {
+    const { json, lines, isRestricted } = await reportConsumers(this.#retried, this.#name)
+    this.#printJson(json)
+    for (const line of lines) this.#print(line)
+    if (isRestricted) {
+      printProblem(this.#process.stderr, 'only consumers whose offsets you may read are shown')
+    }
   }
 
   async #printQuorum(): Promise<void> {

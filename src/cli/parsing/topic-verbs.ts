@@ -100,6 +100,11 @@ export const topicCommands = [
     summary: "Elect each partition's preferred leader, if it is online",
     flags: [dryRunFlag, ...commonFlags],
   },
+  {
+    ...topicDefaults(),
+    name: 'consumers',
+    summary: 'Show the offsets and lag of each named consumer',
+  },
   { ...topicDefaults(), name: 'quorum', summary: 'Show the offsets and lag of each replica' },
   {
     ...topicDefaults('replicas', 'from', 'cancel'),

@@ -13,6 +13,7 @@ import { OutageWarning } from '../outage-warning.js'
 import { turnIfDue } from '../time-slice.js'
 import { andThen, checkOptions } from '../values.js'
 import { checkArgument, checkInteger, checkName, maxPartitions } from './arguments.js'
+import { Deliveries } from './deliveries.js'
 import { latestOffsets } from './latest-offsets.js'
 import { PartitionReader, type RecordBatch, type RecordGap } from './partition-reader.js'
 import type { RecordPosition } from './partition-writer.js'
@@ -32,8 +33,16 @@ export interface ConsumerOptions {
    * next commits.
    */
   readonly name?: string | undefined
-  /** Where to start without stored offsets. Defaults to `earliest`. */
-  readonly start?: 'earliest' | 'latest' | undefined
+  /**
+   * With `false`, a record counts as processed only once it is passed to `commit`. Use that for
+   * batches and streams. Requires `name`. Defaults to `true`.
+   */
+  readonly autoCommit?: boolean | undefined
+  /**
+   * Where to start without stored offsets. Defaults to `earliest`. An object such as `{ 0: 120 }`
+   * gives the first offset to read by partition, and the others start at their oldest record.
+   */
+  readonly start?: 'earliest' | 'latest' | Readonly<Record<number, number>> | undefined
   /** Defaults to all partitions, including those that are added later. */
   readonly partitions?: readonly number[] | undefined
   /** Called when records are gone before they were read. Without it, the loop throws `offset-out-of-range`. */
@@ -49,15 +58,17 @@ const commitIntervalMs = 1000
 const maxBatchesAhead = 128
 
 /**
- * A topic's records for a `for await` loop, in order within each partition. A record counts as
- * processed when the loop asks for the next one or calls {@link commit}, so a named consumer gets
- * each record at least once. Exiting the loop closes the consumer.
+ * A topic's records for a `for await` loop, in order within each partition. By default, a record
+ * counts as processed when the loop asks for the next one or calls {@link commit}, so batches and
+ * streams need `autoCommit: false`. Exiting the loop closes the consumer.
  */
 export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>>, AsyncDisposable {
   readonly #context: ClientContext<Value>
   readonly #topic: string
   readonly #options: ConsumerOptions
   readonly #stored: StoredOffsets | undefined
+  /** Undefined if commits are automatic. */
+  readonly #deliveries: Deliveries | undefined
   readonly #stop = new CancelSource()
   readonly #records = this.#iterate()
   /** At most one per poll, since a poll waits until its batch is taken. */
@@ -73,6 +84,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   /** Shared by concurrent commits, so that one outage causes one warning. */
   #outage: OutageWarning | undefined
   #isDirty = false
+  #hasWarnedOfAutoCommit = false
   #timer: Timer | undefined
   #failure: unknown
   #wake: () => void = () => {}
@@ -89,6 +101,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     this.#topic = topic
     this.#options = { ...options, partitions: partitions && [...new Set(partitions)] }
     this.#stored = name === undefined ? undefined : new StoredOffsets(context, topic, name)
+    this.#deliveries = options.autoCommit === false ? new Deliveries() : undefined
     signal?.addEventListener('abort', this.#end)
     if (signal?.aborted) this.#end()
   }
@@ -107,14 +120,23 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   }
 
   /**
-   * Stores the offsets now, counting the record that the loop is handling as processed. Waits out
-   * an outage, unless the consumer is closed, and warns if that outlasts the client's `timeoutMs`.
+   * Commits each record's partition up to and including that record, which must be an object that
+   * this consumer yielded. Never moves an offset back, and also works once the consumer is closed.
+   * Use it with `autoCommit: false`.
    */
-  commit(): Promise<void> {
+  commit(records: TopicRecord<Value> | readonly TopicRecord<Value>[]): Promise<void>
+  /**
+   * Stores the offsets now, counting every record yielded so far as processed. Waits out an outage,
+   * unless the consumer is closed, and warns if that outlasts the client's `timeoutMs`.
+   */
+  commit(): Promise<void>
+  commit(...given: unknown[]): Promise<void> {
     return this.#context.run(async () => {
       if (this.#stored === undefined)
         throw new TypeError('commit() requires a consumer with a name')
-      this.#finishCurrent()
+      const records = given.length === 0 ? undefined : [given[0]].flat()
+      if (this.#deliveries === undefined) this.#commitCurrent(records ?? [])
+      else this.#commitDelivered(this.#deliveries, records)
       const { connection } = this.#context
       this.#outage ??= new OutageWarning(
         connection,
@@ -169,7 +191,10 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
           const record = isPromise(decoded) ? await decoded : decoded
           if (this.#stop.aborted && record !== undefined) break
           this.#current = position
-          if (record !== undefined) yield record
+          if (record !== undefined) {
+            this.#deliveries?.add(record)
+            yield record
+          }
           this.#finishCurrent()
           const turn = turnIfDue(this.#context.connection.clock)
           if (turn !== undefined) await turn
@@ -251,7 +276,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       }
       return known
     }
-    const offsets = new Map(stored?.offsets)
+    const offsets = new Map(stored?.offsets ?? (await this.#givenOffsets(reader, count)))
     for (let added = stored?.partitionCount ?? count; added < count; added++) {
       if (!offsets.has(added) && partitions.includes(added)) offsets.set(added, 0)
     }
@@ -262,6 +287,32 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     for (const each of unknown) {
       const offset = firstOffsets.get(each)
       if (offset !== undefined) offsets.set(each, offset)
+    }
+    return offsets
+  }
+
+  /** Checks them before they are stored, because a stored mistake would override its correction. */
+  async #givenOffsets(reader: PartitionReader, count: number): Promise<Map<number, number>> {
+    const { start, partitions, onGap } = this.#options
+    const offsets = new Map<number, number>()
+    if (typeof start !== 'object') return offsets
+    for (const [key, offset] of Object.entries(start)) {
+      const partition = Number(key)
+      if (partition >= count) {
+        const message = `start has an offset for ${this.#nameOf(partition)}, which does not exist`
+        throw new MetastoreError('partition-not-found', message)
+      }
+      if (partitions?.includes(partition) ?? true) offsets.set(partition, offset)
+    }
+    if (onGap !== undefined) return offsets
+    const { clock } = this.#context.connection
+    const { known } = await latestOffsets(reader, clock, [...offsets.keys()], this.#stop)
+    const firstOffsets = await reader.firstOffsets(this.#stop)
+    for (const [partition, offset] of offsets) {
+      const [first = 0, end] = [firstOffsets.get(partition), known.get(partition)]
+      if (end === undefined || (offset >= first && offset <= end)) continue
+      const message = `cannot start ${this.#nameOf(partition)} at offset ${offset}: use one from ${first} to ${end}`
+      throw new MetastoreError('offset-out-of-range', message)
     }
     return offsets
   }
@@ -302,6 +353,10 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       throw new MetastoreError('offset-out-of-range', message)
     }
     onGap(gap)
+    this.#pass(partition, to)
+    if (this.#deliveries === undefined || to > from) return
+    // The committed offset would skip the new records that reuse the offsets before it.
+    this.#deliveries.rewind(partition)
     this.#advance(partition, to)
   }
 
@@ -328,10 +383,41 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     }
   }
 
+  /** Ignores anything but records, since `commit` may be a callback that gets any argument. */
+  #commitCurrent(given: readonly unknown[]): void {
+    const records = given.filter(isRecord)
+    const isLatest = ({ partition, offset }: RecordPosition): boolean =>
+      this.#current === undefined
+        ? offset + 1 === this.#processed.get(partition)
+        : partition === this.#current.partition && offset === this.#current.offset
+    if (!records.every(isLatest) && !this.#hasWarnedOfAutoCommit) {
+      this.#hasWarnedOfAutoCommit = true
+      warn(
+        `the consumer of topic ${excerpt(this.#topic)} commits each record when the next one is requested, ` +
+          'so a failure can skip records that were not passed to commit(): set autoCommit: false',
+      )
+    }
+    if (records.length === 0 || records.some(isLatest)) this.#finishCurrent()
+  }
+
+  #commitDelivered(deliveries: Deliveries, records: readonly unknown[] | undefined): void {
+    this.#finishCurrent()
+    const offsets = records ? deliveries.offsetsAfter(records) : deliveries.nextOffsets
+    for (const [partition, offset] of offsets) {
+      if (offset > (this.#processed.get(partition) ?? 0)) this.#advance(partition, offset)
+    }
+  }
+
   #finishCurrent(): void {
     if (this.#current === undefined) return
-    this.#advance(this.#current.partition, this.#current.offset + 1)
+    this.#pass(this.#current.partition, this.#current.offset + 1)
     this.#current = undefined
+  }
+
+  /** Notes that the loop has moved on to `offset`. */
+  #pass(partition: number, offset: number): void {
+    if (this.#deliveries === undefined) this.#advance(partition, offset)
+    else this.#deliveries.nextOffsets.set(partition, offset)
   }
 
   #advance(partition: number, offset: number): void {
@@ -372,16 +458,29 @@ function isShutdown(error: unknown): boolean {
   return hasCode(error, 'server-stopped', 'client-closed')
 }
 
+function isRecord(value: unknown): value is TopicRecord<unknown> {
+  return ['partition', 'offset', 'value'].every((field) => field in Object(value))
+}
+
+function checkStart(start: ConsumerOptions['start']): void {
+  if (start === undefined || start === 'earliest' || start === 'latest') return
+  // A Map has no entries of this kind, and would silently start at the oldest records.
+  const isOffsets =
+    Object.prototype.toString.call(start) === '[object Object]' &&
+    Object.keys(start).every((key) => /^(0|[1-9]\d*)$/.test(key))
+  checkArgument('start', start, "'earliest' or 'latest', or offsets such as { 0: 120 }", isOffsets)
+  for (const each of Object.values(start)) checkInteger('a start offset', each ?? Number.NaN, 0)
+}
+
 function checkConsumerOptions(options: ConsumerOptions): void {
-  checkOptions(options, 'name', 'start', 'partitions', 'onGap', 'onError', 'signal')
-  const { name, start, partitions, onGap, onError } = options
+  checkOptions(options, 'name', 'autoCommit', 'start', 'partitions', 'onGap', 'onError', 'signal')
+  const { name, autoCommit, start, partitions, onGap, onError } = options
   if (name !== undefined) checkName(name, 'the consumer name')
-  checkArgument(
-    'start',
-    start,
-    "'earliest' or 'latest'",
-    start === 'earliest' || start === 'latest',
-  )
+  checkArgument('autoCommit', autoCommit, 'a boolean', typeof autoCommit === 'boolean')
+  if (autoCommit === false && name === undefined) {
+    throw new TypeError('autoCommit: false requires a consumer with a name')
+  }
+  checkStart(start)
   checkArgument('onGap', onGap, 'a function', typeof onGap === 'function')
   checkArgument('onError', onError, 'a function', typeof onError === 'function')
   const isList = Array.isArray(partitions) && partitions.length > 0

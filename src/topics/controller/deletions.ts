@@ -75,9 +75,12 @@ async function clearOffsets(
   const topicIds = deletions.map(({ topicId }) => topicId)
   for (;;) {
     const [found] = (await store.range({ key }, { signal, caller: program })).kvs
-    const cleared = found && withoutOffsets(found.value, topicIds)
+    const cleared = found && withoutOffsets(found.value.toString(), topicIds)
     if (found === undefined || cleared === undefined) return
-    const request = txn([isAtRevision(key, found.modRevision)], [put(key, cleared, found.lease)])
+    const request = txn(
+      [isAtRevision(key, found.modRevision)],
+      [put(key, Buffer.from(cleared), found.lease)],
+    )
     if ((await store.txn(request, { signal, caller: program })).succeeded) return
   }
 }

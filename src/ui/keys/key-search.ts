@@ -1,9 +1,9 @@
+import { type SearchRange, searchRangesOf } from '../../base/keys/search-ranges.js'
 import { type Bytes, fromBase64, toBase64 } from '../base/bytes.js'
 import type { KeyValue } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'
 import { readReadable } from '../users/user-store.js'
 import { keyRow, type Row } from './key-tree.js'
-import { type SearchRange, searchRangesOf } from './search-ranges.js'
 
 /** The search pauses after this many results until the user scrolls. */
 const pageSize = 200

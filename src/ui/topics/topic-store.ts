@@ -28,6 +28,7 @@ export interface Partition {
 interface LeaderStatus {
   readonly partition?: number
   readonly state?: string
+  readonly term?: string
   readonly first_offset?: string
   readonly end_offset?: string
   readonly followers?: readonly { readonly broker_id: string; readonly lag?: string }[]
@@ -54,7 +55,7 @@ export async function readPartitions(server: Server, name: string): Promise<Part
   })
 }
 
-async function readLeaders(server: Server, name: string): Promise<LeaderStatus[]> {
+export async function readLeaders(server: Server, name: string): Promise<LeaderStatus[]> {
   try {
     const path = 'metastore/topics/partitions/quorum'
     const { replicas = [] } = await server.call<{ replicas?: LeaderStatus[] }>(path, { name })

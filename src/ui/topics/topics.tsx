@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import { formatCount, formatCounted, formatId } from '../base/format.js'
 import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
+import { Consumers } from './consumers.js'
 import { LatestRecords } from './latest-records.js'
 import {
   type Broker,
@@ -65,6 +66,7 @@ function TopicRow({ topic }: { readonly topic: Topic }) {
           )}
         </summary>
         {isOpen && <Partitions topic={name} />}
+        {isOpen && <Consumers topic={name} />}
         {isOpen && <LatestRecords topic={name} partitionCount={partitions} />}
       </details>
     </li>

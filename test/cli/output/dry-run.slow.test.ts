@@ -133,7 +133,7 @@ test('every other command only reads', () => {
   const others = names.filter((name) => !isTested(name) && !/^(init|cert)\b/.test(name))
   expect(others.join(', ')).toBe(
     'get, ls, watch, history, diff, run, instances, status, top, healthcheck, member list, user list, snapshot status, snapshot list, ' +
-      'topic list, topic describe, topic read, topic reassignments, topic quorum, completion, help, version',
+      'topic list, topic describe, topic read, topic reassignments, topic consumers, topic quorum, completion, help, version',
   )
 })
 

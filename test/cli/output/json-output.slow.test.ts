@@ -80,6 +80,7 @@ test('topics', async () => {
     [{ line: 'topic read t --from 1 --follow', until: '}' }, second],
     ['topic reassign t a', []],
     ['topic reassignments', []],
+    ['topic consumers t', []],
     [
       'topic quorum t',
       [{ partition: 0, ...broker, state: 'leader', firstOffset: 0, endOffset: 2, followers: [] }],

@@ -357,6 +357,25 @@ describe('a consumer', () => {
       expect(seen).toBe(expected)
     })
 
+    test('commits no record from before a restore, whose offset is reused', async () => {
+      const topic = new FakeTopic([])
+      topic.logs[0] = logOf('abc')
+      const consumer = topic.client.topics.consumer('t', {
+        name: 'c',
+        autoCommit: false,
+        onGap() {},
+      })
+      const old = [await consumer.next(), await consumer.next(), await consumer.next()]
+      await consumer.commit(old[1].value)
+      topic.logs[0] = logOf('X')
+      topic.restarts++
+      const [records] = await Promise.all([take(consumer, 1), topic.run(800)])
+      await consumer.commit(old[2].value)
+      expect(JSON.parse(String(topic.stored?.value)).offsets).toEqual({ 0: 0 })
+      await consumer.commit(records)
+      expect(JSON.parse(String(topic.stored?.value)).offsets).toEqual({ 0: 1 })
+    })
+
     test('notices a restore while its loop is busy', async () => {
       const topic = new FakeTopic([])
       topic.logs[0] = logOf('a')
@@ -369,6 +388,17 @@ describe('a consumer', () => {
       await topic.run(200)
       expect(await taking).toBe('offset-out-of-range')
     })
+  })
+
+  test('starts at an expired offset only with onGap, and leaves the gap uncommitted', async () => {
+    const topic = new FakeTopic(numbers(4))
+    topic.firstOffset = 2
+    const options = { name: 'c', autoCommit: false, start: { 0: 1 } }
+    const { topics } = topic.client
+    await expect(topics.consumer('t', options).next()).rejects.toThrow('use one from 2 to 4')
+    const consumer = topics.consumer('t', { ...options, onGap() {} })
+    expect(await take(consumer, 1)).toMatchObject([{ offset: 2 }])
+    expect(JSON.parse(String(topic.stored?.value)).offsets).toEqual({ 0: 1 })
   })
 
   test('reads large records only once, also after a small one', async () => {

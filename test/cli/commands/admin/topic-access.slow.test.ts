@@ -147,3 +147,27 @@ test('the whole folder covers every topic, and the list', async () => {
   expect(await readableBy('all')).toEqual(['orders', 'orders-private'])
   expect((await run('topic list', 'all')).code).toBe(0)
 })
+
+test('topic consumers shows the lag in every namespace that the user may read', async () => {
+  await run('topic create jobs')
+  expect((await run('topic consumers jobs')).out).toBe('no named consumers found\n')
+  await run('topic append jobs a b c')
+  const root = clientOf('root')
+  for (const client of [root, root, root.namespace('café/')]) await consumeOne(client, 'jobs')
+  await root.put('__consumers/jobs/note', 'not offsets')
+  expect(await run('topic consumers jobs')).toMatchObject({
+    err: '',
+    out:
+      'CONSUMER  NAMESPACE  PARTITION  OFFSET  END  LAG  NOTE\n' +
+      'worker    -          0          2       3    1    -\n' +
+      'worker    café/      0          1       3    2    -\n',
+  })
+
+  await add('monitor --read __metastore/topics/jobs --read café/__consumers/jobs/')
+  const { out, err } = await run('topic consumers jobs --json', 'monitor')
+  const partitions = [{ partition: 0, offset: 1, endOffset: 3, lag: 2, expired: 0 }]
+  expect(JSON.parse(out)).toEqual([{ namespace: 'café/', name: 'worker', lag: 2, partitions }])
+  expect(err).toContain('only consumers whose offsets you may read')
+  expect((await run('topic consumers orders', 'monitor')).err).toContain('permission denied')
+  expect((await run('topic consumers missing')).err).toContain('does not exist')
+})

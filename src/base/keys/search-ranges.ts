@@ -1,14 +1,14 @@
-import type { Bytes } from '../base/bytes.js'
+import type { ByteString } from '../encoding/byte-string.js'
 
 export interface SearchRange {
-  readonly start: Bytes
+  readonly start: ByteString
   /** Exclusive. Undefined if the range has no upper bound. */
-  readonly end: Bytes | undefined
+  readonly end: ByteString | undefined
 }
 
 /** The keys of `permissions`, in order and without overlaps. */
 export function searchRangesOf(
-  permissions: readonly { readonly key: Bytes; readonly end: Bytes }[],
+  permissions: readonly { readonly key: ByteString; readonly end: ByteString }[],
 ): SearchRange[] {
   const ranges: SearchRange[] = []
   let covered = ''

@@ -1,0 +1,185 @@
+import { Readable, Writable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { callbackify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { read } from '../../docs/pages.js'
+import { waitFor } from '../../support/wait-for.js'
+import { ServedClient, take } from '../client-fixture.js'
+
+let served: ServedClient
+beforeAll(async () => {
+  served = await ServedClient.create('network')
+  await fill('t', 2, 6)
+  await fill('other', 1, 1)
+})
+afterAll(() => served[Symbol.asyncDispose]())
+
+async function fill(topic: string, partitions: number, each: number) {
+  await served.client.topics.create(topic, { partitions })
+  await using producer = served.client.topics.producer(topic)
+  const send = (_, at) => producer.send(`${at}`, { partition: at % partitions })
+  await Promise.all(Array.from({ length: partitions * each }, send))
+}
+
+const open = (options, topic = 't') => served.client.topics.consumer(topic, options)
+const manual = (name: string, options = {}) => open({ name, autoCommit: false, ...options })
+const stored = async (name: string, topic = 't') =>
+  (await served.client.json().get(`__consumers/${topic}/${name}`))?.offsets
+const valuesOf = (records) => new Set(records.map(({ value }) => value))
+
+describe('without automatic commits', () => {
+  test('a batch writer resumes at the batch that failed, in every partition', async () => {
+    const consumer = manual('batch')
+    const [batch, written] = [[], []]
+    const run = async () => {
+      for await (const record of consumer) {
+        if (batch.push(record) < 4) continue
+        if (written.length === 8) throw new Error('database is down')
+        written.push(...batch)
+        await consumer.commit(batch)
+        batch.length = 0
+      }
+    }
+    await expect(run()).rejects.toThrow('database is down')
+    expect(Object.values(await stored('batch')).sort()).toEqual([2, 6])
+    expect(valuesOf([...written, ...(await take(manual('batch'), 4))]).size).toBe(12)
+  })
+
+  test('a pipeline that fails commits none of the records that it has buffered', async () => {
+    const consumer = manual('stream', { partitions: [0] })
+    const writev = callbackify(async (chunks) => {
+      const batch = chunks.map(({ chunk }) => chunk)
+      if (batch[0].offset > 0) throw new Error('database is down')
+      await waitFor('the stream has read ahead', () => writer.writableLength === 6)
+      await consumer.commit(batch)
+    })
+    const writer = new Writable({ objectMode: true, writev })
+    await expect(pipeline(Readable.from(consumer), writer)).rejects.toThrow('database is down')
+    expect((await consumer.next()).done).toBe(true)
+    expect(await stored('stream')).toEqual({ 0: 1 })
+  })
+
+  test('commits work after the loop, in any order, until the name is taken over', async () => {
+    const consumer = manual('late')
+    const records = (await take(consumer, 12)).filter(({ partition }) => partition === 1)
+    await consumer.commit([])
+    expect(await stored('late')).toEqual({ 0: 0, 1: 0 })
+    await consumer.commit(records[3])
+    await consumer.commit(records[1])
+    expect(await stored('late')).toEqual({ 0: 0, 1: 4 })
+    await take(manual('late'), 1)
+    await expect(consumer.commit(records[5])).rejects.toMatchObject({ code: 'revision-mismatch' })
+    expect(await stored('late')).toEqual({ 0: 0, 1: 4 })
+  })
+
+  test("only the consumer's own records can be committed, or all without an argument", async () => {
+    const consumer = manual('strict', { partitions: [0] })
+    const [own] = await take(consumer, 3)
+    const [foreign] = await take(open({}, 'other'), 1)
+    for (const given of [foreign, [own, foreign], { ...own }, undefined, null, 2]) {
+      await expect(consumer.commit(given)).rejects.toThrow('records that this consumer yielded')
+    }
+    await consumer.commit([])
+    expect(await stored('strict')).toEqual({ 0: 0 })
+    await consumer.commit()
+    expect(await stored('strict')).toEqual({ 0: 3 })
+  })
+})
+
+describe('with automatic commits', () => {
+  test('commit works as a callback, and warns only about an earlier record', async () => {
+    const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => warning.mockRestore())
+    await using consumer = open({ name: 'auto', partitions: [0] })
+    for (const result of [undefined, 'SIGTERM', [null], { partition: 9, offset: 99 }]) {
+      const { value } = await consumer.next()
+      await Promise.resolve(result).then(consumer.commit.bind(consumer))
+      expect(await stored('auto')).toEqual({ 0: value.offset + 1 })
+    }
+    const { value: record } = await consumer.next()
+    await consumer.commit(record)
+    expect(await stored('auto')).toEqual({ 0: 5 })
+    await consumer.commit(record)
+    expect(warning).not.toHaveBeenCalled()
+    await consumer.next()
+    await consumer.commit(record)
+    await consumer.commit(record)
+    expect(await stored('auto')).toEqual({ 0: 5 })
+    expect(warning.mock.calls).toEqual([
+      [expect.stringContaining('autoCommit: false'), 'MetastoreWarning'],
+    ])
+  })
+
+  test('a commit in finally includes the record that threw', async () => {
+    const consumer = open({ name: 'finally', partitions: [0] })
+    const run = async () => {
+      for await (const _ of consumer) throw new Error('failed')
+    }
+    await expect(run().finally(() => consumer.commit())).rejects.toThrow('failed')
+    expect(await stored('finally')).toEqual({ 0: 1 })
+  })
+})
+
+test('given offsets apply until some are stored, and wrong ones are not stored', async () => {
+  const from = (start, count = 1) => take(manual('start', { start }), count)
+  await expect(from({ 0: 7 })).rejects.toThrow('at offset 7: use one from 0 to 6')
+  await expect(from({ 2: 0 })).rejects.toMatchObject({ code: 'partition-not-found' })
+  expect(valuesOf(await from({ 0: 5 }, 7))).toEqual(new Set('1 3 5 7 9 10 11'.split(' ')))
+  await from({ 0: 99 })
+  expect(await stored('start')).toEqual({ 0: 5, 1: 0 })
+  expect(await take(open({ start: { 0: 6, 1: 4 } }), 1)).toMatchObject([
+    { partition: 1, offset: 4 },
+  ])
+})
+
+test.each([
+  { autoCommit: false },
+  { name: 'c', autoCommit: 'false' },
+  ...[5, null, [1], new Map([[0, 1]]), { a: 1 }, { 0: -1 }, { 0: undefined }].map((start) => ({
+    start,
+  })),
+])('rejects the options %j', (options) => {
+  expect(() => open(options)).toThrow(TypeError)
+})
+
+test("the guide's standby instances survive lost leadership and a stale consumer", async () => {
+  const [source] = /^async function sendInvoices.*?^}/ms.exec(read('docs/guides/topics.md'))
+  const sendInvoices = new Function(`return ${source}`)()
+  const { client } = served
+  await fill('orders', 1, 3)
+  const stop = new AbortController()
+  const committed = (offset: number) =>
+    waitFor(
+      `offset ${offset} is stored`,
+      async () => (await stored('invoices', 'orders'))?.[0] === offset,
+    )
+  let resume = () => {}
+  const paused = new Promise<void>((resolve) => {
+    resume = resolve
+  })
+  // This instance's signal never reports the loss, as if its process had been frozen.
+  const unaware = {
+    topics: client.topics,
+    put: client.put.bind(client),
+    campaign: (name, value, lead, options) =>
+      client.campaign(name, value, (_term, leadership) => lead(stop.signal, leadership), options),
+  }
+  const first = sendInvoices(unaware, 'a', stop.signal, () => paused)
+  await committed(1)
+  const [{ key: electionKey }] = await take(client.scan('elections/invoices/'), 1)
+  const second = sendInvoices(client, 'b', stop.signal, () => {})
+  await client.delete(electionKey)
+  await committed(3)
+  resume()
+
+  await using stale = open({ name: 'invoices', autoCommit: false }, 'orders')
+  await stale.ready()
+  await fill('orders', 1, 1)
+  await committed(4)
+  stop.abort()
+  await Promise.all([first, second])
+  const writers = await Promise.all(
+    [0, 1, 2, 3].map((offset) => client.get(`invoices/0/${offset}`)),
+  )
+  expect(writers).toEqual(['a', 'b', 'b', expect.any(String)])
+})
