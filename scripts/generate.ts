@@ -8,6 +8,7 @@ import { generate, generatedDirectories } from './generate/generate.js'
 import { alertsFile, alertsPath } from './generate/monitoring/alerts.js'
 import { dashboardFile, dashboardPath } from './generate/monitoring/dashboard.js'
 import { routesPage, routesPagePath } from './generate/routes-page.js'
+import { settingsType, settingsTypePath } from './generate/settings-type.js'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const files = generate(join(root, 'proto'))
@@ -28,6 +29,7 @@ await writeFile(join(root, dashboardPath), dashboardFile())
 for (const path of [alertsPath, dashboardPath]) {
   await copyFile(join(root, path), join(root, 'deploy/helm/metastore/files', basename(path)))
 }
+await writeFile(join(root, settingsTypePath), settingsType())
 await writeFile(join(root, flagsPagePath), flagsPage())
 await writeFile(join(root, errorCodesPagePath), errorCodesPage())
 await writeFile(join(root, routesPagePath), routesPage())

@@ -6,6 +6,7 @@ export type {
   EmbeddedWatchStream as WatchStream,
   MessageInit,
 } from './embed/embedded-store.js'
+export type { MemberSettings } from './embed/generated/member-settings.js'
 export type { ConsoleLike, LoggerOption, PinoLike } from './embed/logger-adapter.js'
 export { Metastore, type MetastoreOptions } from './embed/metastore.js'
 export { TestClock } from './embed/test-clock.js'

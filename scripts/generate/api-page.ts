@@ -75,7 +75,9 @@ class ApiPage {
   #section({ name, declaration, typeOnly }: Export): string {
     const parts = [`### ${name}`]
     if (ts.isNamespaceExport(declaration)) return [...parts, docOf(declaration.parent)].join('\n\n')
-    if (!('members' in declaration)) {
+    if (name === 'MemberSettings') {
+      parts.push(`${docOf(declaration)} See [Flags](flags.md).`)
+    } else if (!('members' in declaration)) {
       parts.push(`\`\`\`ts\n${this.#declarationText(declaration)}\n\`\`\``, docOf(declaration))
     } else {
       const { bases, members } = this.#flatten(declaration)

@@ -1,8 +1,7 @@
 // Must stay first: any other import may load classic-level.
 import '../base/runtime/missing-globals.js'
-import { resolve } from 'node:path'
 import * as v from 'valibot'
-import { program } from '../base/caller.js'
+import { asProgram, program } from '../base/caller.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { endpointOf } from '../base/network/address.js'
 import { systemClock } from '../base/time/clock.js'
@@ -24,13 +23,13 @@ import {
   type SettingName,
 } from '../member/configuration/index.js'
 import type { MemberEnvironment } from '../member/environment.js'
-import { Member } from '../member/member.js'
 import { smallRowCacheBytes } from '../member/open/row-cache-size.js'
 import { maxMessageBytes } from '../member/system/client-host.js'
 import { system } from '../member/system/index.js'
 import { enableAuth, type ReplicatedStore, type SetupStore } from '../store/index.js'
 import { type AuthOptions, authOptionsSchema, checkRoles } from './auth-options.js'
 import { checkedStore } from './checked-store.js'
+import { EmbeddedMember } from './embedded-member.js'
 import type { EmbeddedStore } from './embedded-store.js'
 import {
   type FlagOptions,
@@ -38,8 +37,11 @@ import {
   flagOptionTexts,
   type OptionText,
 } from './flag-options.js'
+import type { MemberSettings } from './generated/member-settings.js'
 import { isLoggerOption, type LoggerOption, toLogger } from './logger-adapter.js'
+import { OptionNames } from './option-names.js'
 import { type Seed, SeedData } from './seed.js'
+import { checkRequirements, isOn, readSettings, settingOption } from './settings-option.js'
 import { clockUserOf, TestClock } from './test-clock.js'
 
 /** Options for an embedded server. */
@@ -145,7 +147,15 @@ export interface MetastoreOptions {
   readonly logger?: LoggerOption
   /** A file that gets a JSON line for each change, denied request and failed login. Default: none. */
   readonly auditLog?: string
-  /** Called once on a fatal error, such as a disk failure. The server then closes itself. */
+  /**
+   * Any member setting, by its name in the configuration file, such as `peer-cert-file`. Rejects
+   * those that belong to a process, such as `log-level`, and those that another option already sets.
+   */
+  readonly settings?: MemberSettings
+  /**
+   * Called once on a fatal error, such as a disk failure. The server then closes itself. Default:
+   * the error goes to {@link logger}, or else to `process.emitWarning`.
+   */
   readonly onFatal?: (error: Error) => void
 }
 
@@ -197,6 +207,12 @@ function optionsSchema() {
       ),
     ),
     auditLog: v.optional(v.pipe(v.string(), v.nonEmpty())),
+    settings: v.optional(
+      v.custom(
+        (value) => Object.prototype.toString.call(value) === '[object Object]',
+        'must be a plain object',
+      ),
+    ),
     onFatal: v.optional(v.function()),
   } satisfies Record<keyof MetastoreOptions, v.GenericSchema>)
 }
@@ -207,26 +223,80 @@ function optionsSchema() {
  * @throws MetastoreError `configuration-invalid`, naming the option
  */
 export function configurationFrom(options: MetastoreOptions): MemberConfiguration {
+  return setupFrom(options).configuration
+}
+
+interface Setup {
+  readonly configuration: MemberConfiguration
+  readonly names: OptionNames
+  readonly warnings: readonly string[]
+}
+
+function setupFrom(options: MetastoreOptions): Setup {
   const parsed = v.safeParse(optionsSchema(), options, { abortEarly: true })
   if (!parsed.success) {
     const [issue] = parsed.issues
     const problem = issue.expected === 'never' ? 'unknown option' : issue.message
     throw configurationError(`${v.getDotPath(issue) ?? 'options'}: ${problem}`)
   }
-  const { dataDirectory, host = '127.0.0.1', port = 0 } = parsed.output
-  const engine = options.engine ?? (dataDirectory === undefined ? 'memory' : 'level')
-  if (engine === 'level' && dataDirectory === undefined) {
-    throw configurationError('engine: "level" requires a dataDirectory')
+  if (options.auth !== undefined) checkRoles(options.auth)
+  const raw = rawValuesOf(options)
+  const isOnDisk = raw.has('data-dir')
+  const engine = raw.get('engine')
+  if (engine?.text === 'level' && !isOnDisk) {
+    throw configurationError(`${engine.origin}: "level" requires a dataDirectory`)
   }
-  const { tls, auth } = options
-  if (auth !== undefined) checkRoles(auth)
-  const url = `${tls === undefined ? 'http' : 'https'}://${endpointOf({ host, port })}`
-  const texts: readonly OptionText[] = [
-    ['engine', 'engine', engine],
-    ['listen-client-urls', 'host and port', url],
-    ['row-cache-bytes', 'rowCacheBytes', String(smallRowCacheBytes)],
-    ...clusterTexts(options),
-    // These replace the defaults above. `Pick` fails to compile if a row's option is not public.
+  if (options.auth !== undefined && isOn(raw, 'initial-auth'))
+    throw conflict('initial-auth', 'auth')
+  checkRequirements(raw)
+  const names = new OptionNames(raw)
+  const warnings: string[] = []
+  try {
+    const resolved = resolveConfiguration(raw, (warning) => {
+      // The command only warns of these, because it must start with whatever etcd accepts.
+      if (/^settings\S+ has no effect/.test(warning)) throw configurationError(warning)
+      if (options.settings !== undefined) warnings.push(warning)
+    })
+    const dataDirectory = isOnDisk ? resolved.dataDirectory : undefined
+    return { configuration: { ...resolved, dataDirectory }, names, warnings }
+  } catch (error) {
+    throw names.inError(error)
+  }
+}
+
+/** Merges `settings`, the named options, and the defaults that differ from the command's. */
+function rawValuesOf(options: MetastoreOptions): Map<SettingName, RawValue> {
+  const raw = readSettings(options.settings)
+  if (raw.has('listen-client-urls') && (options.host ?? options.port) !== undefined) {
+    throw conflict('listen-client-urls', 'host and port')
+  }
+  for (const [name, origin, text] of namedTexts(options)) {
+    if (text === undefined) continue
+    if (raw.has(name)) throw conflict(name, origin)
+    raw.set(name, { origin, text })
+  }
+  for (const [name, origin, text] of defaultTexts(options, raw)) {
+    if (text !== undefined && !raw.has(name)) raw.set(name, { origin, text })
+  }
+  return raw
+}
+
+function conflict(name: SettingName, option: string): MetastoreError {
+  return configurationError(
+    `${settingOption(name)}: conflicts with ${option}; set only one of them`,
+  )
+}
+
+function namedTexts(options: MetastoreOptions): OptionText[] {
+  const { tls, auth, initialCluster = {} } = options
+  const pairs = Object.entries(initialCluster).flatMap(([member, urls]) =>
+    urls.split(',').map((url) => `${member}=${url.trim()}`),
+  )
+  return [
+    ['data-dir', 'dataDirectory', options.dataDirectory],
+    ['engine', 'engine', options.engine],
+    ['initial-cluster', 'initialCluster', pairs.length === 0 ? undefined : pairs.join(',')],
+    // `Pick` fails to compile if a row's option is not public.
     ...flagOptionTexts(options satisfies Pick<MetastoreOptions, keyof FlagOptions>),
     ['audit-log', 'auditLog', options.auditLog],
     ['bcrypt-cost', 'auth.bcryptCost', auth?.bcryptCost?.toString()],
@@ -234,26 +304,27 @@ export function configurationFrom(options: MetastoreOptions): MemberConfiguratio
     ['key-file', 'tls.keyFile', tls?.keyFile],
     ['trusted-ca-file', 'tls.trustedCaFile', tls?.trustedCaFile],
   ]
-  const raw = new Map<SettingName, RawValue>()
-  for (const [name, origin, text] of texts) if (text !== undefined) raw.set(name, { origin, text })
-  return {
-    ...resolveConfiguration(raw),
-    dataDirectory: dataDirectory === undefined ? undefined : resolve(dataDirectory),
-  }
 }
 
-function clusterTexts(options: MetastoreOptions): OptionText[] {
-  const { initialCluster = {}, name = 'default' } = options
-  const members = Object.entries(initialCluster)
-  const pairs = members.flatMap(([member, urls]) =>
-    urls.split(',').map((url) => `${member}=${url.trim()}`),
-  )
+function defaultTexts(
+  options: MetastoreOptions,
+  given: ReadonlyMap<SettingName, RawValue>,
+): OptionText[] {
+  const { host = '127.0.0.1', port = 0, initialCluster = {} } = options
+  const name = given.get('name')?.text ?? 'default'
   const own = Object.hasOwn(initialCluster, name) ? initialCluster[name] : undefined
+  const scheme = given.has('cert-file') || isOn(given, 'auto-tls') ? 'https' : 'http'
   return [
-    ['initial-cluster', 'initialCluster', members.length === 0 ? undefined : pairs.join(',')],
+    ['engine', 'engine', given.has('data-dir') ? 'level' : 'memory'],
+    ['listen-client-urls', 'host and port', `${scheme}://${endpointOf({ host, port })}`],
+    ['row-cache-bytes', 'rowCacheBytes', String(smallRowCacheBytes)],
     ['initial-advertise-peer-urls', 'initialCluster', own],
     ['listen-peer-urls', 'listenPeerUrls', own],
   ]
+}
+
+function emitWarning(warning: string): void {
+  process.emitWarning(`metastore: ${warning}`, 'MetastoreWarning')
 }
 
 /** Without a logger, uses Node's deprecation warnings, which `--no-deprecation` silences. */
@@ -283,7 +354,7 @@ export class Metastore implements AsyncDisposable {
   /** In-process access to the same data through etcd's request API. */
   readonly store: EmbeddedStore
   readonly #closing = new Closing(systemClock)
-  readonly #member: Member
+  readonly #member: EmbeddedMember
   readonly #seedData: SeedData
   readonly #processRef: ProcessRef
   #leaveClock = () => {}
@@ -291,7 +362,7 @@ export class Metastore implements AsyncDisposable {
 
   private constructor(
     name: string,
-    member: Member,
+    member: EmbeddedMember,
     store: EmbeddedStore,
     seedData: SeedData,
     processRef: ProcessRef,
@@ -305,14 +376,15 @@ export class Metastore implements AsyncDisposable {
     this.#seedData = seedData
     this.#processRef = processRef
     this.store = store
-    this.endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
+    this.endpoints = member.endpoints
+    void member.stopped.finally(() => this.#release())
     const close = async (): Promise<void> => {}
-    const calls = callsAs(program, member.programStore)
+    const calls = callsAs(program, member.followingStore())
     const leaseRevoke: typeof calls.leaseRevoke = (...args) =>
       this.#closing.waitFor(calls.leaseRevoke(...args))
     this.client = textClient({
       calls: withProcessRef(processRef, { ...calls, leaseRevoke }),
-      rpc: rpcWithProcessRef(processRef, localRpc(member.callStarter, this.endpoints)),
+      rpc: rpcWithProcessRef(processRef, localRpc(member.followingCalls(), this.endpoints)),
       clock: systemClock,
       wallTimeMs: clock && (() => clock.dateMs()),
       processRef,
@@ -329,8 +401,12 @@ export class Metastore implements AsyncDisposable {
    */
   static async create(options: MetastoreOptions = {}): Promise<Metastore> {
     const { clock } = options
-    const server = await Metastore.start(options, { leaseClock: clock, revisionClock: clock })
-    const { store, programStore } = server.#member
+    const server = await Metastore.start(
+      options,
+      { leaseClock: clock, revisionClock: clock },
+      options.logger === undefined ? emitWarning : undefined,
+    )
+    const { store, programStore } = server.#member.current
     try {
       // A member that has not received its data cannot tell whether the cluster is new.
       if (Object.keys(options.seed ?? {}).length > 0)
@@ -347,44 +423,54 @@ export class Metastore implements AsyncDisposable {
 
   /**
    * Starts a server without writing its seed. `environment` replaces parts of the system's.
+   * `warn` gets the few log messages that a program without a logger must not miss.
    * @internal
    */
   static start(
     options: MetastoreOptions,
     environment: Partial<MemberEnvironment>,
+    warn: (warning: string) => void = () => {},
   ): Promise<Metastore> {
     const processRef = new ProcessRef()
-    return processRef.during(Metastore.#start(options, environment, processRef))
+    return processRef.during(Metastore.#start(options, environment, processRef, warn))
   }
 
   static async #start(
     options: MetastoreOptions,
     environment: Partial<MemberEnvironment>,
     processRef: ProcessRef,
+    warn: (warning: string) => void,
   ): Promise<Metastore> {
-    const configuration = configurationFrom(options)
+    const { configuration, names, warnings } = setupFrom(options)
     const seedData = new SeedData(options.seed, configuration)
-    const logger = toLogger(options.logger)
+    const logger = names.inLog(toLogger(options.logger))
     warnOfDeprecatedOptions(options)
+    for (const warning of warnings) {
+      logger.warn(warning)
+      warn(names.inText(warning))
+    }
     const onFatal = (error: Error) => {
-      options.onFatal?.(error)
-      starting
-        .then((member) => member.close())
-        .catch((closeError: unknown) =>
-          logger.error('failed to shut down cleanly', { error: closeError }),
-        )
+      if (options.onFatal !== undefined) return options.onFatal(names.inError(error))
+      logger.fatal('stopping after a fatal error', { error })
+      warn(`the server has stopped after a fatal error: ${names.inText(error.message)}`)
     }
     const { auth } = options
     const prepare = auth && ((store: SetupStore) => enableAuth(store, auth))
-    const starting = Member.start(configuration, {
-      ...system,
-      ...environment,
-      logger,
-      onFatal,
-      prepare,
-    })
-    const member = await starting
-    const store = checkedStore(member.programStore, {
+    const onOpenPeerPort = (warning: string) => {
+      const warnWithAuth = () => {
+        if (auth !== undefined || member.current.store.auth.status(asProgram).enabled)
+          warn(names.inText(warning))
+      }
+      // A failed start is reported below.
+      member.started.then(warnWithAuth).catch(() => {})
+    }
+    const member = new EmbeddedMember(
+      configuration,
+      { ...system, ...environment, logger, onFatal, onOpenPeerPort, prepare },
+      processRef,
+    )
+    await member.started.catch((error: unknown) => Promise.reject(names.inError(error)))
+    const store = checkedStore(member.followingStore(), {
       maxRequestBytes: maxMessageBytes(configuration),
       onSinkFailure: (error) => logger.error('watch sink failed; closing its stream', { error }),
       processRef,
@@ -394,7 +480,7 @@ export class Metastore implements AsyncDisposable {
 
   /** @internal */
   get replicatedStore(): ReplicatedStore {
-    return this.#member.store
+    return this.#member.current.store
   }
 
   /**
@@ -410,12 +496,13 @@ export class Metastore implements AsyncDisposable {
    * Concurrent calls run sequentially.
    */
   reset(): Promise<void> {
-    const { programStore: store } = this.#member
+    const { programStore: store } = this.#member.current
     return this.#processRef.during(this.#seedData.reset(store, [store]))
   }
 
   /** Keeps the process alive until the server is closed. Use it in a program that only serves. */
   ref(): this {
+    if (this.#closing.signal.aborted) return this
     if (!this.#isRef) this.#processRef.ref()
     this.#isRef = true
     return this
@@ -436,7 +523,7 @@ export class Metastore implements AsyncDisposable {
     this.#leaveClock()
     this.unref()
     const reason = new MetastoreError('server-stopped')
-    return this.#processRef.during(this.#closing.close(reason, () => this.#member.close()))
+    return this.#processRef.during(this.#closing.close(reason, () => this.#member.stop('close')))
   }
 
   /**
@@ -444,10 +531,14 @@ export class Metastore implements AsyncDisposable {
    * directory, acknowledged writes survive. Resolves once all resources are released.
    */
   kill(): Promise<void> {
+    this.#release()
+    return this.#processRef.during(this.#member.stop('kill'))
+  }
+
+  #release(): void {
     this.#leaveClock()
     this.unref()
     this.#closing.abort(new MetastoreError('server-stopped'))
-    return this.#processRef.during(this.#member.kill())
   }
 
   [Symbol.asyncDispose](): Promise<void> {

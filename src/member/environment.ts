@@ -50,6 +50,8 @@ export interface MemberEnvironment {
   readonly openBackupTarget?: typeof openTarget | undefined
   /** Runs before clients are served. If it throws, startup fails. */
   readonly prepare?: ((store: SetupStore) => Promise<void>) | undefined
+  /** Called with the logged warning when the member opens a peer port that accepts anyone. */
+  readonly onOpenPeerPort?: ((warning: string) => void) | undefined
   /** Aborts startup and closes everything opened so far. */
   readonly signal?: AbortSignal | undefined
   /** Called once if a running member hits a fatal error, such as a disk failure. */

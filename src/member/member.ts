@@ -18,6 +18,12 @@ import { programStoreOf } from './serve/serve-clients.js'
 import { startServing } from './serve/start-serving.js'
 import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
 
+/** Whether {@link Member.run} starts another member after a running one has failed with `error`. */
+export function mayRejoinAfter(error: unknown, { autoReplace }: MemberConfiguration): boolean {
+  const isLost = hasCode(error, 'data-lost', 'data-corrupt', 'log-corrupt')
+  return isLost && (autoReplace || error instanceof OutdatedStart)
+}
+
 /** A cluster member, including its listeners and storage. */
 export class Member {
   readonly store: ReplicatedStore
@@ -85,11 +91,9 @@ export class Member {
         mayRetry = true
         return await serve(member)
       } catch (error) {
-        const isLost = hasCode(error, 'data-lost', 'data-corrupt', 'log-corrupt')
-        const mayRejoin = configuration.autoReplace || error instanceof OutdatedStart
-        if (!isLost || !mayRejoin || !mayRetry || given.signal?.aborted) throw error
+        if (!mayRejoinAfter(error, configuration) || !mayRetry || given.signal?.aborted) throw error
         logger.warn('local data is lost or corrupt; rejoining as a new member', { error })
-        failure = error
+        failure = error as Error
       }
     }
   }

@@ -10,7 +10,7 @@ import { freePorts } from './free-ports.js'
 import { MemoryDisk } from './memory-disk.js'
 import { Partitions, partitionedNetwork } from './partitions.js'
 
-/** The single-server options, except those that the cluster sets itself. */
+/** The single-server options, except `settings` and those that the cluster sets itself. */
 export type MetastoreClusterOptions = Omit<
   MetastoreOptions,
   | 'host'
@@ -21,6 +21,7 @@ export type MetastoreClusterOptions = Omit<
   | 'initialCluster'
   | 'initialClusterToken'
   | 'listenPeerUrls'
+  | 'settings'
 >
 
 /** Member state that survives a restart: name, port and disk. */
@@ -89,6 +90,11 @@ export class MetastoreCluster implements AsyncDisposable {
   static async create(size = 3, options: MetastoreClusterOptions = {}): Promise<MetastoreCluster> {
     if (!Number.isInteger(size) || size < 1 || size > maxMembers) {
       throw configurationError(`cluster size must be between 1 and ${maxMembers}, not ${size}`)
+    }
+    if ((options as MetastoreOptions).settings !== undefined) {
+      throw configurationError(
+        'settings: not available in a test cluster; start its members with Metastore.create',
+      )
     }
     for (let attempt = 1; ; attempt++) {
       const cluster = new MetastoreCluster(size, await freePorts(2 * size), options)

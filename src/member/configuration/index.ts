@@ -14,6 +14,7 @@ export { checkInitialCluster, comparePeerUrls } from './peer-url-match.js'
 export { resolveConfiguration } from './resolve.js'
 export type { Setting } from './settings/setting.js'
 export {
+  isSettingName,
   type LogLevel,
   type LogOutput,
   type RawValue,

@@ -9,6 +9,7 @@ import { readInitialCluster } from './initial-cluster.js'
 import { resolveLeadingZeros } from './leading-zeros.js'
 import { listenerConfiguration, sharedAddressProblem } from './listeners.js'
 import { type LogRotation, readLogRotation } from './log-rotation.js'
+import { unknownGateWarnings } from './settings/feature-gates.js'
 import { plainFields } from './settings/plain-fields.js'
 import type { RawValues, SettingName, SettingValues } from './settings/settings.js'
 import { type TlsConfiguration, tlsConfiguration } from './tls-settings.js'
@@ -17,10 +18,16 @@ import { type TlsConfiguration, tlsConfiguration } from './tls-settings.js'
  * Validates the options of an embedded server and fills in defaults.
  * @throws MetastoreError `configuration-invalid`, naming the origin of each invalid value
  */
-export function resolveConfiguration(raw: RawValues): Configuration {
-  const configuration = configurationOf(raw, new Checks(raw, []))
+export function resolveConfiguration(
+  raw: RawValues,
+  onWarning?: (warning: string) => void,
+): Configuration {
+  const checks = new Checks(raw, [])
+  const configuration = configurationOf(raw, checks)
   const problem = configuration.initialClusterProblem
   if (problem !== undefined) throw configurationError(problem.message)
+  const gateWarnings = unknownGateWarnings(raw.get('feature-gates')?.text ?? '')
+  for (const warning of [...checks.warnings, ...gateWarnings]) onWarning?.(warning)
   return configuration
 }
 

@@ -142,9 +142,10 @@ export class PeerHost {
     await listenForPeers(this.#options, this.#network)
     // Authentication can be enabled at any time, so the warning does not depend on it.
     if (hasOpenPeerPort(configuration)) {
-      this.#logger.warn(
-        'the peer port is unauthenticated: anyone who can reach it can read and change all data, even with authentication enabled; use https peer URLs with --peer-trusted-ca-file, or a firewall',
-      )
+      const warning =
+        'the peer port is unauthenticated: anyone who can reach it can read and change all data, even with authentication enabled; use https peer URLs with --peer-trusted-ca-file, or a firewall'
+      this.#logger.warn(warning)
+      this.#options.environment.onOpenPeerPort?.(warning)
     }
   }
 

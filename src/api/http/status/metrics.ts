@@ -1,4 +1,4 @@
-import { collectDefaultMetrics, type Metric, Registry, register } from 'prom-client'
+import { collectDefaultMetrics, type Metric, Registry } from 'prom-client'
 import type { Histogram } from '../../../base/collections/histogram.js'
 import { toHexId } from '../../../base/ids.js'
 import { logCounts } from '../../../base/logging/logger.js'
@@ -522,16 +522,22 @@ export class MetricsEndpoint {
   }
 }
 
+let processRegistry: Registry | undefined
+
 /**
  * Process metrics: CPU time, memory, file descriptors and event loop lag. All members in a process
- * share them, because the library cannot stop collecting once it has started.
+ * share them, because the library cannot stop collecting once it has started. Its default registry
+ * belongs to the embedding program.
  */
 function processMetrics(): Registry {
   // The library needs this global, which Jest's jsdom environment lacks. It is added only on a
   // scrape, because React and others schedule their work differently once it exists.
   addMissing(globalThis, { setImmediate })
-  if (register.getSingleMetric('process_cpu_seconds_total') === undefined) collectDefaultMetrics()
-  return register
+  if (processRegistry === undefined) {
+    processRegistry = new Registry()
+    collectDefaultMetrics({ register: processRegistry })
+  }
+  return processRegistry
 }
 
 function labelsOf({ method }: CountedMethod): Labels {
