@@ -1,5 +1,12 @@
 import { describe, expect, test } from 'vitest'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { TopicCalls } from '../../../src/client/topics/topic-calls.js'
 import { ServedClient, take, ways } from '../client-fixture.js'
+
+test('names the release that a server needs to change a replica count', async () => {
+  const calls = new TopicCalls({ call: () => Promise.reject(new MetastoreError('unimplemented')) })
+  await expect(calls.alterReplicas({ name: 't', replicationFactor: 3 })).rejects.toThrow('0.8.0')
+})
 
 describe.each(ways)('topics (%s)', (way) => {
   test('carry JSON records from a producer to a consumer that resumes by name', async () => {

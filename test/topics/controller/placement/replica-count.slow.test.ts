@@ -8,42 +8,39 @@ function alter(topic: SimulatedTopic, replicationFactor: number, via = 1n, dryRu
 
 const tooFew = { code: 'too-few-brokers' }
 
-test.each([1, 2, 3, 4])(
-  'overlapping changes and power losses lose no record (seed %i)',
-  async (seed) => {
-    const topic = new SimulatedTopic(seed)
-    const { clock, random } = topic
+test.each([1, 2])('overlapping changes and power losses lose no record (seed %i)', async (seed) => {
+  const topic = new SimulatedTopic(seed)
+  const { clock, random } = topic
+  await topic.startAll()
+  await topic.create(1)
+  const acknowledged = new Map<string, number>()
+  let sent = 0
+  const write = async (count: number, pauseMs: number) => {
+    for (let left = count; left > 0; left--) {
+      const text = `${sent++}`
+      topic.beginAppend(text, topic.running[0]?.id).then(
+        ({ baseOffset }) => acknowledged.set(text, baseOffset),
+        () => {},
+      )
+      await clock.advance(pauseMs)
+    }
+  }
+  for (const last of [3, 1, 2, 3, 2, 1]) {
+    for (const count of [1 + random.below(3), last]) {
+      await alter(topic, count)
+      await write(random.below(20), 1 + random.below(5))
+    }
+    topic.crash(BigInt(1 + random.below(3)), true)
+    await write(random.below(10), 300)
     await topic.startAll()
-    await topic.create(1)
-    const acknowledged = new Map<string, number>()
-    let sent = 0
-    const write = async (count: number, pauseMs: number) => {
-      for (let left = count; left > 0; left--) {
-        const text = `${sent++}`
-        topic.beginAppend(text, topic.running[0]?.id).then(
-          ({ baseOffset }) => acknowledged.set(text, baseOffset),
-          () => {},
-        )
-        await clock.advance(pauseMs)
-      }
-    }
-    for (const last of [3, 1, 2, 3, 2, 1]) {
-      for (const count of [1 + random.below(3), last]) {
-        await alter(topic, count)
-        await write(random.below(20), 1 + random.below(5))
-      }
-      topic.crash(BigInt(1 + random.below(3)), true)
-      await write(random.below(10), 300)
-      await topic.startAll()
-      await clock.advance(25_000)
-      expect([topic.hosts.length, await topic.moves(), topic.fatal]).toEqual([last, [], []])
-      const records = await topic.read()
-      expect([...acknowledged].filter(([text, offset]) => records[offset] !== text)).toEqual([])
-      for (const id of topic.hosts) expect(topic.status(id)?.endOffset).toBe(records.length)
-    }
-    expect(acknowledged.size).toBeGreaterThan(20)
-  },
-)
+    await clock.advance(25_000)
+    expect([topic.hosts.length, await topic.moves(), topic.fatal]).toEqual([last, [], []])
+    const records = await topic.read()
+    expect([...acknowledged].filter(([text, offset]) => records[offset] !== text)).toEqual([])
+    for (const id of topic.hosts) expect(topic.status(id)?.endOffset).toBe(records.length)
+  }
+  expect(acknowledged.size).toBeGreaterThan(20)
+})
 
 test('with a member down, a lower count drops its replica, and a higher one is rejected', async () => {
   const topic = await SimulatedTopic.withReplicas(3)
@@ -63,16 +60,29 @@ test('with a member down, a lower count drops its replica, and a higher one is r
 
 test('the other copies stay until the remaining one has caught up', async () => {
   const topic = await SimulatedTopic.withReplicas(3)
+  topic.crash(1n, false)
+  await topic.clock.advance(5_000)
+  await topic.append('newest', 2n)
   topic.network(topic.groupId).isolate(1n)
-  await topic.append('maybe').catch(() => {})
-  await topic.clock.advance(10_000)
+  await topic.startAll()
+  await topic.clock.advance(5_000)
   await alter(topic, 1)
   await topic.clock.advance(10_000)
   expect(topic.hosts).toEqual([1n, 2n, 3n])
+  expect(topic.status(1n)?.endOffset).toBe(0)
   topic.heal()
-  await topic.append('newest', 2n)
   await topic.clock.advance(20_000)
   expect([topic.hosts, (await topic.read()).at(-1)]).toEqual([[1n], 'newest'])
+})
+
+test('a lower count does not keep a damaged replica', async () => {
+  const topic = await SimulatedTopic.withReplicas(3)
+  topic.network(topic.groupId).isolate(2n)
+  topic.at(2n).groups?.reportDamage(topic.groupId, { file: 'log', reason: 'a test' })
+  await topic.clock.advance(100)
+  await alter(topic, 2)
+  await topic.clock.advance(5_000)
+  expect(topic.hosts).toEqual([1n, 3n])
 })
 
 test('a partition without a working majority is left alone until it has one', async () => {

@@ -130,20 +130,29 @@ test.each([4n, 5n])('the best of two survivors wins if member %s lags', async (l
   await expectHealed(topic, 7n, ['one', 'two'], 4)
 })
 
-test('a survivor that was down sets its newer records aside', async () => {
-  const topic = await withMembers(7, 5)
-  topic.network(topic.groupId).isolate(4n)
-  await topic.append('two')
-  await topic.clock.advance(100)
-  await lose(topic, [1n, 2n, 3n], 7n)
-  topic.crash(5n, true)
-  topic.heal()
-  await topic.clock.advance(10_000)
-  await acceptLoss(topic, 7n)
-  await start(topic, 5n)
-  await expectHealed(topic, 7n, ['one'], 4)
-  expect(topic.disk(5n).filesUnder(`${partitionsDirectory}/set-aside`)).toHaveLength(1)
-})
+test.each([
+  [5, 4],
+  [1, 2],
+])(
+  'a survivor that was down sets its newer records aside, with the count altered to %i',
+  async (replicationFactor, hosts) => {
+    const topic = await withMembers(7, 5)
+    topic.network(topic.groupId).isolate(4n)
+    await topic.append('two')
+    await topic.clock.advance(100)
+    for (const id of topic.ids) topic.network(topic.groupId).isolate(id)
+    const request = { name: 'orders', replicationFactor, dryRun: false }
+    await topic.clock.complete(topic.at(7n).topics.alterReplicas(request, {}))
+    await lose(topic, [1n, 2n, 3n], 7n)
+    topic.crash(5n, true)
+    topic.heal()
+    await topic.clock.advance(10_000)
+    await acceptLoss(topic, 7n)
+    await start(topic, 5n)
+    await expectHealed(topic, 7n, ['one'], hosts)
+    expect(topic.disk(5n).filesUnder(`${partitionsDirectory}/set-aside`)).toHaveLength(1)
+  },
+)
 
 test('a damaged survivor restarts from what it can read', async () => {
   const topic = await withMembers(5, 3)
