@@ -59,7 +59,7 @@ function TopicRow({ topic }: { readonly topic: Topic }) {
           {replicas === 1 && (
             <span
               class="tag"
-              title="Losing one member can lose records. Add copies with metastore topic alter --replicas."
+              title={`Losing one member can lose records. In a cluster, run "metastore topic alter ${name} --replicas 3".`}
             >
               single copy
             </span>
