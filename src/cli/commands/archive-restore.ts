@@ -8,6 +8,7 @@ import {
   damagedBaseWarnings,
   newerSnapshotWarnings,
   type RestoredArchive,
+  recordsTimeWarnings,
   restoreFromArchive,
 } from '../../member/install/restore/restore-archive.js'
 import { planWithin } from '../../member/install/restore/restore-point.js'
@@ -103,14 +104,9 @@ function describe({ replayed, planned }: RestoredArchive, target: Target) {
 }
 
 function warningsOf(restored: RestoredArchive, target: Target): string[] {
-  const { replayed, planned, recordsMs } = restored
+  const { replayed, planned } = restored
   const { revision, plan } = replayed
-  const warnings = damagedBaseWarnings(restored)
-  if (recordsMs !== undefined) {
-    warnings.push(
-      `topic records are as of the snapshot of ${dateOf(recordsMs)}; later ones are not in the archive`,
-    )
-  }
+  const warnings = [...damagedBaseWarnings(restored), ...recordsTimeWarnings(restored)]
   const notice = endNotice(plan)
   if (notice !== undefined) warnings.push(notice)
   else if (plan.point.kind !== 'latest') return warnings

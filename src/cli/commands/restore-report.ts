@@ -48,6 +48,7 @@ export function printReport(
       `the records of ${counted(topics, 'topic')} are left out because ${report.recordsPath} does not exist; partitions start empty`,
     )
   }
+  for (const warning of report.missingRecords) printProblem(stderr, warning)
   if (report.rewoundConsumers > 0) {
     printProblem(
       stderr,

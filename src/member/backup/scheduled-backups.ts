@@ -32,7 +32,7 @@ import { recordsPathOf, type SavedBackup } from '../../topics/backup/index.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { ExportRecordsRequest, GetClusterStatusResponse } from '../../wire/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
-import { uploadBackup } from './upload-backup.js'
+import { type SavingRecords, uploadBackup } from './upload-backup.js'
 
 export interface ScheduledBackupsOptions {
   readonly configuration: BackupConfiguration
@@ -58,6 +58,9 @@ const checkIntervalMs = jobTable['writing a backup if one is due'].everyMs
 /** How long a shutdown waits for a canceled backup, which may be stuck on a network file system. */
 const closeTimeoutMs = 5000
 
+/** How long a snapshot waits for its topic records before it becomes restorable without them. */
+export const recordsWaitMs = 15_000
+
 /**
  * Writes a backup whenever the cluster's newest one in the target is old enough, on one member per
  * cluster. The schedule therefore survives restarts, and another member can take over if the target
@@ -75,6 +78,8 @@ export class ScheduledBackups {
   readonly #queue = new Mutex()
   /** The last backup that this member wrote should have had records, but has none. */
   #lacksRecords = false
+  /** Records that are still being saved, although their snapshot is complete. `done` never rejects. */
+  #lateRecords: { readonly done: Promise<void>; readonly canceling: AbortController } | undefined
   #isReencrypting = false
 
   constructor(options: ScheduledBackupsOptions) {
@@ -91,7 +96,7 @@ export class ScheduledBackups {
 
   /**
    * Writes a backup and its base manifest, whether or not one is due. Waits for a backup in
-   * progress first.
+   * progress first, but cancels its late records.
    * @throws MetastoreError `backup-failed` if this member does not write the archive, or any error
    * from the store or the target
    */
@@ -101,6 +106,7 @@ export class ScheduledBackups {
       stopped.throwIfAborted()
       const origin = this.#options.archive?.origin()
       if (origin === undefined) throw new NotWriterError()
+      await this.#cancelLateRecords()
       const base = await this.#backUp(origin, stopped)
       invariant(base !== undefined, 'a backup with an origin is a base')
       return base
@@ -113,7 +119,8 @@ export class ScheduledBackups {
     this.#closing.abort(new MetastoreError('server-stopped'))
     await new Promise<void>((resolve) => {
       const timeout = this.#options.clock.schedule(closeTimeoutMs, resolve)
-      void this.#queue.idle.then(() => {
+      void this.#queue.idle.then(async () => {
+        await this.#lateRecords?.done
         timeout.cancel()
         resolve()
       })
@@ -141,6 +148,7 @@ export class ScheduledBackups {
   async #saveIfDue(): Promise<void> {
     const { configuration, archive, store, dateMs, clusterStatus } = this.#options
     const { signal } = this.#closing
+    if (this.#lateRecords !== undefined) return
     const last = await this.#findLast()
     // An archive checks its own files, and each new timeline starts without a backup.
     if (last === undefined && this.lastBackupMs !== undefined && archive === undefined) {
@@ -200,6 +208,7 @@ export class ScheduledBackups {
     }
     const saved = await this.#save(name, signal, origin && onBaseState).catch(
       async (error: unknown) => {
+        await this.#cancelLateRecords()
         await retention.afterFailure()
         throw error
       },
@@ -208,6 +217,7 @@ export class ScheduledBackups {
       origin &&
       state &&
       (await this.#writeManifest(origin, name, state, signal).catch(async (error: unknown) => {
+        await this.#cancelLateRecords()
         await retention.afterFailedManifest(name)
         throw error
       }))
@@ -217,10 +227,52 @@ export class ScheduledBackups {
       this.lastBackupMs && Math.round((startMs - this.lastBackupMs) / 1000),
     )
     this.lastBackupMs = startMs
-    await retention.afterBackup(name)
-    // It can take long, and the next base must not wait for it.
-    void this.#reencrypt(origin)
+    const tidy = async () => {
+      await retention.afterBackup(name)
+      // It can take long, and the next base must not wait for it.
+      void this.#reencrypt(origin)
+    }
+    // Retention would delete the temporary file of late records.
+    const late = this.#lateRecords
+    if (late === undefined) await tidy()
+    else {
+      void late.done.then(() => {
+        if (late.canceling.signal.aborted || this.#closing.signal.aborted) return
+        void this.#queue.run(async () => this.#lateRecords === undefined && tidy())
+      })
+    }
     return base
+  }
+
+  async #cancelLateRecords(): Promise<void> {
+    const reason = new MetastoreError('backup-failed', 'the keys need a new snapshot first')
+    this.#lateRecords?.canceling.abort(reason)
+    await this.#lateRecords?.done
+  }
+
+  /** Resolves with undefined once the records are late, and then follows them to their end. */
+  #waitForRecords(saving: SavingRecords, canceling: AbortController, path: string): SavingRecords {
+    const { clock, logger } = this.#options
+    const follow = async () => {
+      const saved = await saving.catch((error: unknown) => {
+        logger.warn('the backup was left without its topic records', { path, error })
+      })
+      if (saved) logger.info('saved topic records', { path, records: saved.records })
+      this.#lacksRecords = saved === undefined
+      this.#lateRecords = undefined
+    }
+    return new Promise((resolve, reject) => {
+      const timer = clock.schedule(recordsWaitMs, () => {
+        this.#lateRecords = { done: follow(), canceling }
+        resolve(undefined)
+      })
+      saving
+        .then((saved) => {
+          this.#lacksRecords = saved === undefined
+          resolve(saved)
+        }, reject)
+        .finally(() => timer.cancel())
+    })
   }
 
   /** Never rejects. */
@@ -264,18 +316,28 @@ export class ScheduledBackups {
     }
   }
 
-  /** An unavailable partition does not prevent the backup of keys. */
+  /** Neither an unavailable partition nor a large topic holds up the backup of keys. */
   async #save(
     name: string,
-    signal: AbortSignal,
+    request: AbortSignal,
     onBaseState: ((state: BaseState) => void) | undefined,
   ): Promise<SavedBackup> {
     const { configuration, store, topics, target, clock, logger } = this.#options
     const path = target.locate(name)
+    // A request for a base is aborted once it is met, which late records must survive.
+    request.throwIfAborted()
+    const stopping = new AbortController()
+    const stop = () => stopping.abort(request.reason)
+    request.addEventListener('abort', stop)
+    const signal = AbortSignal.any([this.#closing.signal, stopping.signal])
+    const canceling = new AbortController()
+    const recordsSignal = AbortSignal.any([signal, canceling.signal])
     const exportRecords = (request: ExportRecordsRequest) =>
-      topics.exportRecords(request, { signal, caller: program })
+      topics.exportRecords(request, { signal: recordsSignal, caller: program })
     const records = {
       exportRecords: configuration.includesRecords ? exportRecords : undefined,
+      recordsSignal,
+      waitForRecords: (saving: SavingRecords) => this.#waitForRecords(saving, canceling, path),
       onRecordsFailure: (error: unknown) => {
         signal.throwIfAborted()
         if (hasCode(error, 'backup-key')) throw error
@@ -290,9 +352,8 @@ export class ScheduledBackups {
         { responses, ...records },
         { signal: AbortSignal.any([signal, stalled]) },
       ),
-    )
+    ).finally(() => request.removeEventListener('abort', stop))
     await markSaved(this.#options, name)
-    this.#lacksRecords = configuration.includesRecords && saved.records === undefined
     return saved
   }
 

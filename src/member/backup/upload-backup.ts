@@ -14,7 +14,14 @@ import {
 interface BackupSource extends Pick<SaveBackupOptions, 'responses' | 'exportRecords'> {
   /** Called if the records cannot be saved. If it returns, the snapshot is kept without them. */
   readonly onRecordsFailure?: (error: unknown) => void
+  /** Cancels only the records. Default: the signal of the whole upload. */
+  readonly recordsSignal?: AbortSignal
+  /** If this resolves before `saving`, the snapshot is committed while the records continue. */
+  readonly waitForRecords?: (saving: SavingRecords) => SavingRecords
 }
+
+/** Resolves with undefined if the records are left out. */
+export type SavingRecords = Promise<RecordsSummary | undefined>
 
 /**
  * Streams a snapshot and, optionally, its records to new objects, and verifies them by reading them
@@ -44,28 +51,34 @@ async function completeBackup(
   target: Target,
   name: string,
   file: FileHandle,
-  { exportRecords, onRecordsFailure }: BackupSource,
+  source: BackupSource,
   options: TargetOptions,
 ): Promise<SavedBackup> {
-  const snapshot = await openSavedSnapshot(file)
-  const summary = await snapshot.check()
-  const topics = await SavedTopics.read(snapshot)
+  const { exportRecords, onRecordsFailure, waitForRecords = (saving) => saving } = source
+  const opened = await openSavedSnapshot(file)
+  const summary = await opened.check()
+  const topics = await SavedTopics.read(opened)
   const deleted = new Set<string>()
   let records: RecordsSummary | undefined
   if (exportRecords !== undefined) {
+    // The records may outlast the open file.
+    const checksum = await opened.checksum()
+    const snapshot = { checksum: async () => checksum }
     const recordsName = recordsPathOf(name)
-    const put = (contents: AsyncIterable<Uint8Array>) => target.put(recordsName, contents, options)
-    try {
-      await uploadRecords(put, snapshot, { topics, exportRecords, deleted })
-      const files = { open: () => openObject(target, recordsName, options) }
-      records = await checkRecords({ files, path: target.locate(recordsName), snapshot, topics })
-    } catch (error) {
-      if (onRecordsFailure === undefined) throw error
-      onRecordsFailure(error)
-      // The member may lack the permission to delete, which matters only if something was stored.
-      const isStored = (await target.size(recordsName, options)) !== undefined
-      if (isStored) await target.delete(recordsName, options)
-    }
+    const own = { ...options, signal: source.recordsSignal ?? options.signal }
+    const put = (contents: AsyncIterable<Uint8Array>) => target.put(recordsName, contents, own)
+    const files = { open: () => openObject(target, recordsName, own) }
+    const saving = uploadRecords(put, snapshot, { topics, exportRecords, deleted })
+      .then(() => checkRecords({ files, path: target.locate(recordsName), snapshot, topics }))
+      .catch(async (error: unknown) => {
+        if (onRecordsFailure === undefined) throw error
+        onRecordsFailure(error)
+        // The member may lack the permission to delete, which matters only if something was stored.
+        const isStored = (await target.size(recordsName, options)) !== undefined
+        if (isStored) await target.delete(recordsName, options)
+        return undefined
+      })
+    records = await waitForRecords(saving)
   }
   const deletedTopics = [...deleted]
   return { ...summary, topics: topics.count, records, deletedTopics, removedRecords: false }

@@ -42,11 +42,11 @@ import { defaultRaise, nameFile, withSnapshot } from '../install/restore/restore
 import {
   type ArchiveRestoreOptions,
   damagedBaseWarnings,
+  recordsTimeWarnings,
   restoreFromArchive,
 } from '../install/restore/restore-archive.js'
 import { restoreFromFile } from '../install/restore/restore-file.js'
 import { planWithin } from '../install/restore/restore-point.js'
-import { missingRecordsWarnings } from '../install/restore/restore-seed.js'
 
 export interface RecoveryContext {
   readonly configuration: MemberConfiguration
@@ -276,7 +276,7 @@ async function restoreAlone(
     )
     return {
       revision: restored.revision,
-      warnings: [...restored.warnings, ...missingRecordsWarnings(restored)],
+      warnings: [...restored.warnings, ...restored.missingRecords],
     }
   }
   const restored = await restoreFromArchive({
@@ -289,7 +289,8 @@ async function restoreAlone(
   const warnings = [
     ...damagedBaseWarnings(restored),
     ...restored.warnings,
-    ...missingRecordsWarnings(restored),
+    ...restored.missingRecords,
+    ...recordsTimeWarnings(restored),
   ]
   return { revision: restored.revision, warnings }
 }

@@ -1,3 +1,4 @@
+export { describeMissingRecords } from './missing-records.js'
 export {
   isRecordsFile,
   recordsPathOf,

@@ -102,7 +102,7 @@ interface RecordsExport {
 /** Writes the records of a snapshot's topics. */
 async function writeRecords(
   file: RecordsSink,
-  snapshot: EtcdSnapshot,
+  snapshot: Pick<EtcdSnapshot, 'checksum'>,
   work: RecordsExport,
 ): Promise<void> {
   const checksum = await snapshot.checksum()
@@ -120,7 +120,7 @@ async function writeRecords(
 /** Passes the records file to `put`, and again from its start if it has to rewind. */
 export async function uploadRecords(
   put: (contents: AsyncIterable<Uint8Array>) => Promise<void>,
-  snapshot: EtcdSnapshot,
+  snapshot: Pick<EtcdSnapshot, 'checksum'>,
   work: RecordsExport,
 ): Promise<void> {
   const message = 'cannot save the records: they are removed faster than they are uploaded'
@@ -141,7 +141,7 @@ interface Write {
 
 /** Yields the records file, and throws `rewound` if it would have to take bytes back. */
 async function* streamRecords(
-  snapshot: EtcdSnapshot,
+  snapshot: Pick<EtcdSnapshot, 'checksum'>,
   work: RecordsExport,
   rewound: Error,
 ): AsyncGenerator<Uint8Array, void> {

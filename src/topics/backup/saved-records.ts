@@ -17,7 +17,7 @@ export interface RecordsSummary {
   readonly partitions: number
   readonly records: number
   readonly checksum: Buffer
-  /** By group ID. */
+  /** By group ID. Lacks the partitions that were deleted before they could be saved. */
   readonly endOffsets: ReadonlyMap<bigint, number>
 }
 
@@ -48,7 +48,7 @@ export function readRecords(
     async function* counted(): AsyncGenerator<SavedPartition, void> {
       for await (const partition of reader.partitions(await snapshot.checksum(), groupIds)) {
         records += partition.endOffset - partition.offset
-        endOffsets.set(partition.groupId, partition.endOffset)
+        if (partition.summary.length > 0) endOffsets.set(partition.groupId, partition.endOffset)
         yield partition
       }
     }

@@ -10,9 +10,10 @@ import {
   openTarget,
   parseBackupKeys,
 } from '../../../src/archive/target/index.js'
+import { abortable } from '../../../src/base/async/cancel-signal.js'
 import { systemFileSystem as files, readingFile } from '../../../src/base/disk/file-system.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { ScheduledBackups } from '../../../src/member/backup/scheduled-backups.js'
+import { recordsWaitMs, ScheduledBackups } from '../../../src/member/backup/scheduled-backups.js'
 import { uploadBackup } from '../../../src/member/backup/upload-backup.js'
 import { recordFileName } from '../../../src/member/data-directory/entries.js'
 import { saveBackup } from '../../../src/topics/backup/index.js'
@@ -37,6 +38,7 @@ import { withoutStallTimer } from '../../support/backup-clock.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { type Line, recordingLogger } from '../../support/recording-logger.js'
+import { serveMember } from '../../support/served-member.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -151,6 +153,8 @@ test('members that are restored with and without records belong to different clu
   await rm(`${folder.file}.records`)
   const c = await restore('c', ['a', 'b', 'c'])
   expect(c.printed).toContain('the records of 1 topic are left out')
+  expect(c.printed).toMatch(/came back empty.*: orders/)
+  expect(a.printed).not.toContain('came back')
   expect(b.clusterId).toBe(a.clusterId)
   expect(c.clusterId).not.toBe(a.clusterId)
 })
@@ -277,4 +281,63 @@ test('scheduled backups prune records with their snapshot, but keep the last com
   expect(await next()).toEqual(['5.db'])
   expect(lines.at(-1)?.message).toContain('topic records are left out')
   await backups.close()
+})
+
+test('slow records hold up neither their own base nor the next, and follow later', async () => {
+  await using folder = await temporaryFolder('records')
+  const clock = new FakeClock()
+  const lines: Line[] = []
+  const empty = new Records(new MemoryRecordStore())
+  let finish: () => void
+  const slow = new Promise<void>((resolve) => {
+    finish = resolve
+  })
+  await using served = await serveMember(
+    `--data-dir=${folder.path}/data`,
+    '--listen-client-urls=http://127.0.0.1:0',
+    '--listen-peer-urls=http://127.0.0.1:0',
+  )
+  let exports = 0
+  const backups = new ScheduledBackups({
+    configuration: { directory: folder.path, everyMs: 3_600_000, keep: 5, includesRecords: true },
+    store: {
+      range: async () => {},
+      async *snapshot(options) {
+        for await (const _ of served.member.store.snapshot(options));
+        yield { blob: snapshot, remainingBytes: 0 }
+      },
+    },
+    topics: {
+      exportRecords: async (request, { signal }) => {
+        exports++
+        await abortable(slow, signal)
+        return ExportRecordsResponse.create(await exportPage(empty, request))
+      },
+    },
+    archive: {
+      clusterId: 1n,
+      origin: () => ({ timeline: 'a'.repeat(16), writer: 'b'.repeat(16) }),
+      beforeManifest: async () => {},
+      onBase: () => {},
+    },
+    target: await openTarget(folder.path),
+    owner: { directoryId: 1n, isOfCluster: () => true },
+    clock,
+    logger: recordingLogger(lines),
+    dateMs: () => clock.nowMs(),
+  } as never)
+  const takeBase = async () => {
+    const request = new AbortController()
+    const before = exports
+    const taking = backups.takeBase(request.signal)
+    await waitFor('the export', () => exports > before)
+    await clock.advance(recordsWaitMs)
+    return (await taking.finally(() => request.abort())).snapshot
+  }
+  const [first, second] = [await takeBase(), await takeBase()]
+  finish()
+  await waitFor('the records', () => lines.some(({ message }) => message === 'saved topic records'))
+  await backups.close()
+  const names = (await readdir(folder.path)).filter((name) => name.includes('.db'))
+  expect(names).toEqual([first, second, `${second}.records`])
 })

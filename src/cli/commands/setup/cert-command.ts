@@ -19,7 +19,7 @@ import {
 } from './cluster-plan.js'
 import { clientIdentity, envScript, identityFiles, memberFolder } from './folder-contents.js'
 import { describeMember, startCommand } from './init-command.js'
-import { updateMemberLists } from './member-lists.js'
+import { siblingsIncludeRecords, updateMemberLists } from './member-lists.js'
 import { createEntries } from './new-files.js'
 import { issueDuringRotation, readNextCas } from './next-cas.js'
 import { dateOf, parseDays, validityFor } from './validity.js'
@@ -61,7 +61,12 @@ export async function issueMember(
   const member = { ...given, sans: sans.length > 0 ? sans : (known?.sans ?? []) }
   const plan = withMember(before, member)
   const backupKey = await readBackupKey(directory)
-  const folder = await memberFolder({ ...cluster, plan, backupKey }, member, validity)
+  const includesRecords = siblingsIncludeRecords(directory, cluster)
+  const folder = await memberFolder(
+    { ...cluster, plan, backupKey, includesRecords },
+    member,
+    validity,
+  )
   await createEntries(directory, new Map([[member.name, folder]]))
   await updatePlan(directory, before, plan)
   const { updated, warnings } = await updateMemberLists(directory, { ...cluster, plan })

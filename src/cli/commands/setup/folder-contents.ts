@@ -16,6 +16,8 @@ export interface Cluster {
   readonly peerCa: Identity
   /** The text of the key file, if backups are encrypted. */
   readonly backupKey?: string | undefined
+  /** Whether snapshots include topic records. Default: true. */
+  readonly includesRecords?: boolean
 }
 
 export const configFileName = 'metastore.yaml'
@@ -46,7 +48,7 @@ export async function createCas(label: string, nowMs: number): Promise<Omit<Clus
 }
 
 export async function memberFolder(
-  { plan, ca, peerCa, backupKey }: Cluster,
+  { plan, ca, peerCa, backupKey, includesRecords = true }: Cluster,
   member: PlannedMember,
   validity: Validity,
 ): Promise<Folder> {
@@ -67,7 +69,10 @@ export async function memberFolder(
     ...validity,
   })
   return {
-    [configFileName]: configFileText(plan, member, { encryptsBackups: backupKey !== undefined }),
+    [configFileName]: configFileText(plan, member, {
+      encryptsBackups: backupKey !== undefined,
+      includesRecords,
+    }),
     'ca.crt': ca.cert,
     'peer-ca.crt': peerCa.cert,
     ...identityFiles('server', server),
@@ -87,15 +92,18 @@ export function clientIdentity(
 export function configFileText(
   plan: ClusterPlan,
   member: PlannedMember,
-  { encryptsBackups = false } = {},
+  { encryptsBackups = false, includesRecords = true } = {},
 ): string {
   const isBindable = isIP(member.host) !== 0 || member.host === 'localhost'
   const listening = isBindable ? member : { ...member, host: '0.0.0.0' }
   const backup = `
-# Back up every change, and restore the backup if all members have lost their data.
+# Back up every change to keys, and restore the backup if all members have lost their data.
 backup-directory: ${JSON.stringify(plan.backupUrl)}
 backup-continuous: true
 restore-if-empty: true
+# If true, each snapshot also saves the topic records. A restore loses those appended since the
+# last snapshot, which is taken daily unless you set backup-every.
+backup-include-records: ${includesRecords}
 ${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
   return `# Start this member with: metastore --config-file ${configFileName}
 paths-relative-to-file: true

@@ -1,4 +1,5 @@
-// Keeps `initial-cluster` current in the configuration files of a cluster's folders.
+// Keeps `initial-cluster` current in the configuration files of a cluster's folders, and reads what
+// a new folder must have in common with them.
 
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -40,6 +41,24 @@ export async function updateMemberLists(
     }
   }
   return { updated, warnings }
+}
+
+/**
+ * Whether a new member should back up topic records. Any member may come to write the backup, so it
+ * follows the other folders. If they disagree or none is here, it does.
+ */
+export function siblingsIncludeRecords(directory: string, cluster: Cluster): boolean {
+  const choices = visibleEntries(directory).flatMap((entry) => {
+    try {
+      if (!isCurrentMember(join(directory, entry), cluster)) return []
+      const text = readConfigText(join(directory, entry, configFileName))
+      return /^(1|t|true)$/i.test(itemsOf(text, 'backup-include-records').join())
+    } catch {
+      // It is no member's folder, or one that updateMemberLists reports.
+      return []
+    }
+  })
+  return choices.length === 0 || choices.includes(true)
 }
 
 /** False for the folder of another cluster, a removed member, or a member's previous address. */

@@ -98,6 +98,13 @@ export function damagedBaseWarnings({ replayed }: RestoredArchive): string[] {
   return replayed.damagedBases.map((problem) => `used an older snapshot instead of ${problem}`)
 }
 
+/** An append changes no key, so an archive cannot tell whether any followed the snapshot. */
+export function recordsTimeWarnings({ recordsMs }: RestoredArchive): string[] {
+  if (recordsMs === undefined) return []
+  const date = new Date(recordsMs).toISOString()
+  return [`topic records are as of the snapshot of ${date}; later ones are not in the archive`]
+}
+
 /** Warns of a plain snapshot that was saved after the restored state, and not after `untilMs`. */
 export function newerSnapshotWarnings(
   { replayed, planned }: RestoredArchive,

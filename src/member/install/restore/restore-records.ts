@@ -39,7 +39,10 @@ export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRec
       const found = hasRecords(snapshot) ? await fetchSaved(request, snapshot) : undefined
       if (found === undefined) continue
       const warnings = failures.map(({ message }) => `used older topic records: ${message}`)
-      return { found, savedMs: snapshotDateMs(snapshot), warnings }
+      const bases = replayed.plan.timeline.periods.flatMap((period) => period.bases)
+      const savedRevision = bases.find((base) => base.snapshot === snapshot)?.position.revision ?? 0
+      const isOlder = savedRevision < replayed.revision
+      return { found: { ...found, isOlder }, savedMs: snapshotDateMs(snapshot), warnings }
     } catch (error) {
       if (!hasCode(error, 'data-corrupt', 'backup-denied', 'backup-failed')) throw error
       failures.push(error)

@@ -1,7 +1,7 @@
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../../environment.js'
 import { withManualRestore } from '../../errors.js'
-import { defaultRaise, type Restored } from './restore.js'
+import { defaultRaise } from './restore.js'
 import {
   damagedBaseWarnings,
   newerSnapshotWarnings,
@@ -36,16 +36,10 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
     ...damagedBaseWarnings(restored),
     ...newerSnapshotWarnings(restored, options.target),
     ...restored.warnings,
-    ...missingRecordsWarnings(restored),
+    ...restored.missingRecords,
   ]
   const [restoredTime, recordsTime] = [timeMs, recordsMs].map((ms) =>
     ms ? new Date(ms).toISOString() : undefined,
   )
   return { timeline, restoredRevision: revision, restoredTime, recordsTime, warnings }
-}
-
-export function missingRecordsWarnings({ topics, records }: Restored): string[] {
-  return topics > 0 && records === undefined
-    ? ['the backup has no topic records, so partitions start empty']
-    : []
 }

@@ -25,6 +25,8 @@ export interface PlannedRecords {
 export interface FoundRecords {
   readonly source: RecordsSource
   readonly summary: RecordsSummary
+  /** Whether the restored keys are of a later revision than the snapshot of these records. */
+  readonly isOlder?: boolean
 }
 
 /**

@@ -20,6 +20,7 @@ import {
   type StateContents,
 } from '../../../store/mvcc/index.js'
 import {
+  describeMissingRecords,
   type RecordsSummary,
   RestorePlan,
   rewindConsumers,
@@ -110,6 +111,8 @@ export interface Restored {
   readonly records: RecordsSummary | undefined
   /** How many consumers had stored offsets beyond the restored records. */
   readonly rewoundConsumers: number
+  /** Warnings that name the topics which came back empty or older than the keys. */
+  readonly missingRecords: readonly string[]
 }
 
 /**
@@ -244,6 +247,7 @@ export async function restore(
     topics: topics.count,
     records: summary,
     rewoundConsumers: rewound.length,
+    missingRecords: describeMissingRecords(topics, summary?.endOffsets, found?.isOlder === true),
   }
 }
 
