@@ -70,7 +70,7 @@ export interface KeyDifference<Value> {
   readonly before: Entry<Value> | undefined
   /** Undefined if the key was deleted, or its value is malformed and was reported. */
   readonly after: Entry<Value> | undefined
-  /** The key is attached to a lease at either point, so a rollback skips it. */
+  /** The key is attached to a lease or holds consumer offsets at either point, so a rollback skips it. */
   readonly leased: boolean
 }
 
@@ -101,7 +101,7 @@ export interface RollbackResult {
   readonly recreated: number
   /** The number of added keys that were deleted. */
   readonly deleted: number
-  /** The number of keys that were skipped because they are attached to a lease. */
+  /** The number of keys that were skipped because they are leased or hold consumer offsets. */
   readonly skipped: number
   /** The first of the skipped keys. */
   readonly skippedKeys: string[]

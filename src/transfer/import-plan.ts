@@ -1,3 +1,4 @@
+import { belongsToClient } from '../base/keys/client-keys.js'
 import { ImportError } from './file-entry.js'
 import type { ImportFile } from './import-file.js'
 import { neighborFolder } from './neighbors.js'
@@ -31,7 +32,7 @@ export interface ImportPlan {
   readonly unchangedEntries: readonly StoredEntry[]
   /** The changes, one transaction per batch. Deletions come last, in case a batch fails. */
   readonly batches: readonly (readonly Change[])[]
-  /** The keys that pruning leaves to the clients that hold their leases, in key order. */
+  /** The keys that pruning leaves to their clients, in key order. */
   readonly skipped: readonly ByteString[]
   /** Says which neighboring folders were not pruned. */
   readonly warning: string | undefined
@@ -55,8 +56,8 @@ const changeOverheadBytes = 40
 const requestOverheadBytes = 256
 
 /**
- * Compares a file with the store. Like a rollback, pruning skips a key that is leased now or was
- * leased in the export. A configuration file that names a leased key changes its value.
+ * Compares a file with the store. Like a rollback, pruning skips a key that belongs to a client,
+ * now or in the file. A configuration file that names a leased key changes its value.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
  * @throws ImportError if the file cannot be used to prune, or an entry fits no transaction
  */
@@ -82,10 +83,12 @@ export function planImport(
     changes.push(change)
   }
   const skipped: ByteString[] = []
-  for (const { key, value, line, isLeased } of file.entries) {
+  for (const entry of file.entries) {
+    const { key, value, line, isLeased } = entry
     const before = remaining.get(key)
     remaining.delete(key)
-    if (prune && (isLeased || (file.isDump && before?.isLeased))) skipped.push(key)
+    if (prune && (belongsToClient(entry) || (file.isDump && belongsToClient(before))))
+      skipped.push(key)
     else if (before?.value === value) unchangedEntries.push(before)
     else if (before === undefined && isLeased)
       add({ key, before, after: value, losesLease: true }, line)
@@ -97,7 +100,7 @@ export function planImport(
     for (const [key, before] of remaining) {
       if (!key.startsWith(scope) || !isTransferred(key, scope)) continue
       const folder = options.pruneNeighbors ? undefined : neighborFolder(scope, key)
-      if (before.isLeased) skipped.push(key)
+      if (belongsToClient(before)) skipped.push(key)
       else if (folder === undefined || ownFolders.has(folder))
         add({ key, before, after: undefined })
       else spared.add(folder)
@@ -122,10 +125,10 @@ export function plannedKeys({ changes, unchangedEntries }: ImportPlan): Set<Byte
   return new Set([...changes, ...unchangedEntries].map(({ key }) => key))
 }
 
-/** Returns a filter that drops leased keys, which belong to their clients, unless they are planned. */
+/** Returns a filter that drops the keys that belong to clients, unless they are planned. */
 export function concernsImport(plan: ImportPlan): (entry: StoredEntry) => boolean {
   const planned = plannedKeys(plan)
-  return ({ key, isLeased }) => !isLeased || planned.has(key)
+  return (entry) => !belongsToClient(entry) || planned.has(entry.key)
 }
 
 /** Upper bound for the protobuf framing of a change in an import request. */

@@ -45,7 +45,7 @@ export class WriteConflict extends Error {
   }
 }
 
-/** How often a request is sent with the guard for the prefix, while only leased keys change. */
+/** How often a request is sent with the guard for the prefix, while only clients' keys change. */
 const maxGuardedAttempts = 4
 
 /** Room for the framing of a compare. */
@@ -73,7 +73,7 @@ export async function applyPlan(
     if (batches.length > 1) await probeLimits(store, batches)
     for (const batch of batches) {
       const guarded = applied === 0 ? (options.validated ?? options.pruned) : undefined
-      const written = await writeAmidLeasedKeys(store, plan, guarded, (read) => write(batch, read))
+      const written = await writeAmidClientKeys(store, plan, guarded, (read) => write(batch, read))
       if (written === undefined) throw await findConflict(store, batch, limits)
       applied += batch.length
       revision = written
@@ -117,12 +117,12 @@ export async function prepareAtomicWrite(
 }
 
 /**
- * A compare cannot leave out leased keys, so a client that takes a lock fails the guard for the
+ * A compare cannot leave out clients' keys, so a client that takes a lock fails the guard for the
  * prefix. This repeats the write while no other key has been put. A busy lock could fail the guard
  * forever, so the last attempt relies on the guards for single keys.
  * @param write Returns the revision, or undefined if a guard failed, as this function does.
  */
-async function writeAmidLeasedKeys(
+async function writeAmidClientKeys(
   store: TransferStore,
   plan: ImportPlan,
   firstRead: PrefixRead | undefined,

@@ -1,5 +1,6 @@
 // Plans the undo of one revision, as `git revert` does for a commit.
 
+import { belongsToClient } from '../base/keys/client-keys.js'
 import { type Change, fitsOneRevision, type TransactionLimits } from './import-plan.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 
@@ -26,7 +27,7 @@ export interface UndoPlan {
   readonly changes: readonly Change[]
   /** Those of `changes` that overwrite a later change. The user must confirm them. */
   readonly conflicts: readonly Change[]
-  /** The keys that are left to the clients that hold their leases. */
+  /** The keys that are left to their clients. */
   readonly skipped: readonly ByteString[]
   /** The number of keys that already have their previous value. */
   readonly unchanged: number
@@ -37,7 +38,7 @@ export class UndoError extends Error {}
 
 /**
  * Compares values, so a key that has changed and changed back is no conflict. Like a rollback,
- * it skips a key that is leased, here before the revision, after it or now.
+ * it skips a key that belongs to a client, here before the revision, after it or now.
  * @param limits those of `Keys.Import`
  * @throws UndoError
  */
@@ -56,7 +57,7 @@ export function planUndo(
   const skipped: ByteString[] = []
   let unchanged = 0
   for (const { key, before, after, current } of keys) {
-    if (before?.isLeased || after?.isLeased || current?.isLeased) {
+    if ([before, after, current].some(belongsToClient)) {
       skipped.push(key)
     } else if (before?.value === after?.value) {
       // The revision wrote the value that the key already had, so any later change stays.

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
 import {
+  concernsImport,
   defaultTransactionLimits,
   fromText,
   importWarnings,
   planImport,
+  planUndo,
   readImportFile,
 } from '../../src/transfer/index.js'
 
@@ -54,4 +56,27 @@ test('the search for keys that cannot be nested stops at the first rejection', a
   const firstKeys = async () => void reads++
   expect(await importWarnings(changes, { ...options, firstKeys })).toEqual([])
   expect(reads).toBe(1)
+})
+
+const offsets = (next: number) => JSON.stringify({ topicId: 1, owner: 'o', offsets: { 0: next } })
+
+test.each([
+  ['shop/__consumers/t/c', offsets(1), true],
+  ['shop/eu:__consumers/t/a/b', offsets(1), true],
+  ['shop/__consumers/t/c', 'null', false],
+  ['shop/__consumers/t/c', '{"topicId":1,"offsets":{}}', false],
+  ['shop/__consumers/t', offsets(1), false],
+  ['shop/consumers/t/c', offsets(1), false],
+])('%s = %s belongs to a consumer: %s', async (key, value, isSkipped) => {
+  const entry = stored(key, value)
+  const file = await readImportFile(Buffer.from('{"port":1}'), { prefix: 'shop/' })
+  const keys = [{ key, before: undefined, after: entry, current: entry }]
+  for (const { skipped, changes } of [
+    planImport(file, [entry], { prune: true }),
+    planUndo(2, { keys, hasTopicMetadata: false }, defaultTransactionLimits),
+  ]) {
+    expect(skipped).toEqual(isSkipped ? [key] : [])
+    expect(changes.some((change) => change.key === key)).toBe(!isSkipped)
+  }
+  expect(concernsImport(planImport(file, []))(entry)).toBe(!isSkipped)
 })

@@ -30,7 +30,7 @@ export function withoutOffsets(value: string, topicIds: readonly number[]): stri
   return JSON.stringify(cleared)
 }
 
-/** Returns undefined if the text is not a consumer's value. */
+/** Returns undefined if the text is not a consumer's value. Apply depends on this: see client-keys.ts. */
 export function parseOffsets(text: string): StoredValue | undefined {
   const isWhole = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0
   try {

@@ -1,5 +1,6 @@
 import { fromByteString } from '../../base/encoding/bytes.js'
 import { escapeControls, quote } from '../../base/encoding/quoting.js'
+import { isNamedLikeOffsets } from '../../base/keys/client-keys.js'
 import { type ByteString, type Change, toText } from '../../transfer/index.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { dataField, keyField } from './key-output.js'
@@ -58,9 +59,10 @@ export function describeChange({ key, before, after }: Change): string {
   return `~ ${name} = ${describeValue(before.value, from)} -> ${describeValue(after, from)}${lease}`
 }
 
-/** Returns the diff line for a key that is left to the client that holds its lease. */
+/** Returns the diff line for a key that is left to its client. */
 export function describeSkipped(key: ByteString): string {
-  return `! ${describeKey(key)} is skipped: attached to a lease`
+  const reason = isNamedLikeOffsets(key) ? 'consumer offsets' : 'attached to a lease'
+  return `! ${describeKey(key)} is skipped: ${reason}`
 }
 
 /** Counts changes as they stream past, and prints as `2 added, 1 changed, 0 deleted`. */

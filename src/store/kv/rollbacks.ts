@@ -1,14 +1,20 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import { DiffRequest, DiffResponse, RollbackRequest, RollbackResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import { keysOf, permissionsForRange, planRollback, readDiff } from '../mvcc/index.js'
+import {
+  clientKeysVersion,
+  keysOf,
+  permissionsForRange,
+  planRollback,
+  readDiff,
+} from '../mvcc/index.js'
 import type { CallerOptions } from '../store.js'
 import type { ReadBudget } from './read-budget.js'
 import { checkKey } from './request-checks.js'
 
 export type RollbackParts = Pick<
   StoreContext,
-  'state' | 'node' | 'headers' | 'proposer' | 'nextTurn'
+  'state' | 'node' | 'headers' | 'proposer' | 'nextTurn' | 'versions'
 > & { readonly reads: ReadBudget }
 
 /** Reads one page of the differences between two revisions. */
@@ -36,7 +42,7 @@ export async function diff(
  * to keep a request that must fail from stalling the log. The state machine plans it again.
  */
 export async function rollback(
-  { node, state, reads, proposer }: RollbackParts,
+  { node, state, reads, proposer, versions }: RollbackParts,
   init: Partial<RollbackRequest>,
   options: CallerOptions,
 ): Promise<RollbackResponse> {
@@ -48,12 +54,14 @@ export async function rollback(
   const keys = keysOf(request.key, request.rangeEnd)
   await node.readIndex(options)
   state.keyValues.auth.require(caller, { access: 'write', keys })
-  const growthBytes = await reads.run(
-    async (share) => (await state.keyValues.compare(planRollback, request, share)).cost,
-    options,
-  )
-  const sized = { ...options, growthBytes }
-  const response = await proposer.propose<RollbackResponse>({ rollback: request }, sized)
+  const { growthBytes, skipsOffsets } = await reads.run(async (share) => {
+    const plan = await state.keyValues.compare(planRollback, request, share)
+    return { growthBytes: plan.cost, skipsOffsets: plan.skipsOffsets }
+  }, options)
+  // The newer command rules out a downgrade, so its first use waits until it makes a difference.
+  const isNewer = skipsOffsets || versions.isRequired(clientKeysVersion)
+  const command = isNewer ? { rollbackSettings: request } : { rollback: request }
+  const response = await proposer.propose<RollbackResponse>(command, { ...options, growthBytes })
   if (state.keyValues.auth.mayRead(caller, keys)) return response
   return RollbackResponse.create({ ...response, skippedKeys: [] })
 }

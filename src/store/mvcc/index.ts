@@ -33,6 +33,7 @@ export {
 } from './reads/revised-keys.js'
 export { Rejection } from './rejection.js'
 export {
+  clientKeysVersion,
   clusterVersion,
   downgradeTarget,
   firstVersion,

@@ -37,6 +37,9 @@ export const clockGlitchVersion = '0.4.0'
 /** The first version that remembers the names of removed users. The state never requires it. */
 export const removedUsersVersion = '0.8.0'
 
+/** The first version whose rollback can skip consumer offsets. */
+export const clientKeysVersion = '0.8.0'
+
 /** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */
 export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined {
   return engine.get(clusterVersionRow)?.toString()

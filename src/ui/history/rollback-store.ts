@@ -29,7 +29,7 @@ export interface RollbackPreview extends Rollback {
   readonly isAmbiguous: boolean
   /** Whether keys would be deleted because none existed at the target. */
   readonly deletesAll: boolean
-  /** Keys that differ, but are attached to a lease. */
+  /** Keys that differ, but belong to a client. */
   readonly skipped: readonly Bytes[]
 }
 

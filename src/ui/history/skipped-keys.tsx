@@ -1,14 +1,15 @@
+import { countClientKeys } from '../../base/keys/client-keys.js'
 import { type Bytes, excerpt } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 
 const maxListedKeys = 100
 
-/** The leased keys that a rollback or an undo leaves alone. */
+/** The clients' keys that a rollback or an undo leaves alone. */
 export function SkippedKeys({ skipped }: { readonly skipped: readonly Bytes[] }) {
   if (skipped.length === 0) return null
   return (
     <details class="skipped" open={skipped.length <= 3}>
-      <summary>{`${formatCounted(skipped.length, 'key')} attached to a lease will be skipped`}</summary>
+      <summary>{`${countClientKeys(skipped, formatCounted)} will be skipped`}</summary>
       <ul class="mono">
         {skipped.slice(0, maxListedKeys).map((key) => (
           <li key={key}>{excerpt(key, 200)}</li>

@@ -61,7 +61,7 @@ function describeUndo({ changes, plan: { unchanged, skipped } }: UndoPreview): s
     return `${describeCounts(changes)}${rest}. All other keys stay as they are.`
   }
   if (unchanged > 0) return 'Nothing to undo: the keys already have their previous values.'
-  if (skipped.length > 0) return 'Nothing to undo: leased keys belong to their clients.'
+  if (skipped.length > 0) return 'Nothing to undo: these keys belong to their clients.'
   return 'Nothing to undo: this revision changed no value.'
 }
 

@@ -1,3 +1,4 @@
+import { countClientKeys } from '../../base/keys/client-keys.js'
 import { shown } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import { DiffView } from '../diff/diff-view.js'
@@ -13,7 +14,7 @@ export function describePreview({ changes, unchanged, skipped, prefix }: Preview
     `${formatCount(deleted)} to delete`,
     `${formatCount(unchanged)} unchanged`,
   ]
-  if (skipped.length > 0) counts.push(`${formatCounted(skipped.length, 'leased key')} skipped`)
+  if (skipped.length > 0) counts.push(`${countClientKeys(skipped, formatCounted)} skipped`)
   return `${prefix ? `${shown(prefix)}: ` : ''}${counts.join(' · ')}`
 }
 

@@ -1636,6 +1636,7 @@ export interface Command {
   changeMembers?: ChangeMembers | undefined
   stopCorruptMember?: StopCorruptMember | undefined
   rollback?: RollbackRequest | undefined
+  rollbackSettings?: RollbackRequest | undefined
   stamp?: Stamp | undefined
 }
 
@@ -1663,6 +1664,7 @@ export const Command: CommandCodec = {
     changeMembers: init.changeMembers,
     stopCorruptMember: init.stopCorruptMember,
     rollback: init.rollback,
+    rollbackSettings: init.rollbackSettings,
     stamp: init.stamp,
   }),
   encode: (message: Command) => {
@@ -1694,6 +1696,7 @@ function readCommand(reader: Reader): Command {
   let changeMembers: ChangeMembers | undefined
   let stopCorruptMember: StopCorruptMember | undefined
   let rollback: RollbackRequest | undefined
+  let rollbackSettings: RollbackRequest | undefined
   let stamp: Stamp | undefined
   while (reader.more()) {
     const tag = reader.tag()
@@ -1725,6 +1728,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1748,6 +1752,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1771,6 +1776,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1794,6 +1800,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1817,6 +1824,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1840,6 +1848,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1863,6 +1872,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1886,6 +1896,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1909,6 +1920,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1932,6 +1944,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1955,6 +1968,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -1978,6 +1992,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -2001,6 +2016,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -2024,6 +2040,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -2047,6 +2064,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -2070,6 +2088,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -2093,6 +2112,31 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollbackSettings = undefined
+        reader.leave(outer)
+        break
+      }
+      case 162: {
+        const outer = reader.enter()
+        reader.once(rollbackSettings)
+        rollbackSettings = RollbackRequest.read(reader)
+        put = undefined
+        deleteRange = undefined
+        txn = undefined
+        compaction = undefined
+        leaseGrant = undefined
+        leaseRevoke = undefined
+        leaseCheckpoint = undefined
+        publishMember = undefined
+        setClusterVersion = undefined
+        alarm = undefined
+        setDowngrade = undefined
+        setQuota = undefined
+        changeAuth = undefined
+        grantToken = undefined
+        changeMembers = undefined
+        stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -2126,11 +2170,17 @@ function readCommand(reader: Reader): Command {
     changeMembers,
     stopCorruptMember,
     rollback,
+    rollbackSettings,
     stamp,
   }
 }
 
 function writeCommand(message: Command, writer: Writer): void {
+  if (message.rollbackSettings !== undefined) {
+    const mark = writer.mark()
+    RollbackRequest.write(message.rollbackSettings, writer)
+    writer.message(162, mark)
+  }
   if (message.rollback !== undefined) {
     const mark = writer.mark()
     RollbackRequest.write(message.rollback, writer)

@@ -106,3 +106,17 @@ test('a missing key or revision is rejected, and never means the empty store', a
     expect(await rejection(request())).toBe('invalid-revision')
   }
 })
+
+test('beside a 0.7.0 member, only a rollback that has offsets to skip is rejected', async () => {
+  await using setup = await start((id) =>
+    id === 3n ? { release: { ...thisRelease, version: '0.7.0' } } : {},
+  )
+  const { cluster, history } = setup
+  const value = bytes('{"topicId":1,"owner":"o","offsets":{}}')
+  const key = bytes('k/__consumers/t/c')
+  await cluster.wait(cluster.store(1n).put({ key, value }))
+  const rollback = () => cluster.wait(history.rollback({ ...range, targetRevision: 2 }))
+  expect(await rejection(rollback())).toBe('not-capable')
+  await cluster.wait(cluster.store(1n).deleteRange({ key }))
+  expect(await rollback()).toMatchObject({ recreated: 1, deleted: 1, skipped: 1 })
+})

@@ -1,6 +1,7 @@
 // The output that `rollback` and `undo` share.
 
 import { configurationError } from '../../../base/errors/errors.js'
+import { countClientKeys } from '../../../base/keys/client-keys.js'
 import type { ByteString, Change } from '../../../transfer/index.js'
 import {
   ChangeCount,
@@ -31,8 +32,7 @@ export class Preview {
   readonly #process: CommandProcess
   readonly #secrets: SecretScreen
   readonly #changes: Change[] = []
-  readonly #skippedKeys: object[] = []
-  #skipped = 0
+  readonly #skipped: ByteString[] = []
   #subject: object = {}
 
   /** @throws MetastoreError `configuration-invalid` */
@@ -54,11 +54,10 @@ export class Preview {
     else await printDiff([masked], this.#process)
   }
 
-  /** Adds a key that is left to the client that holds its lease. */
+  /** Adds a key that is left to its client. */
   async skip(key: ByteString): Promise<void> {
-    this.#skipped++
-    if (this.#flags.json) this.#skippedKeys.push(keyField(key))
-    else await this.print(describeSkipped(key))
+    this.#skipped.push(key)
+    if (!this.#flags.json) await this.print(describeSkipped(key))
   }
 
   /** Returns whether the changes are to be written. If not, the output is complete. */
@@ -67,7 +66,8 @@ export class Preview {
     this.#subject = subject
     this.#secrets.printHint()
     for (const warning of warnings) printProblem(this.#process.stderr, warning)
-    const skipped = this.#skipped > 0 ? `, ${counted(this.#skipped, 'leased key')} skipped` : ''
+    const skipped =
+      this.#skipped.length > 0 ? `, ${countClientKeys(this.#skipped, counted)} skipped` : ''
     if (count.total > 0 && !this.#flags['dry-run']) {
       await this.print(`${count}${skipped}`)
       return true
@@ -96,7 +96,12 @@ export class Preview {
   finish(line: string, outcome: object): Promise<void> {
     if (!this.#flags.json) return this.print(line)
     const dryRun = this.#flags['dry-run']
-    const result = { ...this.#subject, ...outcome, dryRun, skipped: this.#skippedKeys }
+    const result = {
+      ...this.#subject,
+      ...outcome,
+      dryRun,
+      skipped: this.#skipped.map((key) => keyField(key)),
+    }
     return printJsonWithChanges(result, this.#changes, this.#process)
   }
 }

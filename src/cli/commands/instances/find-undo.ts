@@ -4,6 +4,7 @@
 import { toByteString } from '../../../base/encoding/bytes.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
 import type { InstanceReport, Rejection } from '../../../base/instances/instance-report.js'
+import { belongsToClient } from '../../../base/keys/client-keys.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { type ByteString, fromText, UndoError } from '../../../transfer/index.js'
 import { printedCommand } from '../../output/printed-command.js'
@@ -25,6 +26,9 @@ const noHistory = {
 }
 const leasedAdvice = {
   advice: 'The key belongs to a lease, which an undo skips; correct the client that writes it.',
+}
+const offsetsAdvice = {
+  advice: "The key holds a consumer's offsets, which an undo skips; make the schema ignore it.",
 }
 const importAdvice = {
   advice: 'This server has no undo; revert the change in your settings file and import it again.',
@@ -108,6 +112,7 @@ async function readGoodValue(
     return read(cause - 1)
   })
   if (now?.lease || good?.lease) return leasedAdvice
+  if ([now, good].some(belongsToClient)) return offsetsAdvice
   if ((good?.modRevision ?? 0) > goodAt || good?.modRevision === now?.modRevision) return noHistory
   return { key: fromText(key), value: good && toByteString(good.value) }
 }

@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import { belongsToClient, countClientKeys } from '../../../base/keys/client-keys.js'
 import type { RemoteStore } from '../../../client/index.js'
 import {
   concernsImport,
@@ -165,7 +166,7 @@ class ImportRun {
     })
     const plan = planImport(file, current, { prune, pruneNeighbors, limits })
     if (plan.warning) this.#warn(`${plan.warning}; add --prune-neighbors to delete them`)
-    if (plan.skipped.length > 0) this.#warn(`skipped ${counted(plan.skipped.length, 'leased key')}`)
+    if (plan.skipped.length > 0) this.#warn(`skipped ${countClientKeys(plan.skipped, counted)}`)
     const kept = schema ? keptEntries(current, plan) : []
     if (schema) this.#validate(schema, file.prefix ?? '', [...kept, ...importedEntries(file, plan)])
     const { changes } = plan
@@ -302,10 +303,10 @@ function importedEntries(file: ImportFile, plan: ImportPlan): FileEntry[] {
   return file.entries.filter(({ key }) => !skipped.has(key))
 }
 
-/** The stored settings that the import neither sets nor deletes. A leased key is not a setting. */
+/** The stored settings that the import neither sets nor deletes. A client's key is not a setting. */
 function keptEntries(current: readonly StoredEntry[], plan: ImportPlan): StoredEntry[] {
   const planned = plannedKeys(plan)
-  return current.filter(({ key, isLeased }) => !isLeased && !planned.has(key))
+  return current.filter((entry) => !belongsToClient(entry) && !planned.has(entry.key))
 }
 
 /** Catches the concurrent changes that the transactions had no room to guard against. */

@@ -5,7 +5,8 @@ import {
   permissionsForTxn,
 } from '../auth/required-permissions.js'
 import { keysOf } from '../key-set.js'
-import { firstVersion, historyVersion } from '../release.js'
+import { isLeased, isOfClient } from '../reads/differences.js'
+import { clientKeysVersion, firstVersion, historyVersion } from '../release.js'
 import { kindOfRevocation, kindOfWrite } from '../revision-info/revision-kind.js'
 import { costOfPut, costOfTxn, leaseBytes } from '../space.js'
 import {
@@ -13,6 +14,7 @@ import {
   putsReservedKey,
   txnChangesReservedKeys,
 } from '../writes/reserved-keys.js'
+import type { SkipRule } from '../writes/rollback-plan.js'
 import type { CommandKind, CommandSpec } from './command-spec.js'
 import {
   applyAlarm,
@@ -193,13 +195,18 @@ export const commandTable: CommandTable = {
     isHousekeeping: true,
     apply: applyStopCorruptMember,
   },
-  rollback: {
-    since: historyVersion,
+  rollback: rollbackSpec(historyVersion, isLeased),
+  rollbackSettings: rollbackSpec(clientKeysVersion, isOfClient),
+}
+
+function rollbackSpec(since: string, skips: SkipRule): CommandTable['rollback'] {
+  return {
+    since,
     permissions: ({ key, rangeEnd }) => [{ access: 'write', keys: keysOf(key, rangeEnd) }],
     changesData: true,
     // The handler checks the cost of its plan, and the plan skips topic metadata.
     cost: free,
     revision: { kind: () => RevisionKind.ROLLBACK, changesReservedKeys: () => false },
-    applyInSteps: applyRollback,
-  },
+    applyInSteps: (context, request) => applyRollback(context, request, skips),
+  }
 }

@@ -46,7 +46,7 @@ import { clusterVersionRow, downgradeRow, leaseRow } from '../rows/rows.js'
 import type { Steps } from '../steps.js'
 import { encodeLease } from '../tables/lease-table.js'
 import { recordAttributes, recordMembership } from '../tables/member-record.js'
-import { planRollback, requireUnchanged } from '../writes/rollback-plan.js'
+import { planRollback, requireUnchanged, type SkipRule } from '../writes/rollback-plan.js'
 import { executeTxn } from '../writes/txn.js'
 import type { CommandContext, CommandResult } from './command-spec.js'
 import { clearQuotaAlarms, freeBytes, rejectionOfGrowth } from './quota.js'
@@ -79,10 +79,11 @@ export function* applyTxn(
 export function* applyRollback(
   context: CommandContext,
   request: RollbackRequest,
+  skips: SkipRule,
 ): Steps<CommandResult> {
   const { write, readable } = context
-  yield* requireUnchanged(write, readable, request)
-  const { writes, cost, summary } = yield* planRollback(write, readable, request)
+  yield* requireUnchanged(write, readable, request, skips)
+  const { writes, cost, summary } = yield* planRollback(write, readable, request, skips)
   const rejection = cost === 0 ? undefined : rejectionOfGrowth(context, cost)
   if (rejection !== undefined) throw rejection
   yield* write.writeKeys(writes)

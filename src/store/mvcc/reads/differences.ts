@@ -1,5 +1,6 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
+import { belongsToClient } from '../../../base/keys/client-keys.js'
 import { reservedSpan } from '../../../base/keys/reserved-keys.js'
 import { type DiffRequest, DiffResponse, KeyDiff, type KeyValue } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
@@ -88,7 +89,7 @@ export class Comparison {
     const isSame =
       before && after && before.lease === after.lease && before.value.equals(after.value)
     if (isSame) return undefined
-    return KeyDiff.create({ before, after, leased: isLeased(before) || isLeased(after) })
+    return KeyDiff.create({ before, after, leased: isOfClient(before) || isOfClient(after) })
   }
 
   /** Reads a version returned by `KeyIndex.versionAt`. */
@@ -128,6 +129,10 @@ export function reservesPrefix(reader: KeyReader): boolean {
 
 export function isLeased(keyValue: KeyValue | undefined): boolean {
   return keyValue !== undefined && keyValue.lease !== 0n
+}
+
+export function isOfClient(keyValue: KeyValue | undefined): boolean {
+  return isLeased(keyValue) || belongsToClient(keyValue)
 }
 
 /** @throws Rejection `compacted`, `future-revision` */

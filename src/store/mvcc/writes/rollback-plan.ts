@@ -1,6 +1,6 @@
 import type { KeyValue, RollbackRequest, RollbackResponse } from '../../../wire/index.js'
 import { versionCost } from '../key-index/key-index.js'
-import { Comparison, isLeased, requireReadable } from '../reads/differences.js'
+import { Comparison, isLeased, isOfClient, requireReadable } from '../reads/differences.js'
 import type { KeyReader } from '../reads/key-reader.js'
 import type { Readable } from '../reads/range.js'
 import { Rejection } from '../rejection.js'
@@ -16,12 +16,17 @@ const maxMebibytes = 64
 const maxNamedKeys = 1000
 const maxNamedBytes = 256 * 1024
 
+/** Whether a version of a key makes the rollback skip that key. */
+export type SkipRule = (keyValue: KeyValue | undefined) => boolean
+
 export interface RollbackPlan {
   /** In key order. */
   readonly writes: readonly KeyWrite[]
   /** Quota cost in bytes. */
   readonly cost: number
   readonly summary: Omit<RollbackResponse, 'header'>
+  /** Whether it skips a key that is not leased. */
+  readonly skipsOffsets: boolean
 }
 
 /**
@@ -33,6 +38,7 @@ export function* planRollback(
   reader: KeyReader,
   readable: Readable,
   request: RollbackRequest,
+  skips: SkipRule = isOfClient,
 ): Steps<RollbackPlan> {
   const { targetRevision } = request
   requireReadable(targetRevision, readable)
@@ -43,12 +49,14 @@ export function* planRollback(
   let cost = 0
   let bytes = 0
   let skippedBytes = 0
+  let skipsOffsets = false
   yield* comparison.walk((record) => {
     const diff = comparison.difference(record, targetRevision, readable.revision)
     if (diff === undefined) return true
     // A copy, so that the plan does not retain the values that it replaces.
     const key = reader.index.records.key(record)
-    if (diff.leased) {
+    if (skips(diff.before) || skips(diff.after)) {
+      skipsOffsets ||= !isLeased(diff.before) && !isLeased(diff.after)
       skippedBytes += key.length
       if (++summary.skipped <= maxNamedKeys && skippedBytes <= maxNamedBytes) skippedKeys.push(key)
       return true
@@ -66,7 +74,7 @@ export function* planRollback(
     }
     return true
   })
-  return { writes, cost, summary }
+  return { writes, cost, summary, skipsOffsets }
 }
 
 function tooLarge(excess: string): Rejection {
@@ -83,6 +91,7 @@ export function* requireUnchanged(
   reader: KeyReader,
   readable: Readable,
   request: RollbackRequest,
+  skips: SkipRule,
 ): Steps<void> {
   const { targetRevision, ifUnchangedSince } = request
   if (ifUnchangedSince === 0) return
@@ -96,7 +105,7 @@ export function* requireUnchanged(
     return true
   })
   for (const record of changed) {
-    if (yield* isLeaseChurn(reader, comparison, record, request)) continue
+    if (yield* isClientChurn(reader, comparison, record, request, skips)) continue
     // It names no key, because the user may lack read permission.
     throw new Rejection(
       'rollback-conflict',
@@ -106,14 +115,15 @@ export function* requireUnchanged(
 }
 
 /**
- * Whether a key that changed after the preview was attached to a lease whenever it existed since,
+ * Whether a key that changed after the preview belonged to a client whenever it existed since,
  * and the rollback does nothing to it that the preview did not show.
  */
-function* isLeaseChurn(
+function* isClientChurn(
   { index }: KeyReader,
   comparison: Comparison,
   record: number,
   { targetRevision, ifUnchangedSince }: RollbackRequest,
+  skips: SkipRule,
 ): Steps<boolean> {
   const { records, past } = index
   function* read(version: number): Steps<KeyValue | undefined> {
@@ -121,15 +131,18 @@ function* isLeaseChurn(
     return comparison.read(record, version)
   }
   const target = yield* read(index.versionAt(record, targetRevision))
-  if (isLeased(target)) return true
+  if (skips(target)) return true
   const exists = records.createRevision(record) > 0
-  if (exists && records.lease(record) === 0n) return false
+  if (exists && records.lease(record) === 0n) {
+    const current = yield* read(index.versionAt(record, records.main(record)))
+    if (!skips(current)) return false
+  }
   // The preview showed the key as skipped, but now it would be re-created.
   if (!exists && target !== undefined && index.versionAt(record, ifUnchangedSince) >= 0)
     return false
   let version = past.lastPut(records.past(record), records.main(record))
   while (version > 0 && past.until(version) > ifUnchangedSince) {
-    if (!isLeased(yield* read(version))) return false
+    if (!skips(yield* read(version))) return false
     version = past.lastPut(version, past.main(version) - 1)
   }
   return true

@@ -154,3 +154,22 @@ test('a rollback yields, stays invisible meanwhile, and is atomic across a crash
     expect(await left.allRows()).toEqual(await engine.allRows())
   }
 })
+
+const offsets = (next: number) => JSON.stringify({ topicId: 1, owner: 'o', offsets: { 0: next } })
+
+test('a rollback skips consumer offsets, unless an earlier release logged it', async () => {
+  const key = 'k/__consumers/t/c'
+  const state = await stateAfter(put(key, offsets(1)), put(`${key}2`), put(key, offsets(2)))
+  expect(
+    (await diffPages(state, range, { fromRevision: 1 })).flat().map(({ leased }) => leased),
+  ).toEqual([true, false])
+  const guarded = (since: number) =>
+    Command.create({ rollbackSettings: rollback(range, 1, since).rollback })
+  await expectRejected(state, guarded(2), { code: 'rollback-conflict' })
+  await expectRejected(state, rollback(range, 1, 3), { code: 'rollback-conflict' })
+  expect((await applyAll(state, guarded(3)))?.response).toMatchObject({ deleted: 1, skipped: 1 })
+  expect((await applyAll(state, rollback(range, 1)))?.response).toMatchObject({
+    deleted: 1,
+    skipped: 0,
+  })
+})

@@ -1,0 +1,84 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { connect } from '../../../../src/client.js'
+import { createCluster } from '../../../support/init-cluster.js'
+import { waitFor } from '../../../support/wait-for.js'
+
+test.each([false, true])(
+  'a total loss keeps the saved records, and names the rest (encrypted: %s)',
+  async (isEncrypted) => {
+    const cluster = await createCluster(['a'], { isEncrypted })
+    const run = (line: string) => cluster.as('admin', line)
+    const consume = async (count: number) => {
+      const [caFile, certFile, keyFile] = ['ca.crt', 'root.crt', 'root.key'].map((name) =>
+        cluster.path(`admin/${name}`),
+      )
+      await using client = connect(`https://${cluster.host('a')}:${cluster.port}`, {
+        tls: { caFile, certFile, keyFile },
+      })
+      const consumer = client.topics.consumer('orders', { name: 'billing', start: 'earliest' })
+      const values: unknown[] = []
+      for await (const { value } of consumer) {
+        await consumer.commit()
+        if (values.push(value) === count) break
+      }
+      return values
+    }
+    const log = () =>
+      JSON.stringify(cluster.lines, (_, each) => (typeof each === 'bigint' ? 0 : each))
+    await cluster.start('a', '--backup-every=500ms')
+    await run('topic create orders --partitions 1')
+    await run('topic append orders one two')
+    await waitFor('a snapshot with the records', () => log().includes('"records":2'))
+    await cluster.stop('a')
+    await cluster.start('a')
+    await run('topic append orders lost')
+    await run('topic create later')
+    expect(await consume(3)).toEqual(['one', 'two', 'lost'])
+    await run('put __consumers/note 1')
+    expect(await run('rollback __consumers/ --to 1 --yes')).toContain(
+      '1 consumer offset key skipped',
+    )
+    await waitFor('the backup', async () => /up to date/.test(await run('status')))
+    await cluster.stop('a')
+
+    const notice = /came back empty[^:]*: later.*came back older[^:]*: orders/s
+    expect(
+      await run(`snapshot restore --from ${cluster.backupUrl} --data-dir ${cluster.path('copy')}`),
+    ).toMatch(notice)
+    cluster.wipe('a')
+    await cluster.start('a')
+    expect(log()).toMatch(notice)
+    await run('topic append orders three four')
+    expect(await consume(2)).toEqual(['three', 'four'])
+    await run('del __consumers/orders/billing')
+    expect(await consume(3)).toEqual(['one', 'two', 'three'])
+
+    await waitFor('a snapshot', () => /restored the cluster.*saved backup/.test(log()))
+    await run('topic create last')
+    await waitFor('the backup', async () => /up to date/.test(await run('status')))
+    await cluster.stop('a')
+    cluster.wipe('a')
+    expect(await run(`recover --config-file ${cluster.path('a/metastore.yaml')} --yes`)).toMatch(
+      /came back older.*orders/,
+    )
+  },
+  60_000,
+)
+
+test('a new member includes records unless its siblings leave them out', async () => {
+  const cluster = await createCluster(['a'], {})
+  const line = 'backup-include-records: true\n'
+  const issue = async () => {
+    await cluster.setUp(`cert member b=${cluster.host('b')}:${cluster.port}`)
+    const text = readFileSync(cluster.path('b/metastore.yaml'), 'utf8')
+    rmSync(cluster.path('b'), { recursive: true })
+    return text
+  }
+  expect(await issue()).toContain(line)
+  const path = cluster.path('a/metastore.yaml')
+  writeFileSync(path, readFileSync(path, 'utf8').replace(line, ''))
+  expect(await issue()).toContain('backup-include-records: false')
+  rmSync(cluster.path('a'), { recursive: true })
+  expect(await issue()).toContain(line)
+})
