@@ -366,7 +366,7 @@ class TopicCommand {
   #printPartition(topic: string, described: Partition): void {
     const { partition, leaderId, replicas, movingTo, impaired } = described
     const nameOf = ({ brokerId, name }: Broker) => name || toHexId(brokerId)
-    const leader = replicas.find(({ brokerId }) => brokerId === leaderId)
+    const leader = [...replicas, ...movingTo].find(({ brokerId }) => brokerId === leaderId)
     const places = replicas.map((each) => `${nameOf(each)}${each.isOnline ? '' : ' (offline)'}`)
     const led = leader === undefined ? 'no leader' : `leader ${nameOf(leader)}`
     const moving = movingTo.length > 0 ? `, moving to ${movingTo.map(nameOf).join(', ')}` : ''

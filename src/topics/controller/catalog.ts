@@ -106,12 +106,12 @@ export class Catalog {
     const moving = kvs.map(decodeTopic).filter(({ moves }) => moves.size > 0)
     const topics = await Promise.all(
       moving.map(async (stored) => {
-        const { topic } = await this.preview(stored, options)
-        const partitions = topic.partitions.filter(({ movingTo }) => movingTo.length > 0)
-        return Topic.create({ ...topic, partitions })
+        const found = await this.find({ name: stored.name, topicId: stored.id }, false, options)
+        const partitions = found?.topic.partitions.filter(({ movingTo }) => movingTo.length > 0)
+        return partitions?.length ? [Topic.create({ ...found?.topic, partitions })] : []
       }),
     )
-    return ListReassignmentsResponse.create({ header, topics })
+    return ListReassignmentsResponse.create({ header, topics: topics.flat() })
   }
 
   /** Describes a topic without storing it. */

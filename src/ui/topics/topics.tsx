@@ -100,7 +100,9 @@ function Partitions({ topic }: { readonly topic: string }) {
       <tbody>
         {partitions.map(
           ({ partition = 0, leader_id, replicas = [], moving_to = [], records, lags }) => {
-            const leader = replicas.find(({ broker_id }) => broker_id === leader_id)
+            const leader = [...replicas, ...moving_to].find(
+              ({ broker_id }) => broker_id === leader_id,
+            )
             return (
               <tr key={partition}>
                 <td>{partition}</td>

@@ -104,6 +104,10 @@ test('repeating a change replaces a target that has gone down', async () => {
   topic.crash(2n, false)
   await topic.clock.advance(5_000)
   expect(await topic.moves()).toEqual([[1n, 2n]])
+  const listing = topic.at(1n).topics.catalog.reassignments({ name: 'orders' }, {})
+  expect((await topic.clock.complete(listing)).topics).toMatchObject([
+    { partitions: [{ leaderId: 1n }] },
+  ])
   await alter(topic, 2)
   await topic.clock.advance(5_000)
   expect([topic.hosts, await topic.moves()]).toEqual([[1n, 3n], []])
