@@ -16,7 +16,9 @@ const names = ['retention.ms', 'retention.bytes'] as const
  */
 export function readConfig(name: string, value: string): number | undefined {
   if (!names.some((known) => known === name)) {
-    throw invalidTopic(`unknown topic setting ${quote(name)}: expected ${names.join(' or ')}`)
+    throw invalidTopic(
+      `unknown topic setting ${quote(name)}: expected ${names.join(' or ')} (for counts, use --partitions or --replicas)`,
+    )
   }
   if (value === '' || value === '-1') return undefined
   const number = Number(value)

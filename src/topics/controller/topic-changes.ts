@@ -464,7 +464,7 @@ function requireSame(
 ): void {
   if (partitions.length === spec.partitions && replicationFactor === spec.replicationFactor) return
   const count = partitions.length === 1 ? '1 partition' : `${partitions.length} partitions`
-  const message = `topic ${excerpt(name)} already exists with ${count} and replication factor ${replicationFactor}`
+  const message = `topic ${excerpt(name)} already exists with ${count} and replication factor ${replicationFactor}: give the same counts, or first change them with --partitions or --replicas of topic alter`
   throw new MetastoreError('topic-exists', message)
 }
 

@@ -67,7 +67,7 @@ test('creating an existing topic returns it unchanged', async () => {
   expect((await cluster.at('b').create('once', 2, 3)).topic).toEqual(topic)
   const other = cluster.at('b').create('once', 3, 3)
   expect(await cluster.at('b').failure(other)).toBe(
-    'ALREADY_EXISTS: topic once already exists with 2 partitions and replication factor 3',
+    'ALREADY_EXISTS: topic once already exists with 2 partitions and replication factor 3: give the same counts, or first change them with --partitions or --replicas of topic alter',
   )
 })
 
