@@ -38,11 +38,10 @@ export interface ConsumerOptions {
    * batches and streams. Requires `name`. Defaults to `true`.
    */
   readonly autoCommit?: boolean | undefined
-  /**
-   * Where to start without stored offsets. Defaults to `earliest`. An object such as `{ 0: 120 }`
-   * gives the first offset to read by partition, and the others start at their oldest record.
-   */
-  readonly start?: 'earliest' | 'latest' | Readonly<Record<number, number>> | undefined
+  /** Where to start without stored offsets. Defaults to `earliest`. */
+  readonly start?: 'earliest' | 'latest' | undefined
+  /** The first offset to read by partition, such as `{ 0: 120 }`. Overrides `start`, but not stored offsets. */
+  readonly startOffsets?: Readonly<Record<number, number>> | undefined
   /** Defaults to all partitions, including those that are added later. */
   readonly partitions?: readonly number[] | undefined
   /** Called when records are gone before they were read. Without it, the loop throws `offset-out-of-range`. */
@@ -265,8 +264,10 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const { clock } = this.#context.connection
     const load = async () => this.#stored?.load(this.#storedTopic.topicId, signal)
     const stored = await this.#retried({ clock }, load)
+    const offsets = new Map(stored?.offsets ?? (await this.#givenOffsets(reader, count)))
     if (stored === undefined && start === 'latest') {
-      const { known, late } = await latestOffsets(reader, clock, partitions, signal)
+      const others = partitions.filter((each) => !offsets.has(each))
+      const { known, late } = await latestOffsets(reader, clock, others, signal)
       this.#lateStarts = late
       if (late.size > 0) {
         warn(
@@ -274,9 +275,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
             'the consumer starts each at its end once it is back, and may miss records that are appended before then',
         )
       }
-      return known
+      return new Map([...offsets, ...known])
     }
-    const offsets = new Map(stored?.offsets ?? (await this.#givenOffsets(reader, count)))
     for (let added = stored?.partitionCount ?? count; added < count; added++) {
       if (!offsets.has(added) && partitions.includes(added)) offsets.set(added, 0)
     }
@@ -293,13 +293,13 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
 
   /** Checks them before they are stored, because a stored mistake would override its correction. */
   async #givenOffsets(reader: PartitionReader, count: number): Promise<Map<number, number>> {
-    const { start, partitions, onGap } = this.#options
+    const { startOffsets, partitions, onGap } = this.#options
     const offsets = new Map<number, number>()
-    if (typeof start !== 'object') return offsets
-    for (const [key, offset] of Object.entries(start)) {
+    if (startOffsets === undefined) return offsets
+    for (const [key, offset] of Object.entries(startOffsets)) {
       const partition = Number(key)
       if (partition >= count) {
-        const message = `start has an offset for ${this.#nameOf(partition)}, which does not exist`
+        const message = `startOffsets includes ${this.#nameOf(partition)}, which does not exist`
         throw new MetastoreError('partition-not-found', message)
       }
       if (partitions?.includes(partition) ?? true) offsets.set(partition, offset)
@@ -462,25 +462,40 @@ function isRecord(value: unknown): value is TopicRecord<unknown> {
   return ['partition', 'offset', 'value'].every((field) => field in Object(value))
 }
 
-function checkStart(start: ConsumerOptions['start']): void {
-  if (start === undefined || start === 'earliest' || start === 'latest') return
-  // A Map has no entries of this kind, and would silently start at the oldest records.
-  const isOffsets =
-    Object.prototype.toString.call(start) === '[object Object]' &&
-    Object.keys(start).every((key) => /^(0|[1-9]\d*)$/.test(key))
-  checkArgument('start', start, "'earliest' or 'latest', or offsets such as { 0: 120 }", isOffsets)
-  for (const each of Object.values(start)) checkInteger('a start offset', each ?? Number.NaN, 0)
+function checkStartOffsets(offsets: ConsumerOptions['startOffsets'] = {}): void {
+  // A Map has no such keys, and would silently be ignored.
+  const isByPartition =
+    Object.prototype.toString.call(offsets) === '[object Object]' &&
+    Object.keys(offsets).every((key) => /^(0|[1-9]\d*)$/.test(key))
+  checkArgument('startOffsets', offsets, 'an object such as { 0: 120 }', isByPartition)
+  for (const each of Object.values(offsets)) checkInteger('a start offset', each ?? Number.NaN, 0)
 }
 
 function checkConsumerOptions(options: ConsumerOptions): void {
-  checkOptions(options, 'name', 'autoCommit', 'start', 'partitions', 'onGap', 'onError', 'signal')
+  checkOptions(
+    options,
+    'name',
+    'autoCommit',
+    'start',
+    'startOffsets',
+    'partitions',
+    'onGap',
+    'onError',
+    'signal',
+  )
   const { name, autoCommit, start, partitions, onGap, onError } = options
   if (name !== undefined) checkName(name, 'the consumer name')
   checkArgument('autoCommit', autoCommit, 'a boolean', typeof autoCommit === 'boolean')
   if (autoCommit === false && name === undefined) {
     throw new TypeError('autoCommit: false requires a consumer with a name')
   }
-  checkStart(start)
+  checkArgument(
+    'start',
+    start,
+    "'earliest' or 'latest'",
+    start === 'earliest' || start === 'latest',
+  )
+  checkStartOffsets(options.startOffsets)
   checkArgument('onGap', onGap, 'a function', typeof onGap === 'function')
   checkArgument('onError', onError, 'a function', typeof onError === 'function')
   const isList = Array.isArray(partitions) && partitions.length > 0

@@ -121,13 +121,13 @@ describe('with automatic commits', () => {
 })
 
 test('given offsets apply until some are stored, and wrong ones are not stored', async () => {
-  const from = (start, count = 1) => take(manual('start', { start }), count)
+  const from = (startOffsets, count = 1) => take(manual('start', { startOffsets }), count)
   await expect(from({ 0: 7 })).rejects.toThrow('at offset 7: use one from 0 to 6')
   await expect(from({ 2: 0 })).rejects.toMatchObject({ code: 'partition-not-found' })
   expect(valuesOf(await from({ 0: 5 }, 7))).toEqual(new Set('1 3 5 7 9 10 11'.split(' ')))
   await from({ 0: 99 })
   expect(await stored('start')).toEqual({ 0: 5, 1: 0 })
-  expect(await take(open({ start: { 0: 6, 1: 4 } }), 1)).toMatchObject([
+  expect(await take(open({ start: 'latest', startOffsets: { 1: 4 } }), 1)).toMatchObject([
     { partition: 1, offset: 4 },
   ])
 })
@@ -135,9 +135,11 @@ test('given offsets apply until some are stored, and wrong ones are not stored',
 test.each([
   { autoCommit: false },
   { name: 'c', autoCommit: 'false' },
-  ...[5, null, [1], new Map([[0, 1]]), { a: 1 }, { 0: -1 }, { 0: undefined }].map((start) => ({
-    start,
-  })),
+  ...[5, null, [1], new Map([[0, 1]]), { a: 1 }, { 0: -1 }, { 0: undefined }].map(
+    (startOffsets) => ({
+      startOffsets,
+    }),
+  ),
 ])('rejects the options %j', (options) => {
   expect(() => open(options)).toThrow(TypeError)
 })

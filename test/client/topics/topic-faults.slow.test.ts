@@ -393,7 +393,7 @@ describe('a consumer', () => {
   test('starts at an expired offset only with onGap, and leaves the gap uncommitted', async () => {
     const topic = new FakeTopic(numbers(4))
     topic.firstOffset = 2
-    const options = { name: 'c', autoCommit: false, start: { 0: 1 } }
+    const options = { name: 'c', autoCommit: false, startOffsets: { 0: 1 } }
     const { topics } = topic.client
     await expect(topics.consumer('t', options).next()).rejects.toThrow('use one from 2 to 4')
     const consumer = topics.consumer('t', { ...options, onGap() {} })

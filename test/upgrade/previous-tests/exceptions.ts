@@ -15,7 +15,7 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
     {
       file: 'cli/output/dry-run.slow.test.ts',
       test: 'every other command only reads',
-      reason: 'It lists all commands, and `recover` is new.',
+      reason: 'It lists all commands, and `recover` and `topic consumers` are new.',
     },
     {
       file: 'cli/commands/history/history-commands.slow.test.ts',
