@@ -152,6 +152,8 @@ const portable = [
   'src/base/encoding/parse-json.ts',
   'src/base/formats.ts',
   'src/base/version.ts',
+  'src/base/keys/consumer-lag.ts',
+  'src/base/keys/search-ranges.ts',
   'src/base/keys/paging.ts',
   ...listFiles('src/base/instances', () => true),
   'src/base/keys/secrets.ts',
