@@ -315,7 +315,7 @@ test('slow records hold up neither their own base nor the next, and follow later
       },
     },
     archive: {
-      clusterId: 1n,
+      clusterId: '1',
       origin: () => ({ timeline: 'a'.repeat(16), writer: 'b'.repeat(16) }),
       beforeManifest: async () => {},
       onBase: () => {},
@@ -326,18 +326,17 @@ test('slow records hold up neither their own base nor the next, and follow later
     logger: recordingLogger(lines),
     dateMs: () => clock.nowMs(),
   } as never)
-  const takeBase = async () => {
-    const request = new AbortController()
-    const before = exports
-    const taking = backups.takeBase(request.signal)
-    await waitFor('the export', () => exports > before)
-    await clock.advance(recordsWaitMs)
-    return (await taking.finally(() => request.abort())).snapshot
-  }
-  const [first, second] = [await takeBase(), await takeBase()]
+  await waitFor('the scheduled export', () => exports === 1)
+  await clock.advance(recordsWaitMs)
+  const request = new AbortController()
+  const taking = backups.takeBase(request.signal)
+  await waitFor('the requested export', () => exports === 2)
+  await clock.advance(recordsWaitMs)
+  const second = (await taking).snapshot
+  request.abort()
   finish()
   await waitFor('the records', () => lines.some(({ message }) => message === 'saved topic records'))
   await backups.close()
   const names = (await readdir(folder.path)).filter((name) => name.includes('.db'))
-  expect(names).toEqual([first, second, `${second}.records`])
+  expect(names).toEqual([expect.stringMatching(/\.db$/), second, `${second}.records`])
 })
