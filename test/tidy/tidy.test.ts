@@ -157,6 +157,8 @@ const portable = [
   'src/base/keys/paging.ts',
   ...listFiles('src/base/instances', () => true),
   'src/base/keys/secrets.ts',
+  'src/base/keys/consumer-offsets.ts',
+  'src/base/keys/client-keys.ts',
   'src/base/encoding/byte-string.ts',
   'src/base/time/point-in-time.ts',
   'src/base/time/written-date.ts',
