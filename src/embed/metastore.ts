@@ -455,7 +455,12 @@ export class Metastore implements AsyncDisposable {
       warn(`the server has stopped after a fatal error: ${names.inText(error.message)}`)
     }
     const { auth } = options
-    const prepare = auth && ((store: SetupStore) => enableAuth(store, auth))
+    const prepare = async (store: SetupStore, joined: Promise<void>) => {
+      if (auth === undefined || store.auth.status(asProgram).enabled) return
+      // A new member would otherwise re-create the users that an administrator has deleted.
+      await joined
+      await enableAuth(store, auth)
+    }
     const onOpenPeerPort = (warning: string) => {
       const warnWithAuth = () => {
         if (auth !== undefined || member.current.store.auth.status(asProgram).enabled)

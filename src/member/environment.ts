@@ -48,8 +48,11 @@ export interface MemberEnvironment {
   readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined
   /** Opens `--backup-directory`. Default: a directory on {@link disk}, or S3. */
   readonly openBackupTarget?: typeof openTarget | undefined
-  /** Runs before clients are served. If it throws, startup fails. */
-  readonly prepare?: ((store: SetupStore) => Promise<void>) | undefined
+  /**
+   * Runs before clients are served. If it throws, startup fails. A member that joins a cluster has
+   * that cluster's state only once `joined` resolves.
+   */
+  readonly prepare?: ((store: SetupStore, joined: Promise<void>) => Promise<void>) | undefined
   /** Called with the logged warning when the member opens a peer port that accepts anyone. */
   readonly onOpenPeerPort?: ((warning: string) => void) | undefined
   /** Aborts startup and closes everything opened so far. */

@@ -1,6 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { Counter, register } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { asProgram } from '../../src/base/caller.js'
 import { freePort, freePorts } from '../../src/embed/testing/free-ports.js'
 import { type MemberSettings, MetastoreCluster, type MetastoreOptions } from '../../src/index.js'
 import { createMetastore } from '../support/embedded-server.js'
@@ -38,6 +39,19 @@ test('a member that lost its directory names the option that makes it rejoin', a
   await expect(start('c')).rejects.toThrow("start it with settings: { 'replace': 'c' } to rejoin")
   const { client } = await start('c', { replace: 'c' })
   expect(await client.get('key')).toBe('value')
+})
+
+test('a replacement does not repeat the auth setup before it has caught up', async () => {
+  const { c, start, path } = await startCluster(
+    {},
+    { auth: { users: { gone: {} } }, logger: recordingLogger([]) },
+  )
+  await c.replicatedStore.auth.change({ userDelete: { name: 'gone' } }, asProgram)
+  const before = c.replicatedStore.auth.status(asProgram)
+  await c.close()
+  rmSync(`${path}/c`, { recursive: true })
+  const again = await start('c', { replace: 'c', 'wait-cluster-ready-timeout': '1ms' })
+  expect(again.replicatedStore.auth.status(asProgram).authRevision).toBe(before.authRevision)
 })
 
 test('a running member replaces itself behind the same client and store', async () => {
