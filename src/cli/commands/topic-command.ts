@@ -5,7 +5,12 @@ import { acceptLossCommand } from '../../base/errors/accept-loss-command.js'
 import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { nextTurn } from '../../base/time/timers.js'
-import { type RemoteStore, replicasUnsupported, singleCopyWarning } from '../../client/index.js'
+import {
+  createWithReplicas,
+  type RemoteStore,
+  replicasUnsupported,
+  singleCopyWarning,
+} from '../../client/index.js'
 import { ClusterService, TopicsService } from '../../wire/generated/services.js'
 import {
   Broker,
@@ -101,15 +106,19 @@ class TopicCommand {
     const request = {
       name: this.#name,
       partitions: this.#number(flags, 'partitions') ?? 1,
-      replicationFactor: replicas ?? 1,
       dryRun: flags['dry-run'],
     }
     const { topic, warnings } = await this.#showing('waiting for partition leaders', () =>
-      this.#retried(TopicsService.createTopic, request),
+      createWithReplicas(
+        replicas,
+        (replicationFactor) =>
+          this.#retried(TopicsService.createTopic, { ...request, replicationFactor }),
+        () => this.#current(),
+      ),
     )
     if (topic !== undefined) this.#printTopic(topic)
     for (const warning of warnings) printProblem(this.#process.stderr, warning)
-    if (replicas === undefined) await this.#warnOfSingleCopy()
+    if (replicas === undefined && topic?.replicationFactor === 1) await this.#warnOfSingleCopy()
   }
 
   async #warnOfSingleCopy(): Promise<void> {
@@ -135,9 +144,13 @@ class TopicCommand {
     if (topic?.replicationFactor === 1) await this.#warnOfSingleCopy()
   }
 
-  async #printCurrent(): Promise<Topic | undefined> {
+  async #current(): Promise<Topic | undefined> {
     const request = { name: this.#name, linearizable: true }
-    const { topic } = await this.#retried(TopicsService.describeTopic, request)
+    return (await this.#retried(TopicsService.describeTopic, request)).topic
+  }
+
+  async #printCurrent(): Promise<Topic | undefined> {
+    const topic = await this.#current()
     if (topic !== undefined) this.#printTopic(topic)
     return topic
   }

@@ -7,8 +7,8 @@ import { warn } from '../listeners.js'
 import { checkOptions } from '../values.js'
 import { checkInteger, checkName, maxPartitions } from './arguments.js'
 import { Consumer, type ConsumerOptions } from './consumer.js'
+import { createWithReplicas, singleCopyWarning } from './default-replicas.js'
 import { Producer, type ProducerOptions } from './producer.js'
-import { singleCopyWarning } from './single-copy.js'
 import { TopicCalls } from './topic-calls.js'
 
 export interface TopicSummary {
@@ -79,14 +79,19 @@ export class Topics<Value, Input = Value> {
   /**
    * Creates a topic and waits for its partitions to elect leaders. Succeeds if it already exists
    * with the same partition and replica counts, and fails with `topic-exists` if they differ.
+   * Without `replicas`, an existing topic may have any replica count.
    */
   create(name: string, options: CreateTopicOptions = {}): Promise<TopicDescription> {
     return this.#context.run(async () => {
       checkOptions(options, ...alterOptions)
       checkChange(name, options)
-      const { partitions = 1, replicas: replicationFactor = 1, signal } = options
-      await this.#calls.create({ name, partitions, replicationFactor }, signal)
-      if (options.replicas === undefined) {
+      const { partitions = 1, replicas, signal } = options
+      const { topic } = await createWithReplicas(
+        replicas,
+        (replicationFactor) => this.#calls.create({ name, partitions, replicationFactor }, signal),
+        () => this.#calls.describe(name, signal),
+      )
+      if (replicas === undefined && topic?.replicationFactor === 1) {
         const members = this.#calls.members({}, signal)
         const warning = await singleCopyWarning(name, members, (count) => `{ replicas: ${count} }`)
         if (warning !== undefined) warn(warning)

@@ -57,10 +57,15 @@ test('warns a restricted user of a single copy, and the remedy adds copies', asy
   await run('alter orders retention.ms=-1', { ETCDCTL_REPLICAS: '1' })
   expect(await run('create orders --replicas 3')).toMatchObject({ code: 0, problems: '' })
   expect((await run('describe orders')).problems).toBe('')
+  expect(await run('create orders')).toMatchObject({ code: 0, problems: '' })
+  for (const other of ['--replicas 1', '--partitions 2']) {
+    expect((await run(`create orders ${other}`)).problems).toContain('already exists')
+  }
 
   using warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
   await using client = connect(endpoints, { user: 'ann', password: 'hers' })
   await client.topics.create('scratch', { replicas: 1 })
+  expect(await client.topics.create('orders')).toMatchObject({ replicas: 3 })
   await client.topics.create('visits')
   expect(warnings.mock.calls).toEqual([
     [expect.stringMatching(/visits .*replicas: 3 .*created$/), 'MetastoreWarning'],

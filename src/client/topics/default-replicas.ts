@@ -1,4 +1,24 @@
-import type { MemberListResponse } from '../../wire/index.js'
+import { hasCode } from '../../base/errors/errors.js'
+import type { CreateTopicResponse, MemberListResponse, Topic } from '../../wire/index.js'
+
+/**
+ * Without a count, a new topic gets one replica and an existing topic keeps its own. A program that
+ * creates its topic at startup therefore still starts after an operator has added replicas.
+ */
+export async function createWithReplicas(
+  replicas: number | undefined,
+  create: (replicationFactor: number) => Promise<CreateTopicResponse>,
+  describe: () => Promise<Topic | undefined>,
+): Promise<CreateTopicResponse> {
+  try {
+    return await create(replicas ?? 1)
+  } catch (error) {
+    if (replicas !== undefined || !hasCode(error, 'topic-exists')) throw error
+    const existing = await describe().catch(() => undefined)
+    if (existing === undefined) throw error
+    return create(existing.replicationFactor)
+  }
+}
 
 /**
  * Explains the risk of a topic with one copy, and its remedy. Returns undefined if the cluster has
