@@ -7,7 +7,7 @@ import {
   measureSpace,
 } from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { recordsName, replacesSegments } from '../format/index.js'
+import { replacesSegments } from '../format/index.js'
 import type { TargetFiles } from '../target/index.js'
 
 /**
@@ -22,9 +22,6 @@ const maxFloorBytes = 640 * mebibyte
 /** Enough for the tables of a large store, the WAL and the files of topics. */
 const maxFloorInodes = 16_384
 const floorShare = 0.3
-/** What topic records leave free for the backup of keys. It exceeds the member's own reserve. */
-const maxKeysRoomBytes = 2 * maxFloorBytes
-const keysRoomShare = 0.4
 
 /** Describes the reserve of `disk` that a write would take from, given the room in `space`. */
 function reserveTaken(disk: DiskSpace, space: DiskSpace, bytes: number): string | undefined {
@@ -64,24 +61,12 @@ export function backupFiles(files: FileSystem, ownDirectories: readonly string[]
     }
   }
 
-  async function requireRoomForKeys(path: string, bytes: number): Promise<void> {
-    const { freeBytes, totalBytes } = await inTurn(() => measureSpace(files, dirname(path)))
-    const roomBytes = Math.min(maxKeysRoomBytes, totalBytes * keysRoomShare)
-    if (freeBytes - bytes >= roomBytes) return
-    throw new MetastoreError(
-      'backup-failed',
-      `the last ${Math.ceil(roomBytes / mebibyte)} MiB of the backup disk are kept for keys; free some space to back up topic records`,
-    )
-  }
-
   function guarded(file: FileHandle, path: string): FileHandle {
-    const isRecords = basename(path).includes(recordsName('.db'))
     let uncheckedBytes = Number.POSITIVE_INFINITY
     const write = (method: 'write' | 'writeSynced') => async (bytes: Uint8Array, at: number) => {
       uncheckedBytes += bytes.length
       if (uncheckedBytes >= mebibyte / 4) {
         await requireSpace(path, bytes.length)
-        if (isRecords && at + bytes.length > mebibyte) await requireRoomForKeys(path, bytes.length)
         uncheckedBytes = 0
       }
       await inTurn(() => file[method](bytes, at))

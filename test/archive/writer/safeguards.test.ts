@@ -84,16 +84,3 @@ test("backups leave inodes on the member's own disk, except to merge segments", 
   await expect(files.makeDirectory('/backup/run')).rejects.toThrow('last 16384 inodes')
   await put(1, 2)
 })
-
-test('large topic records leave room for the backup of keys', async () => {
-  const disk = { totalBytes: 100 * 2 ** 30, freeBytes: 2 ** 30 }
-  const files = backupFiles(Object.assign(new MemoryFiles(), { space: async () => disk }), [])
-  const target = await openTarget('/backups', { files })
-  const large = Buffer.alloc(2 * 2 ** 20)
-  await expect(target.put('a.db.records', large)).rejects.toThrow('kept for keys')
-  await target.put('a.db', large)
-  await target.put('b.db.records', Buffer.alloc(100))
-  disk.freeBytes *= 2
-  await target.put('c.db.records', large)
-  expect(await target.list('')).toEqual(['a.db', 'b.db.records', 'c.db.records'])
-})
