@@ -1,7 +1,7 @@
 import { copyFile, link, mkdir, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { inheritOwner } from '../../../base/disk/inherit-owner.js'
-import type { LevelDatabase } from './level-database.js'
+import { type LevelDatabase, liveTableSizes } from './level-database.js'
 
 const storedPattern = /^(CURRENT|MANIFEST-\d+|\d+\.(log|ldb|sst))$/
 
@@ -20,8 +20,7 @@ export async function cloneDatabase(
 ): Promise<void> {
   const from = database.location
   const manifests = await manifestSizes(from)
-  const listed = database.getProperty('leveldb.sstables').matchAll(/^ (\d+):\d+\[/gm)
-  const liveTables = new Set([...listed].map(([, number]) => Number(number)))
+  const liveTables = liveTableSizes(database)
   await mkdir(to, { mode: 0o700 })
   for (const name of await readdir(from)) {
     if (!storedPattern.test(name)) continue

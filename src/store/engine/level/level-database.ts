@@ -75,6 +75,16 @@ export async function openLevelDatabase(
   return database
 }
 
+/**
+ * Returns the file size of each live table, by its number. Omits obsolete tables and the output of
+ * an unfinished compaction. Blocks for a time that grows with the number of tables.
+ */
+export function liveTableSizes(database: LevelDatabase): Map<number, number> {
+  // Each line ends with the table's key range, in which line breaks are escaped.
+  const lines = database.getProperty('leveldb.sstables').matchAll(/^ (\d+):(\d+)\[/gm)
+  return new Map(Array.from(lines, ([, number, bytes]) => [Number(number), Number(bytes)]))
+}
+
 /** LevelDB does not say which file is damaged, and reports a lost manifest as an I/O error. */
 async function explainOpenFailure(folder: string, cause: unknown): Promise<MetastoreError> {
   const failure = openFailure(folder, cause)

@@ -14,6 +14,7 @@ import {
 import type { OrderedMap } from '../ordered-map.js'
 import { ScanPacer, TaskQueue } from '../scan-scheduling.js'
 import { type BatchId, BatchWriter, readLastBatch } from './batch-writer.js'
+import { FolderSize } from './folder-size.js'
 import { cloneDatabase } from './level-clone.js'
 import {
   createLevelDatabase,
@@ -26,7 +27,7 @@ import {
 import { LevelView, SharedSnapshot } from './level-view.js'
 import { MemtableFlusher } from './memtable-flusher.js'
 import { Overlay } from './overlay.js'
-import { FolderSize, SpaceReclaimer } from './space-reclaimer.js'
+import { SpaceReclaimer } from './space-reclaimer.js'
 import { TableVerifier } from './table-verifier.js'
 
 export interface LevelEngineOptions extends Partial<LevelTuning> {

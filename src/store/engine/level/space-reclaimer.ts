@@ -1,11 +1,8 @@
-import { readdir, stat } from 'node:fs/promises'
-import { join } from 'node:path'
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { readFailure } from '../../../base/disk/io-errors.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
-import type { Clock } from '../../../base/time/clock.js'
-import { closedError, type EngineSizes, type RowChanges } from '../engine.js'
+import { closedError, type RowChanges } from '../engine.js'
 import { TaskQueue } from '../scan-scheduling.js'
 import { internalPrefix } from './batch-writer.js'
 import type { LevelDatabase } from './level-database.js'
@@ -111,70 +108,4 @@ function fromNumber(number: number): ByteString {
   const bytes = Buffer.alloc(comparedBytes)
   bytes.writeUIntBE(number, 0, comparedBytes)
   return bytes.toString('latin1')
-}
-
-/** Cached sizes are refreshed after this time. */
-const maxAgeMs = 1000
-/** LevelDB's estimate leaves out a table's last block, which in a small store is the only one. */
-const minInUseBytes = 4096
-
-/** Measures a database's size on disk, on demand and in the background. */
-export class FolderSize {
-  readonly #database: LevelDatabase
-  readonly #folder: string
-  readonly #clock: Clock
-  #sizes: EngineSizes = { totalBytes: 0, inUseBytes: 0 }
-  #measuredAtMs = Number.NEGATIVE_INFINITY
-  #running: Promise<void> | undefined
-
-  constructor(database: LevelDatabase, folder: string, clock: Clock) {
-    this.#database = database
-    this.#folder = folder
-    this.#clock = clock
-  }
-
-  /** Returns the last measurement. */
-  current(): EngineSizes {
-    const nowMs = this.#clock.nowMs()
-    if (this.#running === undefined && nowMs - this.#measuredAtMs >= maxAgeMs) {
-      this.#running = this.measure().finally(() => {
-        this.#running = undefined
-      })
-    }
-    return this.#sizes
-  }
-
-  /** Resolves when no measurement is in progress. */
-  async settled(): Promise<void> {
-    await this.#running
-  }
-
-  /** Keeps the previous measurement on failure. */
-  async measure(): Promise<void> {
-    this.#measuredAtMs = this.#clock.nowMs()
-    try {
-      const files = await this.#fileSizes()
-      const tableBytes = await this.#database.approximateSize('', internalPrefix)
-      let totalBytes = 0
-      let logBytes = 0
-      for (const [name, sizeBytes] of files) {
-        totalBytes += sizeBytes
-        if (name.endsWith('.log')) logBytes += sizeBytes
-      }
-      const inUseBytes = Math.min(totalBytes, Math.max(tableBytes + logBytes, minInUseBytes))
-      this.#sizes = { totalBytes, inUseBytes }
-    } catch {}
-  }
-
-  async #fileSizes(): Promise<[string, number][]> {
-    const names = await readdir(this.#folder)
-    const sizes = await Promise.all(names.map((name) => this.#fileSize(name)))
-    return names.map((name, index) => [name, sizes[index] ?? 0])
-  }
-
-  /** Returns 0 if LevelDB has deleted the file. */
-  async #fileSize(name: string): Promise<number> {
-    const status = await stat(join(this.#folder, name)).catch(() => undefined)
-    return status?.size ?? 0
-  }
 }
