@@ -1,7 +1,9 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { currentRevision } from '../support/archive-progress.js'
 import { type EngineName, type ServerProcess, startMember } from '../support/member-process.js'
+import { RawClient } from '../support/raw-client.js'
 import { StartedProcess } from '../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -12,6 +14,7 @@ import { type Calls, messageAt } from './load/calls.js'
 import { LoadGenerator } from './load/generator.js'
 import { closedLoopOf, durationOf, fillOf } from './load/jobs.js'
 import type { Outcome } from './measurement.js'
+import { aged } from './rows/aged-servers.js'
 import { allSections } from './sections.js'
 import { renderBriefTable, renderTable } from './table.js'
 
@@ -156,6 +159,15 @@ describe('the load generator', () => {
   })
 
   const port = () => Number(server.endpoint.split(':').at(-1))
+
+  test('aging makes the given number of writes', async () => {
+    const client = new RawClient(server.endpoint)
+    const open = async () => ({ pids: [], [Symbol.asyncDispose]: async () => client.close() })
+    const before = await currentRevision(client)
+    const setup = { subject: member('metastore', []), folder: folder.path, generator }
+    await using _servers = await aged(open, 20, port)(setup)
+    expect(await currentRevision(client)).toBe(before + 20)
+  })
 
   test('spreads a closed loop over processes', async () => {
     const shape = { connections: 3, streams: 2 }
@@ -388,7 +400,6 @@ describe('the benchmark', () => {
   test.each([
     { scenario: 'idle', rows: 4 },
     { scenario: 'light', rows: 14 },
-    { scenario: 'moderate', rows: 14 },
     { scenario: 'busy', rows: 14 },
   ])(
     'fills the rows of the $scenario everyday load',
@@ -399,6 +410,32 @@ describe('the benchmark', () => {
       const writes = cells.pop()
       expect(cells).toEqual(Array(rows - 1).fill(expect.stringMatching(/^[\d,.]+$/)))
       expect(writes).toMatch(markdown.includes('no block device') ? /^-$/ : /^[\d,.]+$/)
+    },
+    longTestMs,
+  )
+
+  test(
+    'measures the moderate everyday load before and after aging',
+    async () => {
+      const { markdown, failures } = await runBench({
+        ...smallOptions('everyday load: moderate, update p50', 0),
+        subjects: [member('metastore', [])],
+        agingWrites: 100,
+      })
+      expect(failures).toEqual([])
+      expect(markdown).toContain('update p50 in the first minute')
+      expect(figures(markdown)).toEqual(Array(2).fill(expect.stringMatching(/^[\d,.]+$/)))
+    },
+    longTestMs,
+  )
+
+  test(
+    'compares the backup and restore of one store with and without encryption',
+    async () => {
+      const { markdown, failures } = await smallBench('level', 'archived store of 1 MB', 1000)
+      expect(failures).toEqual([])
+      const restoreCells = figures(markdown).slice(3)
+      expect(restoreCells).toEqual(Array(6).fill(expect.stringMatching(/^[\d,.]+/)))
     },
     longTestMs,
   )
@@ -492,6 +529,7 @@ function smallOptions(rows: string, keys: number) {
     time,
     rounds: 1,
     everyday: { seconds: 1, objects: 100 },
+    agingWrites: 0,
     keys,
     rows,
     missedPuts: 200,

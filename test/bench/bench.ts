@@ -14,7 +14,9 @@ export interface BenchOptions {
   readonly subjects: readonly BenchSubject[]
   readonly time: RunTime
   readonly rounds: number
-  readonly everyday: EverydaySizes
+  readonly everyday: Omit<EverydaySizes, 'agingWrites'>
+  /** The number of writes that age the servers of the everyday and single-connection rows. */
+  readonly agingWrites: number
   /** Whether the tables have one number per cell. */
   readonly brief?: boolean
   /** The size of the data set, or 0 for none. */

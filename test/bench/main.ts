@@ -18,6 +18,8 @@ const usage = `Usage: npm run bench -- [options]
   --rounds N          number of rounds; medians are reported (default 3)
   --seconds N         measurement time per row and round (default 5)
   --everyday N        measurement time in seconds per everyday scenario and round (default 60)
+  --age N             writes that age the servers before the everyday load, and before the put, range
+                      and txn rates of "empty server" and "three members" (default 7500)
   --max-warm-up N     limit in seconds for warming up until a row's rate is steady, which takes
                       at least 6, and the warm-up of the everyday load; 0 skips it (default 20)
   --warm-up N         seconds of unmeasured load at the start of each measurement (default 0.5)
@@ -53,6 +55,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '5' },
     everyday: { type: 'string', default: '60' },
+    age: { type: 'string', default: '7500' },
     brief: { type: 'boolean', default: false },
     'max-warm-up': { type: 'string', default: '20' },
     'warm-up': { type: 'string', default: '0.5' },
@@ -98,6 +101,7 @@ async function bench(): Promise<void> {
       measureSeconds: seconds('seconds', 0.1),
     },
     everyday: { seconds: seconds('everyday', 1), objects: 20_000 },
+    agingWrites: wholeNumber('age', 0),
     brief: values.brief,
     rounds: wholeNumber('rounds', 1),
     keys: wholeNumber('keys', 0),
@@ -132,7 +136,7 @@ function seconds(option: 'seconds' | 'everyday' | 'warm-up', least: number): num
 }
 
 function wholeNumber(
-  option: 'rounds' | 'max-warm-up' | 'keys' | 'missed' | 'kills' | 'patience' | 'processes',
+  option: 'rounds' | 'age' | 'max-warm-up' | 'keys' | 'missed' | 'kills' | 'patience' | 'processes',
   least: number,
 ): number {
   const number = Number(values[option])
@@ -148,7 +152,8 @@ function launchLine({ name, launch }: BenchSubject): string[] {
   return [`Launch of ${name}: ${[...variables, 'node', ...launch.nodeFlags].join(' ')}`]
 }
 
-function conditions({ time, rounds, subjects, processes, everyday, brief }: BenchOptions): string {
+function conditions(options: BenchOptions): string {
+  const { time, rounds, subjects, processes, everyday, agingWrites, brief } = options
   const cores = cpus()
   const [model = 'unknown'] = cores.map((core) => core.model)
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
@@ -159,6 +164,7 @@ function conditions({ time, rounds, subjects, processes, everyday, brief }: Benc
     `Servers: ${subjects.map(({ name }) => name).join(', ')}; ${etcdVersion() ?? 'no etcd on the PATH'}.`,
     ...subjects.flatMap(launchLine),
     `Results: median of ${rounds} rounds of ${time.measureSeconds} s (everyday load: ${everyday.seconds} s) after warming up for at most ${time.maxWarmUpSeconds} s, alternating servers${brief ? '' : details}.`,
+    `Age: ${agingWrites} writes before the everyday and single-connection rows.`,
     `Load: etcd's benchmark program for Go clients, h2load for identical single-key requests, otherwise ${processes} load generator processes.`,
     '',
     '',

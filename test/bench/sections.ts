@@ -26,18 +26,19 @@ export interface Section {
 
 /** Returns all benchmarks, in the order in which they run. Row names are unique across sections. */
 export function allSections(
-  sizes: ClusterSizes & { readonly everyday: EverydaySizes },
+  sizes: ClusterSizes & { readonly everyday: Omit<EverydaySizes, 'agingWrites'> },
   time: RunTime,
 ): readonly Section[] {
-  const { keys } = sizes
+  const { keys, agingWrites } = sizes
+  const everyday = { ...sizes.everyday, agingWrites }
   const largeStores = [
     { name: `data set of ${keys.toLocaleString('en-US')} keys`, groups: dataGroups(keys) },
     { name: 'growing store', groups: [growthGroup(keys)] },
     { name: 'CPU cost', groups: [...cpuCostGroups(keys), migrationGroup(keys)] },
   ]
   return [
-    { name: 'everyday load', groups: everydayGroups(sizes.everyday) },
-    { name: 'empty server', groups: [...callGroups, clientGroup, configGroup] },
+    { name: 'everyday load', groups: everydayGroups(everyday) },
+    { name: 'empty server', groups: [...callGroups(agingWrites), clientGroup, configGroup] },
     { name: 'TLS and users', groups: accessGroups },
     { name: 'I/O threads', groups: [ioThreadGroup] },
     { name: 'noisy neighbour', groups: [standalone(neighbourSteps)] },
@@ -49,6 +50,6 @@ export function allSections(
     { name: 'continuous backup', groups: [backupGroup(time)] },
     ...(keys === 0
       ? []
-      : [{ name: 'encrypted backup', groups: [encryptionGroup(keys, sizes.everyday)] }]),
+      : [{ name: 'encrypted backup', groups: [encryptionGroup(keys, everyday)] }]),
   ]
 }

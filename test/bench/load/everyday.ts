@@ -48,7 +48,7 @@ class Traffic {
     send: new Latencies(),
   }
   readonly #worst: WorstLatencies
-  #compactedRevision = 0
+  #compactedRevision: number
   #measureFrom = Number.POSITIVE_INFINITY
   #watches = 0
   #events = 0
@@ -57,6 +57,7 @@ class Traffic {
 
   constructor(job: EverydayJob) {
     this.#job = job
+    this.#compactedRevision = job.revision
     this.#worst = new WorstLatencies(job.measureMs)
   }
 
@@ -102,6 +103,7 @@ class Traffic {
     const sender = this.#every('compaction', minuteMs, () => this.#nextCompaction())
     // In a very short warm-up, a compaction could overtake the previous one, which would then fail.
     const run = (dueMs: number) => {
+      if (this.#compactedRevision >= this.#revision) return
       if (![...this.#inFlight.values()].some(({ kind }) => kind === 'compaction')) sender.run(dueMs)
     }
     const warmUps = Array.from({ length: warmUpCompactions }, (_unused, index) => ({
@@ -112,10 +114,12 @@ class Traffic {
     return [...warmUps, { ...sender, firstMs: warmUpMs + Math.min(measureMs, minuteMs) / 2, run }]
   }
 
+  get #revision(): number {
+    return this.#job.revision + this.#updates
+  }
+
   #nextCompaction(): Buffer {
-    const { objects, updatesPerSecond } = this.#job
-    // Each object and each update has made one revision.
-    const oldestKept = objects + this.#updates - keptHistorySeconds * updatesPerSecond
+    const oldestKept = this.#revision - keptHistorySeconds * this.#job.updatesPerSecond
     this.#compactedRevision = Math.max(oldestKept, this.#compactedRevision + 1)
     return CompactionRequest.encode(CompactionRequest.create({ revision: this.#compactedRevision }))
   }

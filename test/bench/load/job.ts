@@ -50,11 +50,13 @@ export type LoadJob =
     } & Duration &
       Partial<Rate>)
 
-/** Sends a mix of requests to a new cluster, which holds `objects` objects, until stopped. */
+/** Sends a mix of requests to a cluster, which holds `objects` objects, until stopped. */
 export interface EverydayJob extends Duration, CallAccess {
   readonly kind: 'everyday'
   readonly ports: readonly number[]
   readonly objects: number
+  /** A revision that the cluster has reached, and beyond which it is not compacted. */
+  readonly revision: number
   readonly updatesPerSecond: number
 }
 

@@ -9,6 +9,7 @@ import {
   txnMessage,
 } from '../load/messages.js'
 import type { Step } from '../measurement.js'
+import { aged } from './aged-servers.js'
 import { timedStart } from './data-set.js'
 import { type EmptyServer, openEmptyServer } from './empty-server.js'
 
@@ -145,15 +146,17 @@ const startStep: Step<Setup> = {
   },
 }
 
-const open = openEmptyServer
-const requestGroups: readonly Group<EmptyServer>[] = [
-  { lifetime: 'group', open, steps: [...oneKeySteps, ...distinctKeySteps] },
-  { lifetime: 'group', open, steps: gatewaySteps },
-  // Leases would pile up on a shared server.
-  { lifetime: 'measurement', open, steps: [leaseGrantStep, keepAliveStep] },
-  { lifetime: 'group', open: openForLists, steps: [listStep] },
-  { lifetime: 'group', open, steps: [watchStep] },
-]
-
-/** The benchmarks that start with an empty server. */
-export const callGroups: readonly Group[] = [standalone([startStep]), ...requestGroups]
+/** The benchmarks that start with an empty server. Groups with single-connection rows age it first. */
+export function callGroups(agingWrites: number): readonly Group[] {
+  const open = openEmptyServer
+  const openAged = aged(open, agingWrites, ({ port }) => port)
+  const requestGroups: readonly Group<EmptyServer>[] = [
+    { lifetime: 'group', open: openAged, steps: [...oneKeySteps, ...distinctKeySteps] },
+    { lifetime: 'group', open: openAged, steps: gatewaySteps },
+    // Leases would pile up on a shared server.
+    { lifetime: 'measurement', open, steps: [leaseGrantStep, keepAliveStep] },
+    { lifetime: 'group', open: openForLists, steps: [listStep] },
+    { lifetime: 'group', open, steps: [watchStep] },
+  ]
+  return [standalone([startStep]), ...requestGroups]
+}

@@ -7,6 +7,7 @@ import type { Shape } from '../load/job.js'
 import { bulkFillOf, closedLoopOf, fillOf } from '../load/jobs.js'
 import { putMessage, rangeMessage } from '../load/messages.js'
 import { type Measurement, medianOf, type RunTime, type Step } from '../measurement.js'
+import { aged } from './aged-servers.js'
 import { portOf, ThreeMembers } from './three-members.js'
 
 type ClusterStep = Step<ThreeMembers>
@@ -17,6 +18,8 @@ export interface ClusterSizes {
   /** The number of puts that a member misses in the catch-up benchmark. */
   readonly missedPuts: number
   readonly leaderKills: number
+  /** The number of puts that age the members before their rates are measured. */
+  readonly agingWrites: number
 }
 
 type Place = 'the leader' | 'a follower'
@@ -42,6 +45,7 @@ export function clusterGroups({
   keys,
   missedPuts,
   leaderKills,
+  agingWrites,
 }: ClusterSizes): readonly Group<ThreeMembers>[] {
   const rates = [
     ...shapes.map((shape) => sameCallStep(put, 'the leader', shape)),
@@ -57,8 +61,9 @@ export function clusterGroups({
     ...(keys === 0 ? [] : [catchUpStep(missedPuts, keys)]),
     leaderKillStep(leaderKills),
   ]
+  const leaderPort = async (members: ThreeMembers) => portOf(await members.leader())
   return [
-    { lifetime: 'group', open: ThreeMembers.start, steps: rates },
+    { lifetime: 'group', open: aged(ThreeMembers.start, agingWrites, leaderPort), steps: rates },
     { lifetime: 'measurement', open: ThreeMembers.start, steps: recoveries },
   ]
 }

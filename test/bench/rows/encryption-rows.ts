@@ -5,6 +5,7 @@ import { listBaseSnapshots } from '../../../src/archive/format/index.js'
 import { generateBackupKey, openTarget } from '../../../src/archive/target/index.js'
 import { archivedThrough } from '../../support/archive-progress.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
+import { untilIdle } from '../cpu-time.js'
 import { type Group, type Setup, standalone } from '../group.js'
 import { fillOf } from '../load/jobs.js'
 import {
@@ -21,7 +22,10 @@ import { memoryGrowthMib } from './process-usage.js'
 const objectBytes = 4096
 const snapshotTimeoutMs = 600_000
 
-/** `keyFile` is undefined for the unencrypted run. Returns one number per row. */
+/** Whether each run is encrypted. This order cancels a steady drift of the machine. */
+const mirroredOrder = [false, true, true, false]
+
+/** Gets an empty folder, and no `keyFile` if it is unencrypted. Returns one number per row. */
 type Run = (setup: Setup, keyFile: string | undefined, time: RunTime) => Promise<number[]>
 
 /** A million keys stand for stores of 100 MB and 1 GB, and a log of 100,000 revisions. */
@@ -29,8 +33,9 @@ export function encryptionGroup(keys: number, everyday: EverydaySizes): Group {
   const steps = [
     everydayStep(everyday),
     logStep(Math.ceil(keys / 10)),
-    snapshotStep(keys * 100),
-    snapshotStep(keys * 1000),
+    snapshotStep(keys * 100, mirroredOrder),
+    // This store is there for its memory, which does not drift.
+    snapshotStep(keys * 1000, [false, true]),
   ]
   return {
     ...standalone(steps),
@@ -38,37 +43,51 @@ export function encryptionGroup(keys: number, everyday: EverydaySizes): Group {
   }
 }
 
-/** Measures in the order without, with, with, without, which cancels a steady drift of the machine. */
-function compared(rows: readonly BenchRow[], run: Run): Step<Setup> {
-  return {
-    rows: rows.flatMap(({ name, unit }) => [
-      { name: `${name}, unencrypted`, unit },
-      { name: `${name}, encrypted`, unit },
-      { name: `${name}, ratio`, unit: '×' },
-    ]),
-    async measure(setup, time) {
-      const keyFile = join(setup.folder, 'backup.key')
-      await writeFile(keyFile, await generateBackupKey())
-      const plain: number[][] = []
-      const encrypted: number[][] = []
-      for (const runs of [plain, encrypted, encrypted, plain]) {
-        await using folder = await temporaryFolder('bench')
-        const key = runs === plain ? undefined : keyFile
-        runs.push(await run({ ...setup, folder: folder.path }, key, time))
-      }
-      return rows.flatMap((_, row) => {
-        const median = (runs: number[][]) => medianOf(runs.map((each) => ({ figure: each[row] })))
-        const [without, withKey] = [median(plain), median(encrypted)]
-        return [without, withKey, { figure: withKey.figure / without.figure }]
-      })
-    },
+function comparedRows(rows: readonly BenchRow[]): BenchRow[] {
+  return rows.flatMap(({ name, unit }) => [
+    { name: `${name}, unencrypted`, unit },
+    { name: `${name}, encrypted`, unit },
+    { name: `${name}, ratio`, unit: '×' },
+  ])
+}
+
+/** Returns the results for {@link comparedRows}. */
+async function compare(
+  setup: Setup,
+  time: RunTime,
+  run: Run,
+  order = mirroredOrder,
+): Promise<Measurement[]> {
+  const keyFile = join(setup.folder, 'backup.key')
+  await writeFile(keyFile, await generateBackupKey())
+  const plain: number[][] = []
+  const encrypted: number[][] = []
+  for (const isEncrypted of order) {
+    await using folder = await temporaryFolder('bench')
+    const [runs, key] = isEncrypted ? [encrypted, keyFile] : [plain, undefined]
+    runs.push(await run({ ...setup, folder: folder.path }, key, time))
   }
+  return plain[0].flatMap((_, row) => {
+    const median = (runs: number[][]) => medianOf(runs.map((each) => ({ figure: each[row] })))
+    const [without, withKey] = [median(plain), median(encrypted)]
+    return [without, withKey, { figure: withKey.figure / without.figure }]
+  })
+}
+
+function compared(rows: readonly BenchRow[], run: Run): Step<Setup> {
+  return { rows: comparedRows(rows), measure: (setup, time) => compare(setup, time, run) }
 }
 
 const keyFlags = (keyFile?: string) => (keyFile ? ['--backup-key-file', keyFile] : [])
 
+/** The store of the moderate load, at the rate of the busy one, which gives a p99 more samples. */
 function everydayStep(sizes: EverydaySizes): Step<Setup> {
-  const scenario = { ...sizes, name: 'archived load', updatesPerSecond: 200 }
+  const scenario = {
+    ...sizes,
+    name: 'archived load',
+    objects: sizes.objects / 4,
+    updatesPerSecond: 200,
+  }
   const { rows } = loadStep(scenario)
   const isWanted = (_: unknown, row: number) => rows[row].name.endsWith('p99')
   return compared(rows.filter(isWanted), async (setup, keyFile, time) => {
@@ -96,20 +115,32 @@ function logStep(revisions: number): Step<Setup> {
   })
 }
 
-function snapshotStep(bytes: number): Step<Setup> {
+function snapshotStep(bytes: number, order: boolean[]): Step<Setup> {
   const name = `archived store of ${bytes / 1e6} MB`
   const rows = [{ name: `${name}, backup memory growth`, unit: 'MiB' }, ...restoreRows(name)]
-  return compared(rows, async (setup, keyFile) => {
-    const { subject, folder, generator } = setup
-    const filled = await subject.start(folder, { flags: [] })
-    const objects = {
-      ...fillOf({ kind: 'objects' }, Math.ceil(bytes / objectBytes)),
-      connections: 1,
-    }
-    await generator.measure(filled.port, objects).finally(() => filled.stop())
+  const objects = fillOf({ kind: 'objects' }, Math.ceil(bytes / objectBytes))
+  return {
+    rows: comparedRows(rows),
+    async measure(setup, time) {
+      const server = await setup.subject.start(setup.folder)
+      try {
+        await setup.generator.measure(server.port, { ...objects, connections: 1 })
+        await untilIdle([server.pid], snapshotTimeoutMs)
+      } finally {
+        await server.stop()
+      }
+      return await compare(setup, time, backUpAndRestore(setup.folder), order)
+    },
+  }
+}
+
+/** Every run backs up the same store to a new archive. */
+function backUpAndRestore(storeFolder: string): Run {
+  return async (setup, keyFile) => {
+    const { subject, folder } = setup
     const target = await openTarget(join(folder, 'archive'), { keyFile })
     const flags = [...backupFlags(folder), ...keyFlags(keyFile)]
-    const server = await subject.start(folder, { flags })
+    const server = await subject.start(storeFolder, { flags })
     const backUp = async () => {
       const signal = AbortSignal.timeout(snapshotTimeoutMs)
       const growthMib = await memoryGrowthMib(server.pid, async () => {
@@ -119,7 +150,7 @@ function snapshotStep(bytes: number): Step<Setup> {
     }
     const { growthMib, revision } = await backUp().finally(() => server.stop())
     return [growthMib, ...(await restore(setup, keyFile, revision))]
-  })
+  }
 }
 
 function restoreRows(name: string): BenchRow[] {

@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { cpuTimeMs, untilIdle } from '../cpu-time.js'
 import { Delays, delaysObstacle } from '../delays/delays.js'
 import { type Group, type Setup, standalone } from '../group.js'
+import type { EverydayJob } from '../load/job.js'
 import { fillOf } from '../load/jobs.js'
 import type { BenchRow, Outcome, RunTime, Step } from '../measurement.js'
 import { socketEcho, syncedWrite } from './bare-limit-rows.js'
@@ -11,19 +12,25 @@ import { residentMemory } from './process-usage.js'
 import { startTlsCluster, type TlsCluster } from './tls-cluster.js'
 
 export interface EverydaySizes {
-  /** The measurement time under load. An idle cluster gets a quarter of it. */
+  /** The measurement time under load. An idle cluster and the first-minute row get a quarter of it. */
   readonly seconds: number
   /** The number of 4 KB values at 200 updates per second. There are a quarter as many at 60, and a tenth at 20. */
   readonly objects: number
+  /** The number of updates that age a cluster before it is measured under load. */
+  readonly agingWrites: number
 }
 
 interface Scenario extends EverydaySizes {
   readonly name: string
   readonly updatesPerSecond: number
+  /** Adds a row that is measured before the cluster ages. */
+  readonly firstMinute?: boolean
   readonly delayed?: boolean
   readonly sharedFlags?: readonly string[]
 }
 
+/** Low enough that most writes still come one at a time, as they do under everyday load. */
+const agingUpdatesPerSecond = 250
 const memorySamples = 20
 const stallMs = 50
 const usageRows: readonly BenchRow[] = [
@@ -42,16 +49,22 @@ const latencyRows = [
 ] as const
 
 /** Three members with mutual TLS, at fixed request rates. */
-export function everydayGroups({ seconds, objects }: EverydaySizes): readonly Group[] {
-  const light = { name: 'light', seconds, objects: objects / 10, updatesPerSecond: 20 }
-  const moderate = { name: 'moderate', seconds, objects: objects / 4, updatesPerSecond: 60 }
-  const busy = { name: 'busy', seconds, objects, updatesPerSecond: 200 }
+export function everydayGroups(sizes: EverydaySizes): readonly Group[] {
+  const { seconds, objects } = sizes
+  const light = { ...sizes, name: 'light', objects: objects / 10, updatesPerSecond: 20 }
+  const moderate = { ...sizes, name: 'moderate', objects: objects / 4, updatesPerSecond: 60 }
+  const busy = { ...sizes, name: 'busy', updatesPerSecond: 200 }
   const delayed = [
     { ...moderate, name: 'moderate with slow I/O', delayed: true },
     { ...busy, name: 'slow I/O', delayed: true },
   ]
   return [
-    standalone([idleStep(seconds / 4), loadStep(light), loadStep(moderate), loadStep(busy)]),
+    standalone([
+      idleStep(seconds / 4),
+      loadStep(light),
+      loadStep({ ...moderate, firstMinute: true }),
+      loadStep(busy),
+    ]),
     { ...standalone([...delayed.map(loadStep), delayCheckStep]), obstacle: delaysObstacle },
   ]
 }
@@ -70,8 +83,10 @@ function idleStep(seconds: number): Step<Setup> {
 
 export function loadStep(scenario: Scenario): Step<Setup> {
   const { name, seconds, objects, updatesPerSecond, delayed, sharedFlags = [] } = scenario
+  const { agingWrites, firstMinute } = scenario
   return {
     rows: rowsOf(name, [
+      ...(firstMinute ? [{ name: 'update p50 in the first minute', unit: 'ms' }] : []),
       ...latencyRows.map((row) => ({ name: row.name, unit: 'ms' })),
       { name: 'worst latency', unit: 'ms' },
       { name: `seconds above ${stallMs} ms`, unit: 'count' },
@@ -82,21 +97,19 @@ export function loadStep(scenario: Scenario): Step<Setup> {
     async measure(setup, time) {
       await using delays = delayed ? new Delays() : undefined
       await using cluster = await startTlsCluster(setup, { mutual: true, delays, sharedFlags })
-      const { ports, identity, pids } = cluster
-      const [port = 0] = ports
-      const access = { tls: true, identity }
-      const fill = { ...fillOf({ kind: 'objects' }, objects), connections: 1, ...access }
-      await setup.generator.measure(port, fill)
-      await untilIdle(pids)
+      const send = await prepareTraffic(setup, cluster, objects)
+      const pace = { updatesPerSecond, warmUpMs: warmUpMs(time), measureMs: seconds * 1000 }
+      const young = firstMinute && (await send({ ...pace, measureMs: pace.measureMs / 4 }))
+      if (agingWrites > 0) {
+        const agingMs = (1000 * agingWrites) / agingUpdatesPerSecond
+        await send({ updatesPerSecond: agingUpdatesPerSecond, warmUpMs: agingMs, measureMs: 0 })
+        await untilIdle(cluster.pids)
+      }
       // A sync would disturb the load, so writes are counted from before the warm-up.
       const writes = countWrites(cluster)
-      const duration = { warmUpMs: warmUpMs(time), measureMs: seconds * 1000 }
-      const { result, load, series, worstMs } = await setup.generator.during(
-        port,
-        { kind: 'everyday', ports, objects, updatesPerSecond, ...duration, ...access },
-        () => usage(cluster, seconds),
-      )
+      const { result, load, series, worstMs } = await send(pace, () => usage(cluster, seconds))
       return [
+        ...(young ? [{ figure: young.series.update?.p50Ms ?? Number.NaN }] : []),
         ...latencyRows.map((row) => ({ figure: series[row.series]?.[row.quantile] ?? Number.NaN })),
         { figure: Math.max(...worstMs), perSecond: worstMs },
         { figure: worstMs.filter((ms) => ms > stallMs).length },
@@ -105,6 +118,26 @@ export function loadStep(scenario: Scenario): Step<Setup> {
         writes(load.operations ?? 0),
       ]
     },
+  }
+}
+
+type Pace = Pick<EverydayJob, 'updatesPerSecond' | 'warmUpMs' | 'measureMs'>
+
+/** Creates the objects, and returns a function that sends one phase of everyday traffic. */
+async function prepareTraffic({ generator }: Setup, cluster: TlsCluster, objects: number) {
+  const { ports, identity, pids } = cluster
+  const [port = 0] = ports
+  const access = { tls: true, identity }
+  const fill = { ...fillOf({ kind: 'objects' }, objects), connections: 1, ...access }
+  await generator.measure(port, fill)
+  // Each object and each update makes one revision.
+  let revision = objects
+  await untilIdle(pids)
+  return async (pace: Pace, observe = async (): Promise<Outcome[]> => []) => {
+    const job = { kind: 'everyday', ports, objects, revision, ...pace, ...access } as const
+    const phase = await generator.during(port, job, observe)
+    revision += phase.load.operations ?? 0
+    return phase
   }
 }
 
