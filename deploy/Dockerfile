@@ -22,6 +22,10 @@ RUN if [ -d src ]; then \
   fi
 
 FROM debian:bookworm-slim
+# The launcher loads jemalloc for a member. It only saves memory, so a build without a Debian mirror continues.
+RUN apt-get update && apt-get install --yes --no-install-recommends libjemalloc2 \
+  || echo 'warning: jemalloc is not installed, so members will use more memory' >&2; \
+  rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/metastore /opt/metastore
 # The user and the `node` command are those of the Node images, for existing volumes and health checks.
 RUN ln -s /opt/metastore/bin/metastore /opt/metastore/runtime/bin/node /usr/local/bin/ \

@@ -10,6 +10,37 @@ if [ ! -f "$metastore_root/runtime/bin/node" ]; then
     "$metastore_root/runtime/bin/node" >&2
   exit 1
 fi
+
+# A member has only flags and their values. Any other word is a command, which can also follow a client's flags.
+metastore_is_member() {
+  [ "${1-}" != serve ] || return 0
+  metastore_takes_value=false
+  for metastore_word; do
+    case $metastore_word in
+      -- | -h | --help | --version | -wjson | -wfields | -wprotobuf | -wsimple | -wtable | --json | --hex) return 1 ;;
+      -*=* | --debug | --insecure-*) metastore_takes_value=false ;;
+      -*) metastore_takes_value=true ;;
+      *)
+        "$metastore_takes_value" || return 1
+        metastore_takes_value=false
+        ;;
+    esac
+  done
+}
+
+# glibc keeps the memory of a burst's buffers for good, while jemalloc returns it to the system.
+# It keeps the addresses, though, which count against `ulimit -d` and `ulimit -v`.
+if [ -z "${LD_PRELOAD+set}" ] && [ -d /proc/self ] && metastore_is_member "$@" &&
+  [ "$(ulimit -d) $(ulimit -v)" = 'unlimited unlimited' ]; then
+  metastore_library=libjemalloc.so.2
+  metastore_settings=${MALLOC_CONF-narenas:1,background_thread:true}
+  # The trial run complains if the library is missing, or does not suit this Node or the kernel's page size.
+  if metastore_complaint=$(LD_PRELOAD=$metastore_library MALLOC_CONF=$metastore_settings "$metastore_root/runtime/bin/node" --version 2>&1 >/dev/null) &&
+    [ -z "$metastore_complaint" ]; then
+    export LD_PRELOAD="$metastore_library" MALLOC_CONF="$metastore_settings"
+  fi
+fi
+
 set -- "$metastore_root/dist/main.js" "$@"
 
 # By default, V8 compiles and collects on four threads, whose bursts take the cores from requests.

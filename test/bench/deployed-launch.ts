@@ -20,8 +20,7 @@ export function deployedLaunch(root: string): DeployedLaunch {
   const unit = units.map((path) => join(root, path)).find((path) => fs.existsSync(path))
   const environment = unit === undefined ? {} : unitEnvironment(unit)
   const launcher = join(root, 'deploy/launcher.sh')
-  const nodeFlags = fs.existsSync(launcher) ? launcherFlags(launcher, environment) : []
-  return { nodeFlags, environment }
+  return fs.existsSync(launcher) ? launchBy(launcher, environment) : { nodeFlags: [], environment }
 }
 
 /**
@@ -47,8 +46,11 @@ function unitEnvironment(unit: string): Record<string, string> {
   return Object.fromEntries([...settings].map(([, name, value]) => [name, value]))
 }
 
-/** The flags depend on the machine, so this runs the launcher on a program that prints them. */
-function launcherFlags(launcher: string, environment: Record<string, string>): string[] {
+const printLaunch = `const { LD_PRELOAD, MALLOC_CONF } = process.env
+console.log(JSON.stringify([process.execArgv, { LD_PRELOAD, MALLOC_CONF }]))`
+
+/** The flags and the allocator depend on the machine, so this runs the launcher on a program that prints them. */
+function launchBy(launcher: string, environment: Record<string, string>): DeployedLaunch {
   const bundle = fs.mkdtempSync(join(tmpdir(), 'metastore-launch-'))
   try {
     const command = join(bundle, 'bin/metastore')
@@ -56,9 +58,12 @@ function launcherFlags(launcher: string, environment: Record<string, string>): s
     fs.mkdirSync(join(bundle, 'runtime/bin'), { recursive: true })
     fs.symlinkSync(process.execPath, join(bundle, 'runtime/bin/node'))
     fs.mkdirSync(join(bundle, 'dist'))
-    fs.writeFileSync(join(bundle, 'dist/main.js'), 'console.log(JSON.stringify(process.execArgv))')
+    fs.writeFileSync(join(bundle, 'dist/main.js'), printLaunch)
     const env = { ...process.env, ...environment }
-    return JSON.parse(execFileSync('sh', [command], { env, encoding: 'utf8' }))
+    const [nodeFlags, allocator] = JSON.parse(
+      execFileSync('sh', [command], { env, encoding: 'utf8' }),
+    )
+    return { nodeFlags, environment: { ...environment, ...allocator } }
   } finally {
     fs.rmSync(bundle, { recursive: true })
   }
