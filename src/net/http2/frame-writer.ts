@@ -205,8 +205,8 @@ export class WriteBuffer {
    * immediately.
    */
   reserve(length: number): number {
-    if (this.#chunkEnd + length > this.#buffer.length) this.#replaceBuffer(length)
     if (!this.#isScheduled) this.#schedule()
+    if (this.#chunkEnd + length > this.#buffer.length) this.#replaceBuffer(length)
     const start = this.#chunkEnd
     this.#chunkEnd += length
     return start
@@ -259,12 +259,12 @@ export class WriteBuffer {
       for (const chunk of chunks) socket.write(chunk)
       socket.uncork()
     }
-    // The kernel has accepted everything, so the buffer can be reused.
-    if (socket.writableLength === 0) this.#rewind()
     this.#onDrain()
   }
 
   #schedule(): void {
+    // The buffer can be reused once the socket is done with it. With TLS, that is after the flush.
+    if (this.#socket.writableLength === 0) this.#rewind()
     this.#isScheduled = true
     this.#scheduler.add(this)
   }
