@@ -80,13 +80,13 @@ function compared(rows: readonly BenchRow[], run: Run): Step<Setup> {
 
 const keyFlags = (keyFile?: string) => (keyFile ? ['--backup-key-file', keyFile] : [])
 
-/** The store of the moderate load, at the rate of the busy one, which gives a p99 more samples. */
+/** The moderate load. A higher rate saturates two cores, and its p99 then measures the queue. */
 function everydayStep(sizes: EverydaySizes): Step<Setup> {
   const scenario = {
     ...sizes,
     name: 'archived load',
     objects: sizes.objects / 4,
-    updatesPerSecond: 200,
+    updatesPerSecond: 60,
   }
   const { rows } = loadStep(scenario)
   const isWanted = (_: unknown, row: number) => rows[row].name.endsWith('p99')
