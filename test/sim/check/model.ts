@@ -63,7 +63,9 @@ export function execute(state: ModelState, command: Command): ModelResult {
     return work.end(describeDeleted(work.revision, deleted.length, prevKv ? deleted : []))
   }
   if (command.txn !== undefined) return work.txn(command.txn)
-  if (command.rollback !== undefined) return work.rollBack(command.rollback)
+  // The two commands differ only for consumer offsets, which the workload does not write.
+  const rollback = command.rollback ?? command.rollbackSettings
+  if (rollback !== undefined) return work.rollBack(rollback)
   if (command.leaseGrant !== undefined) {
     const { id, ttl } = command.leaseGrant
     if (state.leases.has(id)) return refused(state, 'lease-exists')

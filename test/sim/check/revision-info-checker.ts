@@ -91,9 +91,15 @@ export class RevisionInfoChecker {
   }
 }
 
-function kindOf({ stamp, header, rollback, leaseRevoke }: Command): RevisionInfo['kind'] {
+function kindOf({
+  stamp,
+  header,
+  rollback,
+  rollbackSettings,
+  leaseRevoke,
+}: Command): RevisionInfo['kind'] {
   if (stamp === undefined) return RevisionKind.UNKNOWN
-  if (rollback !== undefined) return RevisionKind.ROLLBACK
+  if (rollback ?? rollbackSettings) return RevisionKind.ROLLBACK
   if (leaseRevoke !== undefined) {
     return header?.expiredGrant ? RevisionKind.LEASE_EXPIRY : RevisionKind.LEASE_REVOKE
   }

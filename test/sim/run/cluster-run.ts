@@ -179,8 +179,9 @@ export class ClusterRun {
       restores: this.archive?.checker.restored.length ?? 0,
       gaps: this.archive?.checker.reportedGaps.length ?? 0,
       infosChecked: this.infos.checked,
-      rollbacks: this.appliedLog.commands.filter(({ command, wrote }) => command.rollback && wrote)
-        .length,
+      rollbacks: this.appliedLog.commands.filter(
+        ({ command, wrote }) => (command.rollback ?? command.rollbackSettings) && wrote,
+      ).length,
       simulatedMs: Math.round(this.clock.nowMs()),
     }
   }
