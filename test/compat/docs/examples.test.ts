@@ -74,7 +74,7 @@ async function runExample(project, language: string, code: string) {
   if (isTest) expect(output).toMatch(/\d passed/)
   else {
     const expected = [...code.matchAll(/\/\/ => (.*)/g)].map(([, line]) => line)
-    expect(output.trimEnd().split('\n')).toEqual(expected)
+    expect(output.trimEnd().split('\n')).toEqual(expected.length > 0 ? expected : [''])
   }
 }
 
