@@ -48,7 +48,9 @@ test('rolls back a folder after a second preview, skips leased keys, and undoes 
   await revision(page, 3).getByRole('button', { name: 'Roll back to this point' }).click()
   const dialog = page.getByRole('dialog')
   await dialog.getByText('app/ back to revision 3: 1 to add · 1 to change · 0 to delete').waitFor()
-  expect(await dialog.locator('.skipped').innerText()).toMatch(/^1 key .* skipped\s+app\/session$/)
+  expect(await dialog.locator('.skipped').innerText()).toMatch(
+    /^1 leased key .* skipped\s+app\/session$/,
+  )
   await dialog.getByRole('option', { name: 'change app/port' }).click()
   await dialog.getByRole('deletion').getByText('81').waitFor()
 
