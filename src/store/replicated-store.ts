@@ -305,6 +305,10 @@ export class ReplicatedStore implements Store {
     return { streams: streamCount, watchers: watcherCount, behind: unsyncedCount }
   }
 
+  untilElected(options?: CallOptions): Promise<void> {
+    return this.#parts.node.untilElected(options)
+  }
+
   async moveLeader(targetId: bigint, options?: CallOptions): Promise<void> {
     const { node, members } = this.#parts
     if (node.status().state !== 'leader') throw new MetastoreError('not-leader')

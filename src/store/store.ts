@@ -455,6 +455,12 @@ export interface Store {
    */
   moveLeader(targetId: bigint, options?: CallOptions): Promise<void>
   /**
+   * Waits for the successor of a leader that was lost less than an election timeout ago.
+   * @throws MetastoreError `no-leader`, `server-stopped`
+   * @internal
+   */
+  untilElected(options?: CallOptions): Promise<void>
+  /**
    * Lists alarms of one type (NONE for all), or activates or deactivates an alarm and returns it.
    * Under NOSPACE, writes that add data fail with `no-space`. Under CORRUPT, all writes fail with
    * `cluster-corrupt`.

@@ -107,7 +107,9 @@ const maxElectionTimeouts = 3
 
 /**
  * Rejects requests with `hasleader: true` metadata while there is no leader, and aborts such
- * streams if that persists.
+ * streams if that persists. A new watch or keep-alive stream waits for an election that has just
+ * begun: clients reopen theirs at the moment when the leader dies, and etcd's Go client gives them
+ * up after `no leader`.
  */
 class LeaderRequirement {
   readonly #options: MemberInterceptorsOptions
@@ -123,9 +125,11 @@ class LeaderRequirement {
     if (!isEtcdMethod(path)) return undefined
     return {
       onCall: (context) => {
-        if (context.metadata('hasleader') !== 'true') return
-        if (this.#lacksLeader()) throw new MetastoreError('no-leader')
+        if (context.metadata('hasleader') !== 'true') return undefined
         if (kind !== 'unary') this.#addStream(context)
+        if (!this.#lacksLeader()) return undefined
+        if (kind !== 'bidi-stream') throw new MetastoreError('no-leader')
+        return this.#options.store.untilElected({ signal: context.signal })
       },
     }
   }

@@ -151,6 +151,7 @@ export class NodeComponents implements ReadyHost {
   }
 
   leaderChanged(leaderId: MemberId, term: number): void {
+    this.elections.leaderChanged(leaderId)
     this.#context.onLeaderChange?.(leaderId, term)
   }
 

@@ -183,6 +183,14 @@ export class RaftNode {
   }
 
   /**
+   * Resolves once a leader is known. Rejects with `no-leader` one election timeout after the last
+   * one was lost, or at once if there has been none; with `server-stopped`; or with the signal's reason.
+   */
+  untilElected(options: Pick<WaitOptions, 'signal'> = {}): Promise<void> {
+    return this.#components.elections.untilElected(options.signal)
+  }
+
+  /**
    * Sends a request to the leader, which may be this member, and resolves with the response. The
    * request is resent if the leader changes, so it may be handled more than once.
    *

@@ -1,4 +1,5 @@
 import { anonymous } from '../../../src/base/caller.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Clock, Timer } from '../../../src/base/time/clock.js'
 import type { CallOptions, StorageStatus, Store, WatchStatus } from '../../../src/store/store.js'
 import {
@@ -247,6 +248,10 @@ export class FakeStore implements Store {
 
   hash(options?: CallOptions): Promise<HashResponse> {
     return this.#answer('hash', {}, options, HashResponse.create({ header, hash: 3 }))
+  }
+
+  async untilElected(): Promise<void> {
+    if (this.raft.leaderId === 0n) throw new MetastoreError('no-leader')
   }
 
   moveLeader(targetId: bigint, options?: CallOptions): Promise<void> {

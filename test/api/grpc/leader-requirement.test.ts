@@ -1,5 +1,5 @@
 import { Metadata } from '@grpc/grpc-js'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   HealthService,
   KvService,
@@ -83,6 +83,23 @@ describe('a stream with hasleader: true', () => {
     expect(strict.ended).toEqual(noLeader)
     await waitFor('one watch is left', () => member.store.openWatches === 1)
     expect(tolerant.ended).toBeUndefined()
+  })
+
+  test('that is opened during an election starts after it', async () => {
+    await using member = await serveMember()
+    let elect = () => {}
+    const waiting = vi.spyOn(member.store, 'untilElected').mockReturnValue(
+      new Promise((resolve) => {
+        elect = resolve
+      }),
+    )
+    loseLeader(member)
+    const stream = member.client.open(WatchService.watch, requiringLeader())
+    await waitFor('the stream waits', () => waiting.mock.calls.length === 1)
+    expect(member.store.openWatches).toBe(0)
+    elect()
+    await waitFor('the watch is open', () => member.store.openWatches === 1)
+    expect(stream.ended).toBeUndefined()
   })
 
   test('survives shorter periods without a leader', async () => {

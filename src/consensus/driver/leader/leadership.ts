@@ -46,6 +46,8 @@ export class Elections {
   /** Whether this is the group's first election and this member is its seed or has the lowest ID. */
   #campaignsFirst = false
   #failoverTimer: Timer | undefined
+  /** When this member lost its leader. Undefined while it has one. */
+  #leaderLostMs: number | undefined = Number.NEGATIVE_INFINITY
 
   constructor(options: ElectionsOptions) {
     this.#options = options
@@ -110,6 +112,20 @@ export class Elections {
    */
   preVoteRequested(from: MemberId, term: number): void {
     if (term === this.#options.raft.term) this.peerDown(from)
+  }
+
+  leaderChanged(leaderId: MemberId): void {
+    this.#leaderLostMs = leaderId === noMember ? this.#options.clock.nowMs() : undefined
+  }
+
+  /** See `RaftNode.untilElected`. */
+  untilElected(signal: CancelSignal | undefined): Promise<void> {
+    const { clock, conditions, tickMs, electionTicks } = this.#options
+    // Raft can have lost its leader before the Ready loop reports it.
+    const deadlineMs = (this.#leaderLostMs ?? clock.nowMs()) + tickMs * electionTicks
+    const isElected: Condition = ({ leaderId }) =>
+      leaderId !== noMember || (clock.nowMs() >= deadlineMs && new MetastoreError('no-leader'))
+    return conditions.waitFor(isElected, { signal, deadlineMs, timeoutCode: 'no-leader' })
   }
 
   stop(): void {

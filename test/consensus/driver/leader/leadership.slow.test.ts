@@ -58,6 +58,34 @@ test('a full restart elects a leader quickly, and a single restart does not disr
   await group.close()
 })
 
+test('untilElected outlasts the moment without a leader in a transfer', async () => {
+  const waits = []
+  const onLeaderChange = (leaderId) => {
+    if (leaderId === 0n) waits.push(group.member(1n).node.untilElected())
+  }
+  const group = await RaftGroup.start({ onLeaderChange })
+  const { node } = await group.leader()
+  await group.clock.advance(3 * electionTimeoutMs)
+  await group.clock.complete(node.transferLeadership(2n))
+  expect(waits.length).toBeGreaterThan(1)
+  await group.clock.complete(Promise.all(waits))
+  await group.clock.complete(node.close())
+  expect(await codeOf(group.clock, node.untilElected())).toBe('server-stopped')
+  await group.close()
+})
+
+test('untilElected waits only in the first election timeout without a leader', async () => {
+  const group = await RaftGroup.start()
+  const { id, node } = await group.leader()
+  group.network.isolate(id)
+  while (node.status().leaderId !== 0n) await group.clock.advance(10)
+  const lostMs = group.clock.nowMs()
+  expect(await codeOf(group.clock, node.untilElected())).toBe('no-leader')
+  expect((group.clock.nowMs() - lostMs) / electionTimeoutMs).toBeCloseTo(1, 0)
+  await expect(node.untilElected()).rejects.toMatchObject({ code: 'no-leader' })
+  await group.close()
+})
+
 test('a suspended process gets one tick instead of a burst', () => {
   let now = 0
   let due = () => {}
