@@ -8,8 +8,8 @@ import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { codeBlocks, linkPackage, projectRoot, shellCommands } from './manual.js'
 
-/** The tutorial has its own test, and the other two guides have no examples to run. */
-const guidesNotRun = ['tutorial.md', 'concepts.md', 'web-ui.md']
+/** The tutorial has its own test, and the other guides have no examples to run. */
+const guidesNotRun = ['tutorial.md', 'concepts.md', 'faq.md', 'web-ui.md']
 const guides = (await readdir(join(projectRoot, 'docs/guides')))
   .filter((name) => name.endsWith('.md') && !guidesNotRun.includes(name))
   .map((name) => `docs/guides/${name}`)
