@@ -13,6 +13,10 @@ const read = (path: string) => readFileSync(join(projectRoot, path), 'utf8')
 const ofKind = (objects, wanted: string) => objects.find(({ kind }) => kind === wanted)
 const podOf = (objects) => ofKind(objects, 'StatefulSet').spec.template.spec
 const allObjects = { tls: { certManager: true }, monitoring: { enabled: true } }
+const mountedAt = (mountPath: string) => ({
+  extraVolumes: [{ name: 'database', emptyDir: {} }],
+  extraVolumeMounts: [{ name: 'database', mountPath }],
+})
 
 test.for([
   [{ image: '' }, 'image is required'],
@@ -33,6 +37,16 @@ test.for([
   [{ extraArgs: ['--force-new-cluster'] }, 'would apply to all'],
   [{ fullnameOverride: 'db-' }, 'invalid fullnameOverride "db-"'],
   [{ enabled: false }, 'condition: metastore.enabled'],
+  [{ podLabels: { 'app.kubernetes.io/name': 'db' } }, 'name, which the chart sets'],
+  [{ podLabels: { 'app.kubernetes.io/instance': '' } }, 'instance, which the chart sets'],
+  [{ podLabels: { critical: true } }, 'want string'],
+  [{ podAnnotations: { port: 2381 } }, 'want string'],
+  [{ extraVolumes: [{ name: 'data' }] }, '"data", which is taken'],
+  [{ extraVolumes: [{ name: 'crl' }, { name: 'crl' }] }, '"crl", which is taken'],
+  [{ ...mountedAt('/crl'), extraVolumes: [] }, 'add it to extraVolumes'],
+  [mountedAt('/data/metastore'), 'outside /data'],
+  [mountedAt('//tls/'), 'outside /tls'],
+  [mountedAt('data'), 'does not match pattern'],
 ] as const)('%j is rejected with %j', async ([values, message]) => {
   const { code, output } = await helm('template', values)
   expect(output).toContain(message)
@@ -78,6 +92,20 @@ test('values reach the pod unchanged', async () => {
       ...extraArgs,
     ]),
   )
+})
+
+test('labels, annotations, a priority class and volumes change only the pod', async () => {
+  const podLabels = { 'app.kubernetes.io/part-of': 'shop', on: 'true', tier: '1e3', empty: '' }
+  const podAnnotations = { port: '2381', template: '{{ .Release.Name }}: "a" #b\nc: <d>\n' }
+  const added = { podLabels, podAnnotations, priorityClassName: '100', ...mountedAt('/database') }
+  const expected = await render(allObjects)
+  const { metadata, spec } = ofKind(expected, 'StatefulSet').spec.template
+  Object.assign(metadata.labels, podLabels)
+  metadata.annotations = podAnnotations
+  spec.priorityClassName = '100'
+  spec.volumes.push(...added.extraVolumes)
+  spec.containers[0].volumeMounts.push(...added.extraVolumeMounts)
+  expect(await render({ ...allObjects, ...added })).toEqual(expected)
 })
 
 test('monitoring scrapes the members, with the shipped alerts and dashboard', async () => {

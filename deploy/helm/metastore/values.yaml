@@ -59,6 +59,17 @@ extraArgs: []
 serviceAccountName: ""
 nodeSelector: {}
 tolerations: []
+# An existing PriorityClass, which keeps less important pods from preempting the members.
+priorityClassName: ""
+
+# Added to each pod. Values are strings, so quote "true" and "2381". The chart's own labels cannot be replaced.
+podLabels: {}
+podAnnotations: {}
+
+# Further volumes of each pod, such as { name: crl, configMap: { name: revoked } }.
+extraVolumes: []
+# Where the member mounts them, such as { name: crl, mountPath: /crl, readOnly: true }.
+extraVolumeMounts: []
 
 # In both security contexts, a field replaces the chart's default, and "" removes it.
 # The pod's defaults: runAsNonRoot, 1000 for runAsUser, runAsGroup and fsGroup, and the RuntimeDefault seccomp profile.

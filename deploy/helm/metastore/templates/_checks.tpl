@@ -48,6 +48,34 @@
       {{- end }}
     {{- end }}
   {{- end }}
+  {{- include "metastore.checkPod" . }}
+{{- end }}
+
+{{/* Additions to the pod must not take it out of its selectors, or hide its data, certificates or backup. */}}
+{{- define "metastore.checkPod" }}
+  {{- range $label, $_ := include "metastore.labels" . | fromYaml }}
+    {{- if hasKey ($.Values.podLabels | default dict) $label }}
+      {{- fail (printf "podLabels has %s, which the chart sets: remove it" $label) }}
+    {{- end }}
+  {{- end }}
+  {{- /* Each of the chart's volumes is mounted at /NAME. */}}
+  {{- $own := list "data" "tmp" "tls" "backup" "backup-key" }}
+  {{- $extra := list }}
+  {{- range .Values.extraVolumes }}
+    {{- if has .name (concat $own $extra) }}
+      {{- fail (printf "extraVolumes has the name %q, which is taken: choose another" .name) }}
+    {{- end }}
+    {{- $extra = append $extra .name }}
+  {{- end }}
+  {{- range .Values.extraVolumeMounts }}
+    {{- if not (has .name $extra) }}
+      {{- fail (printf "extraVolumeMounts has the unknown volume %q: add it to extraVolumes" .name) }}
+    {{- end }}
+    {{- $top := index (clean .mountPath | splitList "/") 1 }}
+    {{- if has $top $own }}
+      {{- fail (printf "extraVolumeMounts has %q, which could hide the member's own files: choose a path outside /%s" .mountPath $top) }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 
 {{/* Compares the values with the namespace. Under `helm template`, every lookup is empty, even that of a list. */}}

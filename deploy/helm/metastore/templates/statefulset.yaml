@@ -20,6 +20,12 @@ spec:
     metadata:
       labels:
         {{- include "metastore.labels" . | nindent 8 }}
+        {{- range $name, $value := .Values.podLabels }}
+        {{ toJson $name }}: {{ toJson $value }}
+        {{- end }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
       {{- with .Values.serviceAccountName }}
       serviceAccountName: {{ quote . }}
@@ -27,7 +33,7 @@ spec:
       automountServiceAccountToken: false
       # A service named etcd would otherwise set ETCD_* variables.
       enableServiceLinks: false
-      {{- range list "imagePullSecrets" "nodeSelector" "tolerations" }}
+      {{- range list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
       {{- if get $.Values . }}
       {{ . }}: {{ get $.Values . | toJson }}
       {{- end }}
@@ -108,6 +114,9 @@ spec:
             {{- if .Values.backup.keySecretName }}
             - { name: backup-key, mountPath: /backup-key, readOnly: true }
             {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
         - name: tls
@@ -139,6 +148,9 @@ spec:
             defaultMode: 288
             sources:
               - secret: { name: {{ quote . }} }
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1
