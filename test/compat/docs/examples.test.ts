@@ -8,8 +8,8 @@ import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { codeBlocks, linkPackage, projectRoot, shellCommands } from './manual.js'
 
-/** The tutorial has its own test, and the other guides have no examples to run. */
-const guidesNotRun = ['tutorial.md', 'concepts.md', 'faq.md', 'web-ui.md']
+/** The first two have their own tests, and the others have no examples to run. */
+const guidesNotRun = ['tutorial.md', 'etcd-clients.md', 'concepts.md', 'faq.md', 'web-ui.md']
 const guides = (await readdir(join(projectRoot, 'docs/guides')))
   .filter((name) => name.endsWith('.md') && !guidesNotRun.includes(name))
   .map((name) => `docs/guides/${name}`)
@@ -69,6 +69,7 @@ async function runExample(project, language: string, code: string) {
     command: isTest ? join(tools, 'vitest') : runtime,
     args: isTest ? ['run', '--root', project.path, basename(file)] : [file],
     cwd: project.path,
+    env: { ETCDCTL_ENDPOINTS: project.address },
   })
   expect(exitCode, output).toBe(0)
   if (isTest) expect(output).toMatch(/\d passed/)
