@@ -79,7 +79,7 @@ export async function linkedMember(availableBytes: number, sharesUser = false) {
         const hash = createHash('md5')
         let status = 'reset'
         const note = (fields) => {
-          status = fields['grpc-message'] ?? fields['grpc-status'] ?? status
+          status = fields['grpc-message'] || (fields['grpc-status'] ?? status)
         }
         const stream = open(method, body).end().on('response', note).on('trailers', note)
         stream.on('data', (bytes) => hash.update(bytes))
