@@ -8,6 +8,7 @@ import {
 import { AlarmAction, AlarmType, RevisionKind } from '../../src/wire/index.js'
 import { engineNames, startMember } from '../support/member-process.js'
 import { bytes } from '../support/requests.js'
+import { coreOnly } from '../support/scope.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { fixtureFlags, readExpected, unpackFixture } from './fixture.js'
 import { FixtureClient } from './fixture-client.js'
@@ -29,7 +30,8 @@ test.each(releases)('release $commit has a recorded surface', ({ commit }) => {
 describe.each([...releases.map(({ commit }) => commit), ...formatFixtures])(
   'fixture %s',
   (name) => {
-    test.each(engineNames)(
+    const isOlderRelease = releases.slice(0, -1).some(({ commit }) => commit === name)
+    test.each(coreOnly && isOlderRelease ? (['level'] as const) : engineNames)(
       'its data opens, and survives writes and a crash (%s)',
       async (engine) => {
         const { features, revision, term, token, contents } = readExpected(name, engine)

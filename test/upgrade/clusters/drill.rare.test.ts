@@ -7,7 +7,6 @@ import { DescribeTopicRequest, MemberListRequest, PutRequest } from '../../../sr
 import { initialClusterOf, type MemberSpec } from '../../support/cluster-processes.js'
 import { entryPoint } from '../../support/member-process.js'
 import { bytes } from '../../support/requests.js'
-import { coreOnly } from '../../support/scope.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { DeployedCluster } from './deployed-cluster.js'
@@ -29,25 +28,22 @@ test('the procedures of the manual, one after another, lose nothing', async () =
 
   await operator.replaceVolume(a, current)
   for (const spec of [b, c]) await operator.restart(spec, current)
-  if (!coreOnly) {
-    await operator.replaceVolume(c, old)
-    // The /readyz of 0.4.0 does not wait for a replacement's replicas.
-    await fullyReplicated(cluster)
-    await operator.restart(c, current)
-    // No initial member is left after this one.
-    await operator.replaceVolume(b, current)
-    await operator.restartAll(old)
-    await expectOneTimeline(cluster, archive)
-    await operator.restartAll(current)
-    await operator.replaceVolume(a, withFlags(current, `--replace=${a.name}`))
-    await expectOneTimeline(cluster, archive)
-  }
+  await operator.replaceVolume(c, old)
+  // The /readyz of 0.4.0 does not wait for a replacement's replicas.
+  await fullyReplicated(cluster)
+  await operator.restart(c, current)
+  // No initial member is left after this one.
+  await operator.replaceVolume(b, current)
+  await operator.restartAll(old)
+  await expectOneTimeline(cluster, archive)
+  await operator.restartAll(current)
+  await operator.replaceVolume(a, withFlags(current, `--replace=${a.name}`))
+  await expectOneTimeline(cluster, archive)
   await operator.forceNewCluster(a, current)
   for (const spec of [b, c]) await operator.rejoin(spec, current)
   await operator.restartAll(old)
   await load.verify()
   await cluster.requireEqualHashes()
-  if (coreOnly) return
 
   await operator.restartAll(current)
   await operator.restore(join(folder.path, 'backup.db'), current)
