@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests, builds, records and tags the current commit as a release. It never pushes or publishes.
 # Usage: scripts/release.sh [--check] VERSION
-# --check only verifies that the commit is ready. CONTRIBUTING.md has the whole procedure.
+# --check only verifies that the commit is ready. docs/internals/releasing.md has the whole procedure.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -1,5 +1,5 @@
 # Stages the npm package, then pushes the image and the chart. A maintainer runs it on a tag, and afterwards takes the steps
-# that cannot be undone: approving the package on npm and publishing the draft from release.yml. See "Releasing" in CONTRIBUTING.md.
+# that cannot be undone: approving the package on npm and publishing the draft from release.yml. See docs/internals/releasing.md.
 # Everything is built first, by jobs without write permissions. The jobs that publish run no code of the project or its dependencies.
 # npm's trusted publisher refers to this file by its name.
 name: Publish
