@@ -64,6 +64,36 @@ jobs:
           key: releases-${{ github.workflow }}-${{ matrix.job }}-${{ hashFiles('test/upgrade/releases.json') }}
       - run: ${{ inputs.command || '.ci/run' }} ${{ matrix.job }}
 
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+          package-manager-cache: false
+      # This also builds dist/.
+      - run: npm ci
+      - name: Start a member, write and read a key, and stop it
+        timeout-minutes: 3
+        env:
+          URL: http://127.0.0.1:2379
+        # In macOS's Bash 3.2, a failed [[ ]] does not stop the script, but a failed test does.
+        run: |
+          node dist/main.js --data-dir "$RUNNER_TEMP/data" --listen-client-urls "$URL" --advertise-client-urls "$URL" &
+          member=$!
+          trap 'kill "$member"' EXIT
+          node dist/main.js put greeting hello --endpoints "$URL" --dial-timeout 30s --command-timeout 30s
+          value=$(node dist/main.js get greeting --print-value-only --endpoints "$URL")
+          test "$value" = hello
+          trap - EXIT
+          kill "$member"
+          wait "$member"
+      - run: npm test
+
   image:
     strategy:
       fail-fast: false
