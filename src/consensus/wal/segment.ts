@@ -137,7 +137,7 @@ function storedSum(bytes: Buffer): number {
 const temporaryName = 'next.tmp'
 /**
  * Write size for zero-filling. The page cache keeps a file in units of the initial write size and
- * processes a whole unit on each later write. A synced 400-byte write took 38 us with 1 MiB units
+ * processes a whole unit on each later write. A synced 400-byte write takes 38 us with 1 MiB units
  * and 33 us with this size.
  */
 const zeroingBytes = 64 * 1024

@@ -62,7 +62,7 @@ const curves: Readonly<Record<string, string>> = {
  * Issues and verifies signed, self-contained tokens with Node's synchronous crypto functions.
  *
  * The jose library is not used because it is asynchronous, and the caller of each request is
- * identified synchronously. Verifying a new RS256 token took 240 µs with jose against 80 µs here
+ * identified synchronously. Verifying a new RS256 token takes 240 µs with jose against 80 µs here
  * (ES256: 400 against 160), on the thread pool that WAL I/O also uses; a cached token takes 1 µs.
  * jose also rejects RSA keys under 2048 bits, which etcd accepts, and has no CommonJS build.
  */

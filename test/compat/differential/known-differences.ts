@@ -10,8 +10,8 @@ type Tree = { readonly [field: string]: Comparable }
  * - Requests that crash the oracle are never sent: an unknown sort target, or a transaction that
  * deletes a key and then puts it with `ignore_value` or `ignore_lease`.
  * - The oracle has no RangeStream, so ours is compared with its Range.
- * - The oracle is always restarted gracefully. After SIGKILL, 3.4.23 was seen to reapply, at a new
- * revision, a put that was in both its log and its database (seed 26, 400 operations).
+ * - The oracle is always restarted gracefully. After SIGKILL, 3.4.23 can reapply, at a new
+ * revision, a put that was in both its log and its database.
  */
 
 /**
