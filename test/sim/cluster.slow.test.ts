@@ -17,6 +17,7 @@ describe('clusters of one, three and five members under faults', () => {
     leases: 0,
     denied: 0,
     infos: 0,
+    restores: 0,
   }
 
   const all = Array.from({ length: seeds }, (_, at) => firstSeed + at)
@@ -32,6 +33,7 @@ describe('clusters of one, three and five members under faults', () => {
     seen.leases += counts.leasesExpired
     seen.denied += counts.denied
     seen.infos += counts.infosChecked
+    seen.restores += counts.restores
   })
 
   // An idle cluster would satisfy every invariant trivially.
@@ -44,6 +46,8 @@ describe('clusters of one, three and five members under faults', () => {
     expect(seen.leases).toBeGreaterThan(seeds)
     expect(seen.denied).toBeGreaterThan(seeds * 5)
     expect(seen.infos).toBeGreaterThan(seeds * 20)
+    // About one run in ten has a continuous backup.
+    expect(seen.restores).toBeGreaterThanOrEqual(Math.floor(seeds / 10))
   })
 })
 
