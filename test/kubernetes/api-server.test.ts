@@ -16,7 +16,7 @@ let maps: ConfigMaps
 beforeAll(async () => {
   folder = await temporaryFolder('kubernetes')
   cluster = await KubeadmCluster.start(folder.path)
-  server = await ApiServer.start(folder.path, cluster)
+  server = await ApiServer.start(folder.path, cluster.apiServerFlags)
   maps = new ConfigMaps(server)
   await maps.create(20)
 })

@@ -9,7 +9,6 @@ import { freePort } from '../../src/embed/testing/free-ports.js'
 import { Authority, writeIdentity } from '../support/certificates.js'
 import { StartedProcess } from '../support/started-process.js'
 import { waitFor } from '../support/wait-for.js'
-import type { KubeadmCluster } from './kubeadm-cluster.js'
 
 const program = fileURLToPath(
   new URL('../../.runtimes/kubernetes/bin/kube-apiserver', import.meta.url),
@@ -52,7 +51,7 @@ export class ApiServer implements AsyncDisposable {
     this.#token = token
   }
 
-  static async start(folder: string, cluster: KubeadmCluster): Promise<ApiServer> {
+  static async start(folder: string, etcdFlags: readonly string[]): Promise<ApiServer> {
     const authority = await Authority.create('kubernetes')
     const serving = writeIdentity(folder, 'apiserver', await authority.issue())
     const signing = writeIdentity(folder, 'service-accounts', await authority.issue())
@@ -61,10 +60,7 @@ export class ApiServer implements AsyncDisposable {
     const started = await StartedProcess.start({
       command: program,
       args: [
-        `--etcd-servers=${cluster.endpoints}`,
-        `--etcd-cafile=${cluster.caFile}`,
-        `--etcd-certfile=${cluster.client.cert}`,
-        `--etcd-keyfile=${cluster.client.key}`,
+        ...etcdFlags,
         '--bind-address=127.0.0.1',
         '--advertise-address=127.0.0.1',
         // The reconciler rejects a loopback address.
@@ -85,6 +81,10 @@ export class ApiServer implements AsyncDisposable {
     const server = new ApiServer(started, authority.identity.cert, port, token, folder)
     await server.ready()
     return server
+  }
+
+  get log(): string {
+    return this.#process.output
   }
 
   ready(): Promise<void> {

@@ -74,6 +74,15 @@ export class KubeadmCluster implements AsyncDisposable {
     ]
   }
 
+  get apiServerFlags(): string[] {
+    return [
+      `--etcd-servers=${this.endpoints}`,
+      `--etcd-cafile=${this.caFile}`,
+      `--etcd-certfile=${this.client.cert}`,
+      `--etcd-keyfile=${this.client.key}`,
+    ]
+  }
+
   /** Starts a member and waits until it passes kubeadm's probes. The first has the old flags. */
   async start(member: KubeadmMember, program: Program = 'metastore'): Promise<void> {
     const server = await issue(this.#folder, this.#authority, `${member.name}-server`)

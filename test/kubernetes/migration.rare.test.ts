@@ -68,7 +68,7 @@ test('running clients lose no write, event or lock in a migration from etcd', as
   const { cert, key } = cluster.client
   const tls = { ca: readFileSync(cluster.caFile), cert: readFileSync(cert), key: readFileSync(key) }
   await using client = connect(cluster.endpoints, { tls, timeoutMs: 60_000 })
-  await using server = await ApiServer.start(folder.path, cluster)
+  await using server = await ApiServer.start(folder.path, cluster.apiServerFlags)
   const maps = new ConfigMaps(server)
   await maps.create(1)
   const prefix = '/registry/configmaps/default/'

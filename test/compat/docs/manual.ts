@@ -40,7 +40,7 @@ export async function linkPackage(project: string): Promise<void> {
   await mkdir(join(modules, '.bin'), { recursive: true })
   await symlink(projectRoot, join(modules, 'metastore-server'))
   await symlink(join(projectRoot, 'dist', 'main.js'), join(modules, '.bin', 'metastore'))
-  for (const name of ['vitest', 'valibot', '.bin/esbuild']) {
+  for (const name of ['vitest', 'valibot', 'etcd3', '@grpc', '.bin/esbuild']) {
     await symlink(join(projectRoot, 'node_modules', name), join(modules, name))
   }
 }
