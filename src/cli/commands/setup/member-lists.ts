@@ -61,14 +61,41 @@ export function siblingsIncludeRecords(directory: string, cluster: Cluster): boo
   return choices.length === 0 || choices.includes(true)
 }
 
-/** False for the folder of another cluster, a removed member, or a member's previous address. */
-function isCurrentMember(folder: string, { plan, peerCa }: Cluster): boolean {
-  const text = readConfigText(join(folder, configFileName))
-  const member = plan.members.find(({ name }) => name === itemsOf(text, 'name').join())
-  if (member === undefined) return false
-  // The token is no proof, because a restore changes it.
+/** Settings that differ between members anyway. */
+const ownSetting = /^(name|data-dir|initial-.*|.*-urls)$/
+
+/** Warns of settings that a new folder lacks. A shorter retention would delete backups or history. */
+export function missingSettings(directory: string, name: string, cluster: Cluster): string[] {
+  const pathOf = (entry: string) => join(directory, entry, configFileName)
+  const own = valuesOf(readConfigText(pathOf(name)))
+  return visibleEntries(directory).flatMap((entry) => {
+    try {
+      if (!isOfCluster(join(directory, entry), cluster)) return []
+      const missing = [...valuesOf(readConfigText(pathOf(entry)))]
+        .filter(
+          ([setting, { text }]) => !ownSetting.test(setting) && own.get(setting)?.text !== text,
+        )
+        .map(([setting]) => setting)
+      if (missing.length === 0) return []
+      return `${pathOf(entry)} has other settings: ${missing.join(', ')}. Before you start ${name}, copy those that it needs to ${pathOf(name)}`
+    } catch {
+      // It is no member's folder, or one that updateMemberLists reports.
+      return []
+    }
+  })
+}
+
+/** The token is no proof, because a restore changes it. */
+function isOfCluster(folder: string, { peerCa }: Cluster): boolean {
   const [certificate] = readCertificates(join(folder, 'peer.crt'))
-  if (!certificate.verify(new X509Certificate(peerCa.cert).publicKey)) return false
+  return certificate.verify(new X509Certificate(peerCa.cert).publicKey)
+}
+
+/** False for the folder of another cluster, a removed member, or a member's previous address. */
+function isCurrentMember(folder: string, cluster: Cluster): boolean {
+  const text = readConfigText(join(folder, configFileName))
+  const member = cluster.plan.members.find(({ name }) => name === itemsOf(text, 'name').join())
+  if (member === undefined || !isOfCluster(folder, cluster)) return false
   const url = urlOf(member, 'peer')
   if (itemsOf(text, 'initial-advertise-peer-urls').join() === url) return true
   if (basename(folder) !== member.name) return false
@@ -96,7 +123,14 @@ export function withMemberList(file: Buffer, list: string): Buffer {
   throw new Error('its initial-cluster is in a form that cannot be edited automatically')
 }
 
+function valuesOf(text: string): ReturnType<typeof readConfigFile>['values'] {
+  return readConfigFile({ origin: 'its', text: 'content' }, () => text).values
+}
+
 function itemsOf(text: string, name: SettingName): string[] {
-  const { values } = readConfigFile({ origin: 'its', text: 'content' }, () => text)
-  return values.get(name)?.text.match(/[^\s,]+/g) ?? []
+  return (
+    valuesOf(text)
+      .get(name)
+      ?.text.match(/[^\s,]+/g) ?? []
+  )
 }

@@ -1,7 +1,8 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { connect } from '../../../../src/client.js'
 import { createCluster } from '../../../support/init-cluster.js'
+import { runLine } from '../../../support/run-command.js'
 import { waitFor } from '../../../support/wait-for.js'
 
 test.each([false, true])(
@@ -81,4 +82,15 @@ test('a new member includes records unless its siblings leave them out', async (
   expect(await issue()).toContain('backup-include-records: false')
   rmSync(cluster.path('a'), { recursive: true })
   expect(await issue()).toContain(line)
+})
+
+test('a new folder warns of the settings that were edited in the old one', async () => {
+  const cluster = await createCluster(['a', 'b'], {})
+  const issue = (member) => runLine(`cert member ${member} --dir ${cluster.path('.')}`, {})
+  expect(await issue('c=127.0.0.23')).toMatchObject({ code: 0, err: '' })
+  appendFileSync(cluster.path('a/metastore.yaml'), 'backup-retention: 2160h\n')
+  renameSync(cluster.path('a'), cluster.path('a.old'))
+  const { code, err } = await issue('a=127.0.0.21')
+  expect(code).toBe(0)
+  expect(err).toContain('a.old/metastore.yaml has other settings: backup-retention.')
 })
