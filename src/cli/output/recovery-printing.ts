@@ -84,6 +84,12 @@ const headings = {
   reject: 'Cannot recover',
 } as const
 
+const restoreEffects = listLines('As with any restore:', [
+  'the history is compacted, so earlier changes can no longer be undone',
+  'users that were removed after the restored moment return, with working certificates',
+  'topics keep only the records that were saved with a snapshot',
+])
+
 export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: RecoveryPlan): string[] {
   if (plan.action !== 'seed' && plan.action !== 'join')
     return [`${headings[plan.action]}: ${plan.reason}.`]
@@ -99,6 +105,7 @@ export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: Recove
       ? []
       : ['The local data will be set aside, not deleted.']),
     ...listLines('Gives up:', plan.givesUp),
+    ...(plan.action === 'seed' && !keepsData ? restoreEffects : []),
   ]
 }
 

@@ -355,7 +355,10 @@ test.each(['0.5.0', '0.6.0'])(
         supersedes: [id('1')],
       })
     }
-    await expect(archive.restore(atHour(10.5))).rejects.toMatchObject({ code: 'time-not-recorded' })
+    await expect(archive.restore(atHour(10.5))).rejects.toMatchObject({
+      code: 'time-not-recorded',
+      message: expect.stringContaining(`The archive also has:\n  ${id('1')}`),
+    })
     expect(await archive.restore(atHour(release === '0.5.0' ? 3 : 9))).toBe('[1] 2 3')
   },
 )

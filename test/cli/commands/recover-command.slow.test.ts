@@ -27,7 +27,9 @@ test('recover shows its findings, and acts only on a stopped member after a yes'
   })
   expect(await runLine(restore, {}, 'n\n', true)).toMatchObject({
     code: 1,
-    out: expect.stringContaining('Gives up:\n  every write after revision 2\n'),
+    out: expect.stringContaining(
+      'Gives up:\n  every write after revision 2\nAs with any restore:\n',
+    ),
   })
   expect(JSON.parse((await runLine(`${restore} --dry-run --json`, {})).out)).toMatchObject({
     action: 'seed',

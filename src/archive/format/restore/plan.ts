@@ -47,7 +47,12 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
     periods.findLast(({ first }) => hasReached(first))
   const earliest = earliestOf(timeline, oldest.first)
   if (period === undefined || !hasReached(earliest)) {
-    const message = `${describePoint(point)} is not in the archive; the first point that can be restored is ${describePosition(earliest)}`
+    const first = `first point that can be restored is ${describePosition(earliest)}`
+    const others = catalogue.timelines.filter((each) => each !== timeline)
+    const message =
+      others.length === 0
+        ? `${describePoint(point)} is not in the archive; the ${first}`
+        : `${describePoint(point)} is not in timeline ${timeline.id}, whose ${first}. The archive also has:${listTimelines(others)}`
     throw new MetastoreError(point.kind === 'time' ? 'time-not-recorded' : 'compacted', message)
   }
   if (compare(period.last, point) < 0) {
@@ -152,14 +157,18 @@ function chooseTimeline(catalogue: Catalogue, point: Point, id: string | undefin
     named.length === 0
       ? `the archive has no timeline ${quote(id ?? '')}`
       : `${describePoint(point)} is in ${only === undefined ? 'none' : 'more than one'} of the archive's timelines`
-  const choices = timelines.map(({ id, clusterId, periods }) => {
+  const message = `${problem}; choose one with --timeline:${listTimelines(timelines)}`
+  throw new MetastoreError('configuration-invalid', message)
+}
+
+function listTimelines(timelines: readonly Timeline[]): string {
+  const lines = timelines.map(({ id, clusterId, periods }) => {
     const [first, last] = [periods[0]?.first, periods.at(-1)?.last]
     const span =
       first && last ? `${describePosition(first)} to ${describePosition(last)}` : 'no snapshot'
     return `\n  ${id}  cluster ${clusterId}, ${span}`
   })
-  const message = `${problem}; choose one with --timeline:${choices.join('')}`
-  throw new MetastoreError('configuration-invalid', message)
+  return lines.join('')
 }
 
 function timelinesWith(
