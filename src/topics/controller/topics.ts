@@ -25,7 +25,6 @@ import type { AdmittedOptions } from './access.js'
 import { logTopicError } from './broker-jobs.js'
 import { Catalog } from './catalog.js'
 import { startSweeper } from './deletions.js'
-import type { HealthMonitor } from './health/health-monitor.js'
 import { Readiness } from './health/readiness.js'
 import type { TopicCounts } from './health/topic-counts.js'
 import { type BrokerNetwork, LocalBroker } from './local-broker.js'
@@ -87,7 +86,6 @@ export class Topics {
   readonly #warnings: RateLimitedLogger
   readonly #appendOrder: AppendOrder
   #work: Promise<Work> | undefined
-  #health: HealthMonitor | undefined
   #isClosed = false
 
   /** Starts as soon as metadata exists, which another member may write first. */
@@ -113,7 +111,9 @@ export class Topics {
     options: CallerOptions,
   ): Promise<DescribeTopicResponse> {
     const { header, topic } = await this.catalog.describe(request, options)
-    return { header, topic: topic && (this.#health?.annotate(topic) ?? topic) }
+    // Until the partitions are open, their health is unknown, and would read as good.
+    const work = await this.#work?.catch(() => undefined)
+    return { header, topic: topic && (work?.broker.health.annotate(topic) ?? topic) }
   }
 
   /** See {@link acceptLoss}. */
@@ -281,7 +281,6 @@ export class Topics {
       brokerTimeoutSeconds,
       warnings,
     })
-    this.#health = broker.health
     counts.isStorageFailing = false
     counts.unhealthy = () => broker.health.summary().totals
     const { catalog, brokers } = this

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/logging/logger.js'
 import { HealthLog } from '../../../../src/topics/controller/health/health-log.js'
 import { assess, noPartitions } from '../../../../src/topics/controller/health/partition-health.js'
+import * as partitions from '../../../../src/topics/partitions/index.js'
 import { DescribeTopicRequest, ImpairedReplica } from '../../../../src/wire/index.js'
 import { partitionsDirectory } from '../simulated-brokers.js'
 import { SimulatedTopic } from '../simulated-topic.js'
@@ -67,6 +68,29 @@ test.for([
   }).toEqual(totals)
   await topic.startAll()
   await topic.clock.until(() => unhealthy().underReplicated + unhealthy().offline === 0)
+})
+
+test('a member that is still opening its partitions does not describe them as healthy', async () => {
+  const topic = await SimulatedTopic.withReplicas(3)
+  const { clock } = topic
+  for (const id of [1n, 3n]) topic.crash(id, false)
+  const open = partitions.openPartitionGroups
+  let finishOpening = () => {}
+  using _slowed = vi.spyOn(partitions, 'openPartitionGroups').mockImplementation((options) =>
+    new Promise((resolve) => {
+      finishOpening = resolve
+    }).then(() => open(options)),
+  )
+  topic.start(1n)
+  await clock.advance(5000)
+  const describing = topic
+    .at(1n)
+    .topics.describe(DescribeTopicRequest.create({ name: 'orders' }), {})
+  await clock.advance(100)
+  finishOpening()
+  expect((await clock.complete(describing)).topic?.partitions).toMatchObject([
+    { isUnderReplicated: true },
+  ])
 })
 
 test.for([
