@@ -100,7 +100,8 @@ describe.each([
     expect(await run('member promote b')).toMatchObject({ code: 0 })
     expect((await run('member list')).out).toMatch(/^b +[0-9a-f]{16} +voter/m)
     env.ETCDCTL_ENDPOINTS = `${spec.endpoint},${a.endpoint}`
-    expect(await run('member remove b')).toMatchObject({ code: 0 })
+    const removal = await run('member remove b')
+    expect(removal.code, removal.err).toBe(0)
     expect(JSON.parse((await run('member list --json')).out)).toMatchObject([{ name: 'a' }])
   })
 })

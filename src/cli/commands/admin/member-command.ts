@@ -156,8 +156,7 @@ export function removeMember(
     const remove = () => store.call(ClusterService.memberRemove, { id: member.id })
     await whenSettled(remove).catch(async (error: unknown) => {
       // A member that removes itself can stop before it responds.
-      const left = isUnavailable(error) ? await readMembers(store).catch(() => members) : members
-      if (left.some(({ id }) => id === member.id)) throw error
+      if (!isUnavailable(error) || !(await wasRemoved(store, member))) throw error
     })
     if (!member.isLearner && voters.length < 3) {
       printProblem(process.stderr, 'warning: with fewer than 3 voters, no member may fail')
@@ -189,6 +188,16 @@ async function requireQuorum(
     `removing ${describe(removed)} would cost the quorum, because these do not respond: ${down.map(describe).join(', ')}\n` +
       'start or remove them first; if they are running but not reachable from here, add --force',
   )
+}
+
+/** Polls, because etcd 3.4 has no linearizable member list: a stopping member can still list itself. */
+function wasRemoved(store: RemoteStore, member: Member): Promise<boolean> {
+  const stillListed = new Error(`${describe(member)} is still listed`)
+  const check = async (): Promise<boolean> => {
+    if ((await readMembers(store)).some(({ id }) => id === member.id)) throw stillListed
+    return true
+  }
+  return retry(check, settleTimeoutMs, (error) => error === stillListed).catch(() => false)
 }
 
 async function readMembers(store: RemoteStore): Promise<readonly Member[]> {

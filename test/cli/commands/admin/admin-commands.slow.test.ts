@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import * as v from 'valibot'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { MetastoreError } from '../../../../src/base/errors/errors.js'
 import * as client from '../../../../src/client/index.js'
 import { RemoteStore } from '../../../../src/client/transport/remote-store.js'
 import { MetastoreCluster } from '../../../../src/embed/testing/metastore-cluster.js'
@@ -179,6 +180,20 @@ test('a removal may not cost the quorum', async () => {
   expect(await run(`member remove ${id} --force`)).toMatchObject({ code: 0 })
   // This is the member that the command is connected to.
   expect(await run('member remove a')).toMatchObject({ code: 0 })
+})
+
+test.each([
+  ['succeeds once the member list has caught up', 2, { code: 0 }],
+  ['fails if the member stays', Infinity, { code: 1, err: expect.stringContaining('stopped') }],
+])('a removal without a response %s', async (_, staleLists, expected) => {
+  const { run } = await start()
+  const [a, b] = ['a', 'b'].map((name, index) => ({ id: BigInt(index + 1), name, peerUrls: [] }))
+  let lists = 0
+  vi.spyOn(RemoteStore.prototype, 'call').mockImplementation(async (method) => {
+    if (method === ClusterService.memberRemove) throw new MetastoreError('server-stopped')
+    return { members: lists++ > staleLists ? [a] : [a, b] }
+  })
+  expect(await run('member remove b --force')).toMatchObject(expected)
 })
 
 test('an ambiguous or unknown member is not removed', async () => {
