@@ -48,16 +48,9 @@ export async function updateMemberLists(
  * follows the other folders. If they disagree or none is here, it does.
  */
 export function siblingsIncludeRecords(directory: string, cluster: Cluster): boolean {
-  const choices = visibleEntries(directory).flatMap((entry) => {
-    try {
-      if (!isCurrentMember(join(directory, entry), cluster)) return []
-      const text = readConfigText(join(directory, entry, configFileName))
-      return /^(1|t|true)$/i.test(itemsOf(text, 'backup-include-records').join())
-    } catch {
-      // It is no member's folder, or one that updateMemberLists reports.
-      return []
-    }
-  })
+  const choices = readSiblings(directory, (folder) => isCurrentMember(folder, cluster)).map(
+    ({ values }) => /^\s*(1|t|true)\s*$/i.test(values.get('backup-include-records')?.text ?? ''),
+  )
   return choices.length === 0 || choices.includes(true)
 }
 
@@ -66,18 +59,27 @@ const ownSetting = /^(name|data-dir|initial-.*|.*-urls)$/
 
 /** Warns of settings that a new folder lacks. A shorter retention would delete backups or history. */
 export function missingSettings(directory: string, name: string, cluster: Cluster): string[] {
-  const pathOf = (entry: string) => join(directory, entry, configFileName)
-  const own = valuesOf(readConfigText(pathOf(name)))
+  const ownPath = join(directory, name, configFileName)
+  const own = valuesOf(readConfigText(ownPath))
+  const siblings = readSiblings(directory, (folder) => isOfCluster(folder, cluster))
+  return siblings.flatMap(({ path, values }) => {
+    const missing = [...values]
+      .filter(([setting, { text }]) => !ownSetting.test(setting) && own.get(setting)?.text !== text)
+      .map(([setting]) => setting)
+    if (missing.length === 0) return []
+    return `${path} has other settings: ${missing.join(', ')}. Before you start ${name}, copy those that it needs to ${ownPath}`
+  })
+}
+
+function readSiblings(
+  directory: string,
+  isSibling: (folder: string) => boolean,
+): { path: string; values: ReturnType<typeof valuesOf> }[] {
   return visibleEntries(directory).flatMap((entry) => {
     try {
-      if (!isOfCluster(join(directory, entry), cluster)) return []
-      const missing = [...valuesOf(readConfigText(pathOf(entry)))]
-        .filter(
-          ([setting, { text }]) => !ownSetting.test(setting) && own.get(setting)?.text !== text,
-        )
-        .map(([setting]) => setting)
-      if (missing.length === 0) return []
-      return `${pathOf(entry)} has other settings: ${missing.join(', ')}. Before you start ${name}, copy those that it needs to ${pathOf(name)}`
+      if (!isSibling(join(directory, entry))) return []
+      const path = join(directory, entry, configFileName)
+      return { path, values: valuesOf(readConfigText(path)) }
     } catch {
       // It is no member's folder, or one that updateMemberLists reports.
       return []
