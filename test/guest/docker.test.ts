@@ -13,6 +13,7 @@ beforeAll(async () => {
 const inBundle = (script: string) => guest.run(`cd /input/bundle\n${script}`)
 const get = (port: number) =>
   guest.run(`etcdctl --endpoints 127.0.0.1:${port} get key --print-value-only`)
+const buildAndRun = () => block('guides/install', /docker build -f deploy\/Dockerfile -t/)
 
 test('the Dockerfile builds from the release bundle, on stand-in base images', async () => {
   await inBundle(`
@@ -22,20 +23,12 @@ test('the Dockerfile builds from the release bundle, on stand-in base images', a
     docker import /srv/base-image.tar "$debian"
     docker run --name base --volume /input:/input "$debian" tar -xf /input/node-layer.tar
     docker commit base "$node"`)
-  await inBundle(
-    withoutLines(
-      await block('guides/install', /docker build -f deploy\/Dockerfile -t/),
-      /^docker run/,
-    ),
-  )
+  await inBundle(withoutLines(await buildAndRun(), /^docker run/))
   expect(await guest.run('docker run --rm --entrypoint id metastore -u')).toBe('1000')
 })
 
 test('a container becomes healthy, exits cleanly, and leaves its data to the next', async () => {
-  const command = withoutLines(
-    await block('guides/install', /docker build -f deploy\/Dockerfile -t/),
-    /^docker build/,
-  )
+  const command = withoutLines(await buildAndRun(), /^docker build/)
   const start = () => guest.run(command.replace('docker run', 'docker run --detach'))
   const first = await start()
   await guest.run(`
