@@ -123,8 +123,7 @@ export class Elections {
     const { clock, conditions, tickMs, electionTicks } = this.#options
     // Raft can have lost its leader before the Ready loop reports it.
     const deadlineMs = (this.#leaderLostMs ?? clock.nowMs()) + tickMs * electionTicks
-    const isElected: Condition = ({ leaderId }) =>
-      leaderId !== noMember || (clock.nowMs() >= deadlineMs && new MetastoreError('no-leader'))
+    const isElected: Condition = ({ leaderId }) => leaderId !== noMember
     return conditions.waitFor(isElected, { signal, deadlineMs, timeoutCode: 'no-leader' })
   }
 
@@ -270,6 +269,7 @@ export class LeaderConditions {
     const outcome = condition(this.#raft.status())
     if (outcome instanceof MetastoreError) throw outcome
     if (outcome) return
+    if (this.#clock.nowMs() >= options.deadlineMs) throw new MetastoreError(options.timeoutCode)
     await new Promise<void>((fulfill, fail) => {
       this.#pending.add(new ConditionWaiter(this.#pending, condition, options, fulfill, fail))
     })
