@@ -126,9 +126,10 @@ class LeaderRequirement {
     return {
       onCall: (context) => {
         if (context.metadata('hasleader') !== 'true') return undefined
+        const hasLeader = !this.#lacksLeader()
+        if (!hasLeader && kind !== 'bidi-stream') throw new MetastoreError('no-leader')
         if (kind !== 'unary') this.#addStream(context)
-        if (!this.#lacksLeader()) return undefined
-        if (kind !== 'bidi-stream') throw new MetastoreError('no-leader')
+        if (hasLeader) return undefined
         return this.#options.store.untilElected({ signal: context.signal })
       },
     }
