@@ -68,11 +68,11 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
 
   await stopAll()
   await run(await example(/cert member/))
+  await run('mv b.old/data b && mv c.old/data c')
   for (const name of names) {
-    await run(`mv old/${name}/data ${name}`)
     await run((await example(/^metastore recover \S+ \S+\n/)).replaceAll(' a/', ` ${name}/`))
   }
-  await run('export ETCDCTL_ENDPOINTS=https://127.0.0.21:2379')
+  await run('export ETCDCTL_ENDPOINTS=https://127.0.0.22:2379')
   await expectHealthy('late')
 
   await stopAll()
