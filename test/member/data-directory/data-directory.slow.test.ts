@@ -7,6 +7,8 @@ import { install } from '../../../src/member/data-directory/install.js'
 import type { MemberIdentity } from '../../../src/member/data-directory/member-identity.js'
 import { inspectDisk } from '../../../src/member/decide/inspect-disk.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
+import { entryPoint } from '../../support/member-process.js'
+import { StartedProcess } from '../../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
 const initialMembers = [{ id: 2n, name: 'one', peerUrls: ['http://one:1', 'http://one:2'] }]
@@ -35,7 +37,6 @@ interface Choice {
   readonly walDirectory?: string
   readonly identity?: Partial<MemberIdentity>
   readonly setsAside?: boolean
-  readonly unprivileged?: boolean
 }
 
 async function open(choice: Choice = {}): Promise<DataDirectory> {
@@ -56,13 +57,8 @@ async function make(choice: Choice = {}): Promise<void> {
 
 /** Returns the error message, after checking that the failed open changed nothing. */
 async function rejection(choice: Choice = {}): Promise<string> {
-  const reject = () =>
-    open(choice).then(
-      () => undefined,
-      (reason: unknown) => reason,
-    )
   const before = await pictureOf(root)
-  const error = await (choice.unprivileged ? withoutPrivileges(reject) : reject())
+  const error = await open(choice).catch((reason: unknown) => reason)
   expect(error).toMatchObject({ name: 'MetastoreError', code: 'data-directory-unusable' })
   expect(await pictureOf(root)).toEqual(before)
   const { message } = error as Error
@@ -278,20 +274,23 @@ describe('rejects in one line and leaves unchanged', () => {
     for (const name of folders) await chmod(name, 0o555)
     await chmod(join(path, 'member.json'), 0o444)
     const reason = 'permission denied: it must be readable and writable'
-    expect(await rejection({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
-    path = join(root, 'deep', 'another')
-    expect(await rejection({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
+    const before = await pictureOf(root)
+    for (const directory of [path, join(root, 'deep', 'another')]) {
+      expect(await runUnprivileged(directory)).toMatchObject({
+        code: 1,
+        output: `metastore: data directory ${directory}: ${reason}\n`,
+      })
+    }
+    expect(await pictureOf(root)).toEqual(before)
     for (const name of folders) await chmod(name, 0o755)
   })
 })
 
-/** Runs as an unprivileged user, because root bypasses file permissions. */
-async function withoutPrivileges<T>(work: () => Promise<T>): Promise<T> {
-  const isRoot = process.geteuid?.() === 0
-  if (isRoot) process.seteuid?.(65_534)
-  try {
-    return await work()
-  } finally {
-    if (isRoot) process.seteuid?.(0)
-  }
+/** Root bypasses file permissions, and some builds of Node 20 disable `process.seteuid`. */
+function runUnprivileged(directory: string) {
+  const restricted = ['setpriv', '--bounding-set=-dac_override', '--inh-caps=-all']
+  const [command, ...args] = [...(process.geteuid?.() === 0 ? restricted : []), process.execPath]
+  args.push(entryPoint, '--log-level=error', '--engine=memory', `--data-dir=${directory}`)
+  args.push('--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=http://127.0.0.1:0')
+  return StartedProcess.run({ command, args })
 }
