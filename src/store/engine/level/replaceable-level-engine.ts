@@ -121,8 +121,9 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     try {
       await engine.reclaim(signal, maxWaitMs)
     } catch (error) {
-      // A database that has since been replaced is deleted anyway.
       if (engine === this.#current) throw error
+      // A replaced database is deleted anyway, but the clone made after a full disk has its tables.
+      if (engine.failure?.code === 'no-space') throw engine.failure
     }
   }
 

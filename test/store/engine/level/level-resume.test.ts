@@ -43,3 +43,26 @@ test('after a full disk, the engine resumes with all its rows, and open views st
   await again.close()
   expect((await readdir(folder)).sort()).toEqual(['ACTIVE', 'state-1'])
 })
+
+test('a reclaim that a full disk interrupts fails even if the engine has resumed', async () => {
+  let isFull = false
+  const createDatabase = databaseWith(async (proceed) => {
+    if (isFull) throw new Error('IO error: 000005.log: No space left on device')
+    await proceed()
+  })
+  const folder = await folders.make()
+  const engine = await ReplaceableLevelEngine.open({ folder, createDatabase })
+  const view = engine.view()
+  const reclaiming = engine.reclaim()
+  await engine.flush()
+
+  isFull = true
+  engine.commit(rows({ key: 'value' }), 1)
+  await expect(engine.flush()).rejects.toMatchObject({ code: 'no-space' })
+  isFull = false
+  await waitFor('the engine to resume', () => engine.failure === undefined)
+  view.close()
+  await expect(reclaiming).rejects.toMatchObject({ code: 'no-space' })
+  await expect(engine.reclaim()).resolves.toBeUndefined()
+  await engine.close()
+})
