@@ -33,10 +33,9 @@ async function fill(served: ServedMember, problem: string): Promise<string> {
 async function deleteAndCompact(served: ServedMember, remedy: ReturnType<typeof remedyIn>) {
   expect(await run(served, 'del junk/ --prefix')).toMatchObject({ code: 0 })
   expect(await run(served, remedy.command('compact'), 'y\n')).toMatchObject({ code: 0 })
-  await waitFor(
-    'the problem to clear',
-    async () => (await run(served, 'status --check')).code === 0,
-  )
+  await expect
+    .poll(() => run(served, 'status --check'))
+    .toEqual({ code: 0, printed: expect.stringContaining('no problems') })
   expect((await run(served, 'put new 1')).printed).toBe('OK\n')
   expect((await run(served, 'get kept')).printed).toBe('safe')
 }

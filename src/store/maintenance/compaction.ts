@@ -75,6 +75,10 @@ export class Compactions {
     return this.#offsetWait?.over
   }
 
+  get isDiskFull(): boolean {
+    return this.#parts.space.isLow('records')
+  }
+
   /** Ends the {@link offsetWait}, if any. */
   hurry(): void {
     this.#offsetWait?.skip.abort(undefined)

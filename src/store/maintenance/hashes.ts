@@ -11,7 +11,7 @@ import type { Compactions } from './compaction.js'
 type HashesParts = Pick<
   StoreContext,
   'engine' | 'state' | 'node' | 'headers' | 'clock' | 'nextTurn' | 'backgroundTurn'
-> & { readonly compactions: Pick<Compactions, 'offsetWait' | 'hurry'> }
+> & { readonly compactions: Pick<Compactions, 'offsetWait' | 'hurry' | 'isDiskFull'> }
 
 export interface HashOptions extends CallOptions {
   /** Recompute the hash even if one is cached for this revision. */
@@ -185,7 +185,9 @@ export class Hashes {
       await turn()
       const isWanted = this.#compactions.has(revision) && !this.#closed
       const isTooLarge = engine.sizes().inUseBytes > maxBytesAtCompaction
-      if (!isWanted || isTooLarge) throw new MetastoreError('request-canceled')
+      // While the view is open, LevelDB copies the compacted rows and keeps their old tables too.
+      const { isDiskFull } = this.#parts.compactions
+      if (!isWanted || isTooLarge || isDiskFull) throw new MetastoreError('request-canceled')
     }
     // On failure, HashKV recomputes the hash from the remaining rows and reports its own errors.
     const hash = state.keyValues.hashCompaction(compaction, pause).catch(() => {

@@ -86,3 +86,16 @@ test.each<[string, ClusterOptions, number?]>([
   const { hashes, swept } = await compacted(options, valueBytes)
   expect([hashes.length, swept()]).toEqual([3, [true, true, true]])
 })
+
+test('a member skips the hash while its disk is full, and hashes again afterwards', async () => {
+  let isFull = true
+  const space = { ...unguarded, isNearlyFull: true, isLow: () => isFull }
+  const { cluster, hashes, swept, last } = await compacted({ space })
+  expect([hashes.length, swept()]).toEqual([0, [true, true, true]])
+  // A peer that has hashed reports the previous compaction, so the two are not compared.
+  expect(await cluster.wait(last.comparableHash(6))).toMatchObject({ compactRevision: 6 })
+  isFull = false
+  await cluster.wait(last.compact({ revision: 7 }, asProgram))
+  await cluster.clock.advance(300)
+  expect([hashes.length, new Set(hashes).size]).toEqual([3, 1])
+})
