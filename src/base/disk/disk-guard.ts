@@ -190,7 +190,7 @@ export class DiskGuard implements SpaceGuard {
   get #rewriteBytes(): number {
     const rowBytes = this.#engineBytes + this.#recentKeyBytes
     if (this.#measuredSnapshots === undefined) {
-      return Math.max(0, Math.min(rowBytes / 2, maxCompactionBytes) - this.#marginBytes)
+      return Math.max(0, Math.min(rowBytes, maxCompactionBytes) - this.#marginBytes)
     }
     const { newestBytes, writtenBytes } = this.#measuredSnapshots
     // Two snapshots are kept, so the next one keeps the space by which the rows have grown.
@@ -221,12 +221,16 @@ export class DiskGuard implements SpaceGuard {
     const storedBytes = this.#storedBytes
     if (storedBytes === undefined || this.#isClosed || !Number.isFinite(this.totalBytes)) return
     let isMeasured = true
+    let earlierKeyBytes = 0
     const run = async (closing: CancelSignal): Promise<void> => {
       if (!isMeasured) await this.#measure()
       isMeasured = false
       if (closing.aborted) return
       this.#engineBytes = storedBytes()
-      this.#recentKeyBytes = Math.floor(this.#recentKeyBytes / 2)
+      // That size can be a poll old, so the keys admitted since then still count in full.
+      const newKeyBytes = this.#recentKeyBytes - earlierKeyBytes
+      this.#recentKeyBytes = Math.max(newKeyBytes, Math.floor(this.#recentKeyBytes / 2))
+      earlierKeyBytes = this.#recentKeyBytes
       await this.#keepReserves(closing)
       this.#report()
     }

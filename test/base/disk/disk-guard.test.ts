@@ -97,3 +97,14 @@ test.each([
   expect(space.mock.calls.length).toBeGreaterThanOrEqual(count)
   expect(space.mock.calls.length).toBeLessThanOrEqual(count + 1)
 })
+
+test('a small disk keeps room to rewrite all keys, even before the engine reports them', async () => {
+  const { clock, guard } = await startGuard()
+  const before = guard.freeBytes
+  guard.admit('keys', 4 * marginBytes)
+  await clock.advance(1000)
+  expect(before - guard.freeBytes + marginBytes).toBe(4 * marginBytes)
+  // The engine never grew, as after overwrites that were compacted.
+  await clock.advance(5000)
+  expect(guard.freeBytes).toBe(before)
+})
