@@ -18,16 +18,21 @@ async function run({ url }: ServedMember, line: string, typed = '') {
 async function fill(served: ServedMember, problem: string): Promise<string> {
   const { store } = served.member
   await store.put({ key: Buffer.from('kept'), value: Buffer.from('safe') })
+  let at = 0
   const putMany = async () => {
     // Random bytes, because LevelDB compresses.
-    for (let at = 0; at < 2000; at++) {
+    for (; at < 2000; at++) {
       await store.put({ key: Buffer.from(`junk/${at}`), value: randomBytes(valueBytes) })
     }
   }
-  await expect(putMany()).rejects.toMatchObject({ code: 'no-space' })
-  const status = async () => (await run(served, 'status')).printed
-  await waitFor(problem, async () => (await status()).includes(problem))
-  return status()
+  let status = ''
+  // A burst can be rejected on an estimate that the next measurement corrects.
+  await waitFor(problem, async () => {
+    await expect(putMany()).rejects.toMatchObject({ code: 'no-space' })
+    status = (await run(served, 'status')).printed
+    return status.includes(problem)
+  })
+  return status
 }
 
 async function deleteAndCompact(served: ServedMember, remedy: ReturnType<typeof remedyIn>) {
