@@ -146,17 +146,25 @@ test('a volume that is smaller than a restore needs is a problem', async () => {
 
 test('growth since the snapshot counts, until a snapshot is taken after a compaction', async () => {
   const cluster = await backedUp(['a'], [...restoring, '--backup-every=2m'])
-  cluster.machine('a').disk.capacityBytes = 2 ** 23
+  const { disk } = cluster.machine('a')
+  disk.capacityBytes = 2 ** 23
   expect(await problemsAfterRestart(cluster)).toEqual([])
   const store = cluster.store('a')
   const tooSmall = expect.stringContaining('would need a data volume')
+  // The member would reject the last of these writes on the small disk.
+  const putOnLargerDisk = async (valueBytes: number) => {
+    disk.capacityBytes *= 2
+    await cluster.advance(1100)
+    await cluster.complete(store.put({ key: bytes('key'), value: Buffer.alloc(valueBytes) }))
+    disk.capacityBytes /= 2
+    await cluster.advance(1100)
+  }
   for (let count = 0; count < 19; count++) {
     expect(await problemsOf(cluster)).not.toContainEqual(tooSmall)
-    await cluster.complete(store.put({ key: bytes('key'), value: Buffer.alloc(200_000) }))
-    await cluster.advance(1000)
+    await putOnLargerDisk(200_000)
   }
   expect(await problemsOf(cluster)).toContainEqual(tooSmall)
-  await write(cluster, 1)
+  await putOnLargerDisk(0)
   await cluster.complete(store.compact({ revision: store.header().revision, physical: true }))
   await cluster.advance(2000)
   expect(await problemsOf(cluster)).toContainEqual(tooSmall)
