@@ -2,6 +2,7 @@ import { basename, dirname } from 'node:path'
 import { memberFileSystem } from '../../base/disk/inherit-owner.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { type Random, systemRandom } from '../../base/random.js'
+import type { Clock } from '../../base/time/clock.js'
 import { DirectoryTarget, type TargetFiles } from './directory-target.js'
 import { EncryptedTarget } from './encryption/encrypted-target.js'
 import { keyFileReader } from './encryption/keys.js'
@@ -13,6 +14,7 @@ import type { Target } from './target.js'
 export interface TargetEnvironment {
   readonly files?: TargetFiles
   readonly random?: Random
+  readonly clock?: Clock
   /** The age identity file of an encrypted archive. Changes to it take effect while it is in use. */
   readonly keyFile?: string | undefined
 }
@@ -32,9 +34,9 @@ export async function openTarget(
 /** Enforces that an archive is encrypted as a whole, or not at all. */
 export function asArchive(
   raw: Target,
-  { files = memberFileSystem, keyFile }: TargetEnvironment,
+  { files = memberFileSystem, keyFile, clock }: TargetEnvironment,
 ): Target {
-  return keyFile ? new EncryptedTarget(raw, keyFileReader(files, keyFile)) : plainTarget(raw)
+  return keyFile ? new EncryptedTarget(raw, keyFileReader(files, keyFile, clock)) : plainTarget(raw)
 }
 
 /** Like {@link openTarget}, for single objects as they are stored, whether or not they are encrypted. */

@@ -11,7 +11,8 @@ export async function openBackupTarget(
   if (backups === undefined) return undefined
   const open = environment.openBackupTarget ?? openTarget
   const { directory, keyFile } = backups
-  const target = await open(directory, { files, random: environment.random, keyFile })
+  const { random, clock } = environment
+  const target = await open(directory, { files, random, clock, keyFile })
   cleanup.defer(async () => target.close())
   return target
 }

@@ -3,10 +3,13 @@ import { lazy } from '../../../base/async/lazy.js'
 import { type FileSystem, readingFile } from '../../../base/disk/file-system.js'
 import { decodeText } from '../../../base/encoding/text-decoding.js'
 import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
+import { type Clock, pause, systemClock } from '../../../base/time/clock.js'
 
 export const algorithm = 'chacha20-poly1305'
 const maxKeyFileBytes = 64 * 1024
 const maxKeys = 32
+/** How long `cp` or `scp` may take to fill a file that it has truncated. */
+const overwriteMs = 1000
 const secretPattern = /AGE-SECRET-KEY-/i
 
 /** The package is an ES module, which Jest and Node 22 before 22.12 cannot require. */
@@ -85,17 +88,24 @@ export async function parseBackupKeys(
 export function keyFileReader(
   files: Pick<FileSystem, 'open'>,
   path: string,
+  clock: Clock = systemClock,
 ): () => Promise<BackupKeys> {
+  const read = (): Promise<Buffer> =>
+    readingFile(files, path, (file) => file.read(maxKeyFileBytes + 1, 0)).catch(
+      (error: unknown) => {
+        throw keyError(`cannot read the backup key file ${path}: ${messageOf(error)}`)
+      },
+    )
   let last: { bytes: Buffer; keys: Promise<BackupKeys> } | undefined
   return async () => {
     if (secretPattern.test(path)) {
       throw keyError('--backup-key-file takes the path of a file, not the key itself')
     }
-    const bytes = await readingFile(files, path, (file) => file.read(maxKeyFileBytes + 1, 0)).catch(
-      (error: unknown) => {
-        throw keyError(`cannot read the backup key file ${path}: ${messageOf(error)}`)
-      },
-    )
+    let bytes = await read()
+    if (bytes.length === 0 && last !== undefined) {
+      await pause(clock, overwriteMs, undefined)
+      bytes = await read()
+    }
     if (!last?.bytes.equals(bytes)) last = { bytes, keys: parseBackupKeys(bytes, path) }
     return last.keys.catch((error: unknown) => {
       last = undefined

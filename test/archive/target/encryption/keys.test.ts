@@ -1,10 +1,12 @@
 import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
+import { keyFileReader } from '../../../../src/archive/target/encryption/keys.js'
 import {
   generateBackupKey,
   openTarget,
   parseBackupKeys,
 } from '../../../../src/archive/target/index.js'
+import { SimulatedClock } from '../../../sim/simulated-clock.js'
 import { newKey, oldKey } from './site.js'
 
 const text = oldKey + newKey
@@ -47,4 +49,24 @@ test('neither parsed keys nor a key in place of its path show the secret', async
     .list('')
     .catch((error) => error)
   expect([error.code, reveals(error), reveals(keys)]).toEqual(['backup-key', false, false])
+})
+
+test('a key file may be empty while it is overwritten, but may not stay empty', async () => {
+  const clock = new SimulatedClock()
+  let contents = oldKey
+  const file = { read: async () => Buffer.from(contents), close: async () => {} }
+  const read = keyFileReader({ open: async () => file } as never, 'backup.key', clock)
+  await read()
+  const readDuringCopy = async (copied: string) => {
+    contents = ''
+    const result = read().catch((error) => error)
+    await clock.advance(500)
+    contents = copied
+    await clock.advance(1000)
+    return result
+  }
+  expect(await readDuringCopy(text)).toMatchObject({ ids: keys.ids })
+  expect(await readDuringCopy('')).toMatchObject({ code: 'backup-key' })
+  contents = text
+  expect(await read()).toMatchObject({ ids: keys.ids })
 })
