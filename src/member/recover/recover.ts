@@ -69,11 +69,11 @@ export async function recover(
   environment: Environment,
   request: RecoveryRequest = {},
 ): Promise<Recovery> {
-  const { disk, random, openBackupTarget = openTarget } = environment
+  const { clock, disk, random, openBackupTarget = openTarget } = environment
   const { from, to: point = { kind: 'latest' }, timeline } = request
   const cleanup = new CleanupStack()
   const open = async (url: string, keyFile: string | undefined) => {
-    const target = await openBackupTarget(url, { files: disk.fileSystem, random, keyFile })
+    const target = await openBackupTarget(url, { files: disk.fileSystem, random, clock, keyFile })
     cleanup.defer(() => target.close())
     return target
   }

@@ -52,12 +52,12 @@ export async function restoreFromFile(
   files: Pick<FileSystem, 'open'>,
 ): Promise<RestoredFile> {
   const { path, raisedBy, configuration, isSeed, keyFile } = options
-  const { disk, random } = options.environment
+  const { clock, disk, random } = options.environment
   const { folder, name } = splitLocation(path)
   const target =
     snapshotDateMs(name) === undefined
       ? undefined
-      : await openTarget(folder, { files: disk.fileSystem, random, keyFile })
+      : await openTarget(folder, { files: disk.fileSystem, random, clock, keyFile })
   try {
     // The restore needs only the file itself.
     const warnings: string[] = []
