@@ -8,12 +8,17 @@ import { waitFor } from '../../../support/wait-for.js'
 const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())
 
-test('after a full disk, the engine resumes with all its rows, and open views stay valid', async () => {
-  let isFull = false
+function databaseOnFillableDisk() {
+  const disk = { isFull: false }
   const createDatabase = databaseWith(async (proceed) => {
-    if (isFull) throw new Error('IO error: 000005.log: No space left on device')
+    if (disk.isFull) throw new Error('IO error: 000005.log: No space left on device')
     await proceed()
   })
+  return { disk, createDatabase }
+}
+
+test('after a full disk, the engine resumes with all its rows, and open views stay valid', async () => {
+  const { disk, createDatabase } = databaseOnFillableDisk()
   const folder = await folders.make()
   const first = await ReplaceableLevelEngine.open({ folder })
   first.commit(rows({ table: 'kept', deleted: 'x' }), 1)
@@ -24,11 +29,11 @@ test('after a full disk, the engine resumes with all its rows, and open views st
   await engine.flush()
   const view = engine.view()
 
-  isFull = true
+  disk.isFull = true
   engine.commit(rows({ failed: 'old', deleted: undefined }), 3)
   await expect(engine.flush()).rejects.toMatchObject({ code: 'no-space' })
   engine.commit(rows({ failed: 'new', later: 'kept' }), 4)
-  isFull = false
+  disk.isFull = false
   await clock.advance(500)
   await waitFor('the engine to resume', () => engine.failure === undefined)
   await engine.flush()
@@ -45,21 +50,17 @@ test('after a full disk, the engine resumes with all its rows, and open views st
 })
 
 test('a reclaim that a full disk interrupts fails even if the engine has resumed', async () => {
-  let isFull = false
-  const createDatabase = databaseWith(async (proceed) => {
-    if (isFull) throw new Error('IO error: 000005.log: No space left on device')
-    await proceed()
-  })
+  const { disk, createDatabase } = databaseOnFillableDisk()
   const folder = await folders.make()
   const engine = await ReplaceableLevelEngine.open({ folder, createDatabase })
   const view = engine.view()
   const reclaiming = engine.reclaim()
   await engine.flush()
 
-  isFull = true
+  disk.isFull = true
   engine.commit(rows({ key: 'value' }), 1)
   await expect(engine.flush()).rejects.toMatchObject({ code: 'no-space' })
-  isFull = false
+  disk.isFull = false
   await waitFor('the engine to resume', () => engine.failure === undefined)
   view.close()
   await expect(reclaiming).rejects.toMatchObject({ code: 'no-space' })
