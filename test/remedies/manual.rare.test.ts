@@ -86,6 +86,7 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   const inPod = (line: string) => run(line.replaceAll('/tmp/', './'))
   await inPod(`${command.map(shellWord).join(' ')} --config-file c/metastore.yaml &`)
   await shows('cat flags', 'metastore.yaml')
-  await inPod((await example(/xargs/)).replace(/\n? *kubectl .*? --(?= )/g, ''))
+  const joinCommand = (await example(/xargs/)).replace(' recover ', ' recover --from cluster ')
+  await inPod(joinCommand.replace(/\n? *kubectl .*? --(?= )/g, ''))
   await expectHealthy('early')
 }, 600_000)
