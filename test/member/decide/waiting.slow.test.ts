@@ -18,6 +18,11 @@ import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 
 const noLeader = 'etcdserver: no leader'
+/** The client and the server both time a write's deadline, and either can be first. */
+const timedOut = [
+  { code: 'DEADLINE_EXCEEDED', message: expect.any(String) },
+  { code: 'UNAVAILABLE', message: 'etcdserver: request timed out' },
+]
 const unparsed = { encode: (bytes) => bytes, decode: (bytes) => bytes }
 const served = [
   '/etcdserverpb.Maintenance/Status',
@@ -130,9 +135,7 @@ test.each([
     const invalid = client.unary(KvService.put, putRequest(''), 50_000)
     const read = client.unary(KvService.range, rangeRequest, 50_000)
     // The revision below shows that these two never run.
-    expect(await client.unary(KvService.put, putRequest('late'), 50)).toMatchObject({
-      failure: { code: 'DEADLINE_EXCEEDED' },
-    })
+    expect((await client.unary(KvService.put, putRequest('late'), 50)).failure).toBeOneOf(timedOut)
     expect(await post(endpoint, 'kv/put', { key: btoa('http') })).toContain(noLeader)
     expect(await post(endpoint, 'kv/range', { key: btoa('key') })).toContain(noLeader)
     await Promise.all([start(1), started])
