@@ -7,6 +7,7 @@ import { install } from '../../../src/member/data-directory/install.js'
 import type { MemberIdentity } from '../../../src/member/data-directory/member-identity.js'
 import { inspectDisk } from '../../../src/member/decide/inspect-disk.js'
 import { systemDisk } from '../../../src/member/system/disk.js'
+import { entryPoint } from '../../support/member-process.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
@@ -275,10 +276,15 @@ describe('rejects in one line and leaves unchanged', () => {
     const reason = 'permission denied: it must be readable and writable'
     const before = await pictureOf(root)
     for (const directory of [path, join(root, 'deep', 'another')]) {
-      expect(await unprivilegedError(directory)).toEqual({
+      const message = `data directory ${directory}: ${reason}`
+      expect(await serveUnprivileged(directory)).toMatchObject({
+        code: 1,
+        output: `metastore: ${message}\n`,
+      })
+      expect(await embedUnprivileged(directory)).toEqual({
         name: 'MetastoreError',
         code: 'data-directory-unusable',
-        message: `data directory ${directory}: ${reason}`,
+        message,
       })
     }
     expect(await pictureOf(root)).toEqual(before)
@@ -287,14 +293,25 @@ describe('rejects in one line and leaves unchanged', () => {
 })
 
 /** Root bypasses file permissions, and some builds of Node 20 disable `process.seteuid`. */
-async function unprivilegedError(directory: string) {
+function runUnprivileged(...nodeArgs: string[]) {
   const restricted = ['setpriv', '--bounding-set=-dac_override', '--inh-caps=-all']
   const [command, ...args] = [...(process.geteuid?.() === 0 ? restricted : []), process.execPath]
+  return StartedProcess.run({ command, args: [...args, ...nodeArgs] })
+}
+
+function serveUnprivileged(directory: string) {
+  const listen = ['client', 'peer'].map((kind) => `--listen-${kind}-urls=http://127.0.0.1:0`)
+  const flags = ['--log-level=error', '--engine=memory', `--data-dir=${directory}`]
+  return runUnprivileged(entryPoint, ...flags, ...listen)
+}
+
+/** Returns the error. */
+async function embedUnprivileged(directory: string) {
   const program = `
     const { Metastore } = await import('metastore-server')
     await Metastore.create({ engine: 'memory', dataDirectory: process.argv[1] }).catch(
       ({ name, code, message }) => console.log(JSON.stringify({ name, code, message })),
     )`
-  args.push('--input-type=module', '--eval', program, directory)
-  return JSON.parse((await StartedProcess.run({ command, args })).output)
+  const { output } = await runUnprivileged('--input-type=module', '--eval', program, directory)
+  return JSON.parse(output)
 }
