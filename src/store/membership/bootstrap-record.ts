@@ -27,7 +27,7 @@ export interface RecordedHistory {
 }
 
 /** No member has this ID. */
-const recordId = 0n
+export const bootstrapRecordId = 0n
 /** The format is the fourth field, which format 1 lacks. */
 const earlyCompactionFormat = 2n
 
@@ -40,11 +40,13 @@ export function bootstrapCommand(record: BootstrapRecord): PublishMember {
   const { memberId, directoryId, restoredHash } = record
   const peerUrls = [memberId, directoryId, BigInt(restoredHash)].map(toHexId)
   if (record.compactsEarly) peerUrls.push(toHexId(earlyCompactionFormat))
-  return PublishMember.create({ memberId: recordId, peerUrls })
+  return PublishMember.create({ memberId: bootstrapRecordId, peerUrls })
 }
 
 export function recordedBootstrap(engine: Pick<Engine, 'get'>): BootstrapRecord | undefined {
-  const fields = recordedMember(engine, recordId)?.peerUrls.map((hex) => BigInt(`0x${hex}`))
+  const fields = recordedMember(engine, bootstrapRecordId)?.peerUrls.map((hex) =>
+    BigInt(`0x${hex}`),
+  )
   if (fields === undefined) return undefined
   const [memberId = 0n, directoryId = 0n, restoredHash = 0n, format = 1n] = fields
   const compactsEarly = format === earlyCompactionFormat

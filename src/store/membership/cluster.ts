@@ -31,6 +31,7 @@ import {
 import type { StoreContext } from '../context.js'
 import { internalHeader } from '../proposal-rules/headers.js'
 import type { CallerOptions, Cluster } from '../store.js'
+import { bootstrapRecordId } from './bootstrap-record.js'
 import { followLeadership } from './leadership.js'
 import {
   type ClusterCondition,
@@ -380,6 +381,7 @@ export class ClusterService implements Cluster {
     const condition = this.#condition()
     const { members } = condition
     if (add !== undefined) {
+      requireUnreserved(add.memberId)
       if (members.some(({ id }) => id === add.memberId)) return undefined
       // A retry can also arrive after the member's removal, and IDs are never reused.
       if (this.members.isRemoved(add.memberId)) {
@@ -449,6 +451,12 @@ export class ClusterService implements Cluster {
       active: new Set([node.status().nodeId, ...active.map(({ id }) => id)]),
       inSync: new Set(inSync.map(({ id }) => id)),
     }
+  }
+}
+
+function requireUnreserved(id: bigint): void {
+  if (id === bootstrapRecordId || id === removedMemberId) {
+    throw new MetastoreError('configuration-invalid', `member ID ${toHexId(id)} is reserved`)
   }
 }
 

@@ -85,6 +85,19 @@ test('a retried addition does not bring back a member that was removed meanwhile
   await expect(cluster.wait(send())).rejects.toMatchObject({ code: 'member-not-found' })
 })
 
+test.each([0n, 2n ** 64n - 1n])('a peer cannot add the reserved member ID %s', async (memberId) => {
+  await using cluster = await startCluster()
+  const leader = await cluster.leader()
+  const { bootstrap } = leader.recorded
+  const add = AddedMember.create({ memberId, peerUrls, isLearner: true })
+  const request = MemberChangeRequest.create({ add })
+  await expect(
+    cluster.wait(leader.cluster.handleForwarded(request, new CancelSource())),
+  ).rejects.toMatchObject({ code: 'configuration-invalid' })
+  expect(leader.recorded.bootstrap).toEqual(bootstrap)
+  expect(await leader.members()).toHaveLength(3)
+})
+
 test('a manually promoted replacement also replaces the lost member', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
