@@ -1,3 +1,4 @@
+import { writableDiskBytes } from '../../base/disk/disk-guard.js'
 import type { Plan } from '../format/index.js'
 
 /** A restore copies a state up to this size out of its replay. A larger one stays where it is. */
@@ -14,12 +15,15 @@ export interface RestoreSizes {
   readonly peakBytes?: number | undefined
 }
 
-/** Estimates the most space that restoring a plan takes in the data directory. */
+/** Estimates the space that the data directory needs to restore a plan and then accept a write. */
 export function restoreSpaceBytes(
   { bases }: Pick<Plan, 'bases'>,
   { engine, recordsBytes = 0, peakBytes = 0 }: RestoreSizes = {},
 ): number {
   const stateBytes = Math.max(bases[0]?.sizeBytes ?? 0, peakBytes)
   const copiedBytes = engine === 'memory' ? 2 * stateBytes : Math.min(stateBytes, maxCopiedBytes)
-  return Math.ceil(overhead * stateBytes) + copiedBytes + recordsBytes
+  return Math.max(
+    Math.ceil(overhead * stateBytes) + copiedBytes + recordsBytes,
+    writableDiskBytes(stateBytes, recordsBytes, { isStoredAsSnapshots: engine === 'memory' }),
+  )
 }

@@ -31,6 +31,20 @@ const margins = { records: 3, 'replicated-records': 2, 'transferred-records': 1.
 
 export type Growth = keyof typeof margins
 
+/** A disk size at which {@link DiskGuard} still admits keys beside the engine's rows and `otherBytes`. */
+export function writableDiskBytes(
+  rowBytes: number,
+  otherBytes: number,
+  { isStoredAsSnapshots }: { readonly isStoredAsSnapshots: boolean },
+): number {
+  const rewriteBytes = isStoredAsSnapshots
+    ? snapshotOverhead * rowBytes
+    : Math.min(rowBytes, maxCompactionBytes)
+  const bytes = rowBytes + otherBytes + rewriteBytes
+  // The margin and the two reserves take up to 3/16 of the disk. The rest is for the logs.
+  return Math.ceil(bytes + Math.min(bytes / 4, 2 * maxMarginBytes))
+}
+
 /** What writers need to know about their disk. */
 export interface SpaceGuard {
   /**

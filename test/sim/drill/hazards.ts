@@ -51,7 +51,7 @@ export const hazards: Record<string, Hazard> = {
     },
   },
   'the data has grown, and the volumes are as small as the estimate': {
-    // The estimate covers the restore and a first write, not the space that a running member keeps free.
+    // The estimate covers the restore and a first write, not later growth.
     until: 'written',
     async prepare(site) {
       for (let count = 0; count < 8; count++) {
