@@ -31,15 +31,21 @@ const margins = { records: 3, 'replicated-records': 2, 'transferred-records': 1.
 
 export type Growth = keyof typeof margins
 
+function compactionBytes(rowBytes: number): number {
+  return Math.min(rowBytes, maxCompactionBytes)
+}
+
+function snapshotBytes(rowBytes: number): number {
+  return snapshotOverhead * rowBytes
+}
+
 /** A disk size at which {@link DiskGuard} still admits keys beside the engine's rows and `otherBytes`. */
 export function writableDiskBytes(
   rowBytes: number,
   otherBytes: number,
   { isStoredAsSnapshots }: { readonly isStoredAsSnapshots: boolean },
 ): number {
-  const rewriteBytes = isStoredAsSnapshots
-    ? snapshotOverhead * rowBytes
-    : Math.min(rowBytes, maxCompactionBytes)
+  const rewriteBytes = isStoredAsSnapshots ? snapshotBytes(rowBytes) : compactionBytes(rowBytes)
   const bytes = rowBytes + otherBytes + rewriteBytes
   // The margin and the two reserves take up to 3/16 of the disk. The rest is for the logs.
   return Math.ceil(bytes + Math.min(bytes / 4, 2 * maxMarginBytes))
@@ -204,12 +210,12 @@ export class DiskGuard implements SpaceGuard {
   get #rewriteBytes(): number {
     const rowBytes = this.#engineBytes + this.#recentKeyBytes
     if (this.#measuredSnapshots === undefined) {
-      return Math.max(0, Math.min(rowBytes, maxCompactionBytes) - this.#marginBytes)
+      return Math.max(0, compactionBytes(rowBytes) - this.#marginBytes)
     }
     const { newestBytes, writtenBytes } = this.#measuredSnapshots
     // Two snapshots are kept, so the next one keeps the space by which the rows have grown.
     const grownBytes = Math.max(0, rowBytes - newestBytes)
-    return Math.max(0, snapshotOverhead * rowBytes + grownBytes - writtenBytes)
+    return Math.max(0, snapshotBytes(rowBytes) + grownBytes - writtenBytes)
   }
 
   #missingIn(reserve: DiskReserve): number {
