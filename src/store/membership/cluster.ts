@@ -31,7 +31,6 @@ import {
 import type { StoreContext } from '../context.js'
 import { internalHeader } from '../proposal-rules/headers.js'
 import type { CallerOptions, Cluster } from '../store.js'
-import { bootstrapRecordId } from './bootstrap-record.js'
 import { followLeadership } from './leadership.js'
 import {
   type ClusterCondition,
@@ -39,6 +38,7 @@ import {
   isDispensable,
   type MemberLimits,
   planHealing,
+  removedMemberId,
   requireAddable,
   requireFreeUrls,
   requireMember,
@@ -48,14 +48,12 @@ import {
   requireRemovable,
   requireReplaceable,
   requireUnchanged,
+  requireUnreserved,
 } from './member-rules.js'
 import { type MemberInfo, type Members, wireMember } from './members.js'
 
 /** A learner cannot be promoted while it lags by more than this many entries. */
 const maxLagOfPromoted = 1000
-
-/** What a readmitted learner replaces. No member has this ID, so every release promotes the learner. */
-const removedMemberId = 2n ** 64n - 1n
 
 /** How often a new leader checks whether all members have responded. */
 const responsePollMs = 10
@@ -451,12 +449,6 @@ export class ClusterService implements Cluster {
       active: new Set([node.status().nodeId, ...active.map(({ id }) => id)]),
       inSync: new Set(inSync.map(({ id }) => id)),
     }
-  }
-}
-
-function requireUnreserved(id: bigint): void {
-  if (id === bootstrapRecordId || id === removedMemberId) {
-    throw new MetastoreError('configuration-invalid', `member ID ${toHexId(id)} is reserved`)
   }
 }
 

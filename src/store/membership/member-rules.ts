@@ -3,7 +3,11 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, toHexId } from '../../base/ids.js'
 import { parseSocketUrl } from '../../base/network/socket-url.js'
 import { parseUrl } from '../../base/network/url.js'
+import { bootstrapRecordId } from './bootstrap-record.js'
 import type { MemberInfo } from './members.js'
+
+/** What a readmitted learner replaces. No member has this ID, so every release promotes the learner. */
+export const removedMemberId = 2n ** 64n - 1n
 
 /** The leader's view of the cluster, used to validate a membership change. */
 export interface ClusterCondition {
@@ -21,6 +25,13 @@ export interface MemberLimits {
   readonly strict: boolean
   /** Whether learners are promoted automatically once they have caught up. */
   readonly autoPromote: boolean
+}
+
+/** @throws MetastoreError `configuration-invalid` */
+export function requireUnreserved(id: bigint): void {
+  if (id === bootstrapRecordId || id === removedMemberId) {
+    throw new MetastoreError('configuration-invalid', `member ID ${toHexId(id)} is reserved`)
+  }
 }
 
 /** @throws MetastoreError as {@link Cluster.addMember} */
