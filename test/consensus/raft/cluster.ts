@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Random } from '../../../src/base/random.js'
 import {
   type Configuration,
+  changed,
+  decodeChange,
   defaultRaftLimits,
   type Entry,
   type HardState,
@@ -172,9 +174,14 @@ export class TestMember {
   }
 
   #configure(entry: Entry): void {
+    const before = this.configurationAt(entry.index - 1)
+    const after = changed(before, decodeChange(entry.data)) ?? before
+    // Raft may already have accepted a later snapshot, whose configuration it keeps.
+    const expected = this.raft.configurationIndex > entry.index ? this.raft.configuration : after
     const configuration = this.raft.applyConfigurationChange(entry)
+    demand(isDeepStrictEqual(configuration, expected), `the result of change ${entry.index}`)
     this.recentConfigurations.push(configuration)
-    this.configurations.set(entry.index, configuration)
+    this.configurations.set(entry.index, after)
   }
 
   /** The configuration after `index` was applied. */
