@@ -10,6 +10,10 @@ export class ChangeAttempt {
     this.#onVerdict = onVerdict
   }
 
+  get hasVerdict(): boolean {
+    return this.#hasFailed || this.#pending === 0
+  }
+
   /** Replaces the receiver of the verdict, and repeats a verdict that is already known. */
   reportTo(onVerdict: OnVerdict | undefined): void {
     this.#onVerdict = onVerdict
@@ -40,6 +44,6 @@ export class ChangeAttempt {
   }
 
   #announce(): void {
-    if (this.#hasFailed || this.#pending === 0) this.#onVerdict?.(!this.#hasFailed)
+    if (this.hasVerdict) this.#onVerdict?.(!this.#hasFailed)
   }
 }

@@ -215,16 +215,17 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     this.#current = this.#staged
     this.#revision = revision
     const judge = (works: boolean): void =>
-      works ? live.works(snapshot) : live.failed(snapshot, listenerFailure)
+      works ? live.works(snapshot) : live.failed(snapshot, listenerFailure, this.#attempt)
     if (previous === undefined || Object.is(previous.value, this.value)) {
       this.#attempt.reportTo(judge)
-      return
+    } else {
+      this.#attempt.reportTo(undefined)
+      this.#attempt = new ChangeAttempt(judge)
+      const change = { value: this.value, previous: previous.value, revision }
+      const calls = this.rawListeners('change').map((listener) => () => listener(change))
+      this.#attempt.run(calls, (error) => report(this, error))
     }
-    this.#attempt.reportTo(undefined)
-    this.#attempt = new ChangeAttempt(judge)
-    const change = { value: this.value, previous: previous.value, revision }
-    const calls = this.rawListeners('change').map((listener) => () => listener(change))
-    this.#attempt.run(calls, (error) => report(this, error))
+    if (!this.#attempt.hasVerdict) live.undecided(snapshot, this.#attempt)
   }
 }
 

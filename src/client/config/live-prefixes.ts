@@ -22,6 +22,7 @@ import {
   type PrefixSnapshot,
 } from './prefix-snapshot.js'
 import { PrefixesSession } from './prefixes-session.js'
+import { ProvisionalCache } from './provisional-cache.js'
 import type { Objection } from './report-tracker.js'
 import type { Reporter } from './reporter.js'
 import { SnapshotCache } from './snapshot-cache.js'
@@ -43,7 +44,7 @@ export interface LivePrefixesOptions {
   /** Rejects the deletion of the last key, for a consumer that has no defaults to return to. */
   readonly keepsLastKeys?: boolean | undefined
   readonly cacheFile?: string | undefined
-  /** An accepted snapshot is cached only once {@link LivePrefixes.works} is called for it. */
+  /** An accepted snapshot is cached only through {@link LivePrefixes.works} or `undecided`. */
   readonly awaitsVerdict?: boolean | undefined
   /** Aborting cancels the first load, or closes. */
   readonly signal?: CancelSignal | undefined
@@ -79,6 +80,7 @@ export class LivePrefixes {
   readonly #options: LivePrefixesOptions
   readonly #closed = new CancelSource()
   readonly #cache: SnapshotCache | undefined
+  readonly #provisional: ProvisionalCache | undefined
   readonly #cached: Promise<PrefixSnapshot | undefined> | undefined
   #accepted: PrefixSnapshot | undefined
   #lastGood: PrefixSnapshot | undefined
@@ -95,6 +97,7 @@ export class LivePrefixes {
     const { cacheFile, prefixes, onError } = options
     this.#options = options
     if (cacheFile !== undefined) this.#cache = new SnapshotCache(cacheFile, prefixes, onError)
+    this.#provisional = this.#cache && new ProvisionalCache(this.#cache, options.clock)
     this.#cached = this.#cache?.read().then((snapshot) => {
       this.#lastGood = snapshot
       return snapshot
@@ -141,15 +144,24 @@ export class LivePrefixes {
     this.#options.reporter?.run(snapshot)
   }
 
+  /** The service may never finish this attempt to apply a snapshot, which must not freeze the cache. */
+  undecided(snapshot: PrefixSnapshot, attempt: object): void {
+    this.#provisional?.add(snapshot, attempt)
+    if (this.#closed.aborted) this.#provisional?.saveNow()
+  }
+
   /** The service could not apply this accepted snapshot, and so rejects it. */
-  failed(snapshot: PrefixSnapshot, objection: Objection): void {
+  failed(snapshot: PrefixSnapshot, objection: Objection, attempt?: object): void {
+    this.#provisional?.revoke(attempt, this.#lastGood)
     this.#options.reporter?.fail(snapshot, objection, this.#lastGood)
   }
 
   /** Caches a snapshot, without reporting that the service uses it. */
   keep(snapshot: PrefixSnapshot): void {
     const newest = hasSameContents(snapshot, this.snapshot) ? this.snapshot : snapshot
-    const isNew = this.#lastGood === undefined || !hasSameContents(newest, this.#lastGood)
+    const wasProvisional = this.#provisional?.clear()
+    const isNew =
+      wasProvisional || this.#lastGood === undefined || !hasSameContents(newest, this.#lastGood)
     this.#lastGood = newest
     if (newest.fromCache || !(isNew || this.#hasLoadedSinceSave || this.#cache?.hasFailed)) return
     this.#hasLoadedSinceSave = false
@@ -339,6 +351,7 @@ export class LivePrefixes {
   #stop(reason: unknown): void {
     if (this.#closed.aborted) return
     this.#closed.abort(reason)
+    this.#provisional?.saveNow()
     this.#setInSync(false)
     this.#options.onClose?.(reason)
   }

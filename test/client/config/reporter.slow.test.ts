@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import * as v from 'valibot'
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { ProcessRef } from '../../../src/base/time/process-ref.js'
 import { connectStore, type RemoteStore, textClient } from '../../../src/client/index.js'
@@ -108,6 +108,72 @@ test('a listener that finishes after a later change does not replace it in the c
   await reportOf(client, runs(last))
   await config.close()
   expect(readFileSync(cacheFile, 'utf8')).toContain('EF3')
+})
+
+describe('a listener whose promise stays pending', () => {
+  async function start() {
+    const { client, faulty, clock, cacheFile } = await setUp()
+    const config = await faulty.config('shop', Shop, { cacheFile, onError: () => {} })
+    onTestFinished(() => config.close())
+    const promises = {}
+    config.on(
+      'change',
+      ({ value }) =>
+        new Promise((resolve, reject) => {
+          promises[value.zip] = { resolve, reject }
+        }),
+    )
+    async function change(zip, thenMs) {
+      await client.put('shop/zip', zip)
+      await waitFor('the listener', () => promises[zip])
+      await clock.advance(thenMs)
+      return promises[zip]
+    }
+    const cached = () => JSON.parse(readFileSync(cacheFile, 'utf8')).data.layers[0][0][1]
+    const untilCached = (zip) => waitFor(`${zip} in the cache`, () => cached() === zip)
+    return { config, change, cached, untilCached }
+  }
+
+  test('delays the cache by 3 s even amid changes, or until it is closed', async () => {
+    const { config, change, cached, untilCached } = await start()
+    await change('CD2', 2000)
+    await change('EF3', 1000)
+    await untilCached('EF3')
+    await change('GH4', 0)
+    await config.close()
+    expect(cached()).toBe('GH4')
+  })
+
+  test('takes only its own change out of the cache by failing late', async () => {
+    const { config, change, cached, untilCached } = await start()
+    async function failLate(zip, previous) {
+      const { reject } = await change(zip, 3000)
+      await untilCached(zip)
+      reject(new Error('late'))
+      await untilCached(previous)
+    }
+    await failLate('CD2', 'AB1')
+    await change('EF3', 3000)
+    await failLate('GH4', 'EF3')
+    await (await change('IJ5', 0)).reject(new Error('early'))
+    await config.close()
+    expect(cached()).toBe('EF3')
+  })
+
+  test('does not keep the last good settings from returning to the cache', async () => {
+    const { change, untilCached } = await start()
+    await change('CD2', 3000)
+    await untilCached('CD2')
+    await (await change('AB1', 0)).resolve()
+    await untilCached('AB1')
+  })
+
+  test('can close the configuration itself', async () => {
+    const { config, change, untilCached } = await start()
+    config.on('change', () => config.close())
+    await change('CD2', 0)
+    await untilCached('CD2')
+  })
 })
 
 test('a prefix that only starts like a watched one can hold the report', async () => {
