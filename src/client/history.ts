@@ -70,7 +70,7 @@ export interface KeyDifference<Value> {
   readonly before: Entry<Value> | undefined
   /** Undefined if the key was deleted, or its value is malformed and was reported. */
   readonly after: Entry<Value> | undefined
-  /** The key is attached to a lease or holds consumer offsets at either point, so a rollback skips it. */
+  /** A rollback skips the key: it is leased at either point, or its consumer offsets still exist or lost their topic. */
   readonly leased: boolean
 }
 

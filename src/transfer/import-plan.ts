@@ -1,4 +1,9 @@
-import { belongsToClient } from '../base/keys/client-keys.js'
+import {
+  areLostOffsets,
+  belongsToClient,
+  type HasTopic,
+  holdsOffsets,
+} from '../base/keys/client-keys.js'
 import { ImportError } from './file-entry.js'
 import type { ImportFile } from './import-file.js'
 import { neighborFolder } from './neighbors.js'
@@ -32,13 +37,15 @@ export interface ImportPlan {
   readonly unchangedEntries: readonly StoredEntry[]
   /** The changes, one transaction per batch. Deletions come last, in case a batch fails. */
   readonly batches: readonly (readonly Change[])[]
-  /** The keys that pruning leaves to their clients, in key order. */
+  /** The keys that are left to their clients, in key order. */
   readonly skipped: readonly ByteString[]
   /** Says which neighboring folders were not pruned. */
   readonly warning: string | undefined
 }
 
 interface PlanOptions {
+  /** From `readTopics`, for the file's entries. */
+  readonly hasTopic: HasTopic
   readonly prune?: boolean
   /** Whether to prune a {@link neighborFolder} even if the file has no keys in it. */
   readonly pruneNeighbors?: boolean
@@ -57,16 +64,17 @@ const requestOverheadBytes = 256
 
 /**
  * Compares a file with the store. Like a rollback, pruning skips a key that belongs to a client,
- * now or in the file. A configuration file that names a leased key changes its value.
+ * now or in the file. A configuration file that names a leased key changes its value. Consumer
+ * offsets are written only if they are lost.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
  * @throws ImportError if the file cannot be used to prune, or an entry fits no transaction
  */
 export function planImport(
   file: ImportFile,
   current: Iterable<StoredEntry>,
-  options: PlanOptions = {},
+  options: PlanOptions,
 ): ImportPlan {
-  const { prune = false, limits = defaultTransactionLimits } = options
+  const { hasTopic, prune = false, limits = defaultTransactionLimits } = options
   const scope = prune ? pruningPrefix(file) : undefined
   const remaining = new Map<ByteString, StoredEntry>()
   for (const entry of current) remaining.set(entry.key, entry)
@@ -87,9 +95,11 @@ export function planImport(
     const { key, value, line, isLeased } = entry
     const before = remaining.get(key)
     remaining.delete(key)
-    if (prune && (belongsToClient(entry) || (file.isDump && belongsToClient(before))))
+    if (areLostOffsets(entry, before, hasTopic)) add({ key, before, after: value }, line)
+    else if (prune && (belongsToClient(entry) || (file.isDump && belongsToClient(before))))
       skipped.push(key)
     else if (before?.value === value) unchangedEntries.push(before)
+    else if (holdsOffsets(entry) || holdsOffsets(before)) skipped.push(key)
     else if (before === undefined && isLeased)
       add({ key, before, after: value, losesLease: true }, line)
     else add({ key, before, after: value }, line)
@@ -125,10 +135,10 @@ export function plannedKeys({ changes, unchangedEntries }: ImportPlan): Set<Byte
   return new Set([...changes, ...unchangedEntries].map(({ key }) => key))
 }
 
-/** Returns a filter that drops the keys that belong to clients, unless they are planned. */
+/** Returns a filter that drops consumer offsets, and leased keys unless they are planned. */
 export function concernsImport(plan: ImportPlan): (entry: StoredEntry) => boolean {
   const planned = plannedKeys(plan)
-  return (entry) => !belongsToClient(entry) || planned.has(entry.key)
+  return (entry) => !holdsOffsets(entry) && (!entry.isLeased || planned.has(entry.key))
 }
 
 /** Upper bound for the protobuf framing of a change in an import request. */

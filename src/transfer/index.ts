@@ -33,6 +33,7 @@ export {
 export { mergeFlat, mergeNested } from './layered-entries.js'
 export { neighborWarning } from './neighbors.js'
 export { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
+export { readTopics } from './topic-reading.js'
 export type {
   FailureKind,
   Guard,

@@ -6,6 +6,8 @@ export type ByteString = string
 export interface StoredEntry {
   readonly key: ByteString
   readonly value: ByteString
+  /** Set if the entry was read from a server. */
+  readonly createRevision?: number
   readonly modRevision: number
   readonly isLeased: boolean
 }

@@ -1,6 +1,6 @@
 // Plans the undo of one revision, as `git revert` does for a commit.
 
-import { belongsToClient } from '../base/keys/client-keys.js'
+import { areLostOffsets, belongsToClient, type HasTopic } from '../base/keys/client-keys.js'
 import { type Change, fitsOneRevision, type TransactionLimits } from './import-plan.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 
@@ -38,14 +38,17 @@ export class UndoError extends Error {}
 
 /**
  * Compares values, so a key that has changed and changed back is no conflict. Like a rollback,
- * it skips a key that belongs to a client, here before the revision, after it or now.
+ * it skips a key that belongs to a client, here before the revision, after it or now, but restores
+ * lost consumer offsets.
  * @param limits those of `Keys.Import`
+ * @param hasTopic from `readTopics`, for the entries before the revision
  * @throws UndoError
  */
 export function planUndo(
   revision: number,
   { keys, hasTopicMetadata }: RevisionContents,
   limits: TransactionLimits,
+  hasTopic: HasTopic,
 ): UndoPlan {
   if (hasTopicMetadata) {
     throw new UndoError(
@@ -57,7 +60,10 @@ export function planUndo(
   const skipped: ByteString[] = []
   let unchanged = 0
   for (const { key, before, after, current } of keys) {
-    if ([before, after, current].some(belongsToClient)) {
+    if (
+      [before, after, current].some(belongsToClient) &&
+      !areLostOffsets(before, current, hasTopic)
+    ) {
       skipped.push(key)
     } else if (before?.value === after?.value) {
       // The revision wrote the value that the key already had, so any later change stays.

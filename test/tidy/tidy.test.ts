@@ -159,6 +159,8 @@ const portable = [
   'src/base/keys/secrets.ts',
   'src/base/keys/consumer-offsets.ts',
   'src/base/keys/client-keys.ts',
+  'src/base/keys/topic-names.ts',
+  'src/base/keys/reserved-prefix.ts',
   'src/base/encoding/byte-string.ts',
   'src/base/time/point-in-time.ts',
   'src/base/time/written-date.ts',

@@ -7,6 +7,7 @@ import {
   planImport,
   planUndo,
   readImportFile,
+  readTopics,
 } from '../../src/transfer/index.js'
 
 const stored = (key: string, value = '') => ({ key, value, modRevision: 1, isLeased: false })
@@ -78,5 +79,36 @@ test.each([
     expect(skipped).toEqual(isSkipped ? [key] : [])
     expect(changes.some((change) => change.key === key)).toBe(!isSkipped)
   }
-  expect(concernsImport(planImport(file, []))(entry)).toBe(!isSkipped)
+  expect(concernsImport(planImport(file, [], {}))(entry)).toBe(!isSkipped)
+})
+
+const lost = stored('__consumers/t/c', offsets(1))
+
+test.each([
+  ['were overwritten', lost, stored(lost.key, 'junk'), true],
+  [
+    'are in a look-alike namespace',
+    stored(`__consumers/x/${lost.key}`, lost.value),
+    undefined,
+    true,
+  ],
+  ['were leased', { ...lost, isLeased: true }, undefined, false],
+  ['gave way to a leased key', lost, { ...stored(lost.key), isLeased: true }, false],
+  [
+    'were cleared',
+    { ...lost, value: lost.value.replace('{', '{"isDeleted":true,') },
+    undefined,
+    false,
+  ],
+])('an undo of offsets that %s', (_, before, current, isRestored) => {
+  const keys = [{ key: before.key, before, after: current, current }]
+  const hasTopic = (key) => key === '__metastore/topics/t'
+  const { changes } = planUndo(2, { keys }, defaultTransactionLimits, hasTopic)
+  expect(changes.map(({ after }) => after)).toEqual(isRestored ? [lost.value] : [])
+})
+
+test('a topic that may not be read counts as existing, but any other failure is an error', async () => {
+  const failing = (kind) => ({ read: () => Promise.reject(new Error(kind)), kindOf: () => kind })
+  expect((await readTopics(failing('denied'), [lost]))('__metastore/topics/t', 1)).toBe(true)
+  await expect(readTopics(failing('unknown'), [lost])).rejects.toThrow('unknown')
 })

@@ -2,9 +2,10 @@
 // the outcome of a log entry, so changing it needs a new required version.
 
 import { offsetsFolder, parseOffsets } from './consumer-offsets.js'
+import { topicsFolder } from './topic-names.js'
 
 /** Any prefix can be a namespace. */
-const offsetsKeyPattern = new RegExp(`${offsetsFolder}[\\w.-]{1,249}/.`, 's')
+const offsetsKeyPattern = new RegExp(`${offsetsFolder}(?=([\\w.-]{1,249})/.)`, 'gs')
 
 interface KeyVersion {
   readonly key: { toString(): string }
@@ -14,15 +15,46 @@ interface KeyVersion {
 
 /** Whether a key is leased or holds a consumer's offsets. False for a key that does not exist. */
 export function belongsToClient(entry: KeyVersion | undefined): boolean {
-  if (entry === undefined) return false
-  if (entry.isLeased) return true
-  if (!isNamedLikeOffsets(entry.key.toString())) return false
+  return entry?.isLeased === true || holdsOffsets(entry)
+}
+
+export function holdsOffsets(entry: KeyVersion | undefined): boolean {
+  if (entry === undefined || !isNamedLikeOffsets(entry.key.toString())) return false
   return typeof parseOffsets(entry.value.toString())?.owner === 'string'
+}
+
+/** Whether the topic with this metadata key exists, and has this ID: the key's create revision. */
+export type HasTopic = (topicKey: string, topicId: number) => boolean
+
+/**
+ * Whether `wanted` holds offsets that are absent now, of a topic that still exists. These are
+ * restored, because no client writes them again, unlike a leased key.
+ */
+export function areLostOffsets(
+  wanted: KeyVersion | undefined,
+  current: KeyVersion | undefined,
+  hasTopic: HasTopic,
+): boolean {
+  if (wanted === undefined || wanted.isLeased || belongsToClient(current)) return false
+  const topicKeys = topicKeysOf(wanted)
+  const stored = topicKeys.length > 0 ? parseOffsets(wanted.value.toString()) : undefined
+  if (stored === undefined || stored.isDeleted === true) return false
+  return topicKeys.some((key) => hasTopic(key, stored.topicId))
+}
+
+/**
+ * The metadata keys of the topics that an entry's offsets can belong to. There are several if the
+ * namespace or the consumer's name contains the offsets folder too.
+ */
+export function topicKeysOf(entry: KeyVersion | undefined): string[] {
+  if (entry === undefined || !holdsOffsets(entry)) return []
+  const matches = entry.key.toString().matchAll(offsetsKeyPattern)
+  return Array.from(matches, ([, name]) => `${topicsFolder}${name}`)
 }
 
 /** Tells the two kinds apart among keys that belong to a client. The name alone proves nothing. */
 export function isNamedLikeOffsets(key: string): boolean {
-  return offsetsKeyPattern.test(key)
+  return key.search(offsetsKeyPattern) >= 0
 }
 
 /** Counts keys that belong to clients, as in `2 leased keys and 1 consumer offset key`. */

@@ -85,8 +85,14 @@ export async function readAtomicLimits(store: ImportStore): Promise<TransactionL
   }
 }
 
-export function entryOf({ key, value, modRevision, lease }: KeyValue): StoredEntry {
-  return { key: toByteString(key), value: toByteString(value), modRevision, isLeased: lease !== 0n }
+export function entryOf({ key, value, createRevision, modRevision, lease }: KeyValue): StoredEntry {
+  return {
+    key: toByteString(key),
+    value: toByteString(value),
+    createRevision,
+    modRevision,
+    isLeased: lease !== 0n,
+  }
 }
 
 function readOf({ key: name, rangeEnd }: KeyRead): RequestOp {

@@ -1,11 +1,19 @@
 import { MetastoreError } from '../../base/errors/errors.js'
-import { DiffRequest, DiffResponse, RollbackRequest, RollbackResponse } from '../../wire/index.js'
+import {
+  type Command,
+  DiffRequest,
+  DiffResponse,
+  RollbackRequest,
+  RollbackResponse,
+} from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import {
   clientKeysVersion,
   keysOf,
+  lostOffsetsVersion,
   permissionsForRange,
   planRollback,
+  type RollbackPlan,
   readDiff,
 } from '../mvcc/index.js'
 import type { CallerOptions } from '../store.js'
@@ -54,16 +62,33 @@ export async function rollback(
   const keys = keysOf(request.key, request.rangeEnd)
   await node.readIndex(options)
   state.keyValues.auth.require(caller, { access: 'write', keys })
-  const { growthBytes, skipsOffsets } = await reads.run(async (share) => {
+  const { growthBytes, command } = await reads.run(async (share) => {
+    const { revision } = state
     const plan = await state.keyValues.compare(planRollback, request, share)
-    return { growthBytes: plan.cost, skipsOffsets: plan.skipsOffsets }
+    return { growthBytes: plan.cost, command: commandFor(request, plan, revision, versions) }
   }, options)
-  // The newer command rules out a downgrade, so its first use waits until it makes a difference.
-  const isNewer = skipsOffsets || versions.isRequired(clientKeysVersion)
-  const command = isNewer ? { rollbackSettings: request } : { rollback: request }
   const response = await proposer.propose<RollbackResponse>(command, { ...options, growthBytes })
   if (state.keyValues.auth.mayRead(caller, keys)) return response
   return RollbackResponse.create({ ...response, skippedKeys: [] })
+}
+
+/** A newer command rules out a downgrade, so its first use waits until it makes a difference. */
+function commandFor(
+  request: RollbackRequest,
+  { skipsOffsets, restoresOffsets }: RollbackPlan,
+  plannedAt: number,
+  versions: RollbackParts['versions'],
+): Partial<Command> {
+  if (versions.isRequired(lostOffsetsVersion)) return { rollbackWithOffsets: request }
+  if (!restoresOffsets) {
+    const isNewer = skipsOffsets || versions.isRequired(clientKeysVersion)
+    return isNewer ? { rollbackSettings: request } : { rollback: request }
+  }
+  if (skipsOffsets || versions.allSupport(lostOffsetsVersion))
+    return { rollbackWithOffsets: request }
+  // The oldest command treats offsets as settings, which gives this plan unless a consumer writes first.
+  const ifUnchangedSince = request.ifUnchangedSince || plannedAt
+  return { rollback: RollbackRequest.create({ ...request, ifUnchangedSince }) }
 }
 
 export function checkRevision(field: string, revision: number, minimum: number): void {

@@ -37,6 +37,7 @@ export {
   clusterVersion,
   downgradeTarget,
   firstVersion,
+  lostOffsetsVersion,
   namedGrantsVersion,
   quotaBypassVersion,
   type Release,
@@ -62,4 +63,4 @@ export {
 export { Sweeper } from './sweeper.js'
 export type { Lease } from './tables/lease-table.js'
 export { isRemovedMember, recordedMember } from './tables/member-record.js'
-export { planRollback } from './writes/rollback-plan.js'
+export { planRollback, type RollbackPlan } from './writes/rollback-plan.js'

@@ -2,6 +2,7 @@ import {
   defaultTransactionLimits,
   planUndo,
   prepareAtomicWrite,
+  readTopics,
   type StoredEntry,
   type UndoPlan,
   WriteConflict,
@@ -29,9 +30,10 @@ export async function previewUndo(
   revision: number,
   signal: AbortSignal,
 ): Promise<UndoPreview> {
+  const store = transferStoreOf(server, signal)
   const [response, limits = defaultTransactionLimits] = await Promise.all([
     server.call<RevisionResponse>('metastore/history/revision', { revision }, signal),
-    transferStoreOf(server, signal).readAtomicLimits(),
+    store.readAtomicLimits(),
   ])
   const entry = (kv: KeyValue | undefined): StoredEntry | undefined => kv && entryOf(kv)
   const keys = (response.changes ?? []).map(({ before, after, current }) => {
@@ -39,7 +41,11 @@ export async function previewUndo(
     return { key, before: entry(before), after: entry(after), current: entry(current) }
   })
   const hasTopicMetadata = response.has_topic_metadata ?? false
-  const plan = planUndo(revision, { keys, hasTopicMetadata }, limits)
+  const hasTopic = await readTopics(
+    store,
+    keys.map(({ before }) => before),
+  )
+  const plan = planUndo(revision, { keys, hasTopicMetadata }, limits, hasTopic)
   const conflicts = new Set(plan.conflicts)
   const changes = [...conflicts, ...plan.changes.filter((change) => !conflicts.has(change))].map(
     (change) => ({ ...change, before: change.before?.value, isConflict: conflicts.has(change) }),

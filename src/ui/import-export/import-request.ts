@@ -14,6 +14,7 @@ import {
   readAtomicity,
   readCurrent,
   readImportFile,
+  readTopics,
   WriteConflict,
 } from '../../transfer/index.js'
 import { type Bytes, excerpt } from '../base/bytes.js'
@@ -73,7 +74,8 @@ export async function previewImport(
   const store = transferStoreOf(server, signal)
   const scope = prune ? pruningPrefix(parsed) : undefined
   const { entries, revision } = await readCurrent(store, parsed, { prefix: scope, limits })
-  const plan = planImport(parsed, entries, { prune })
+  const hasTopic = await readTopics(store, parsed.entries)
+  const plan = planImport(parsed, entries, { hasTopic, prune })
   const warnings = await importWarnings(plan.changes, {
     prefix: parsed.prefix,
     typed,

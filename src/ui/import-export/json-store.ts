@@ -142,10 +142,17 @@ function operationOf({ key, before, after }: Change): object {
   }
 }
 
-export function entryOf({ key, value, mod_revision, lease = '0' }: KeyValue): StoredEntry {
+export function entryOf({
+  key,
+  value,
+  create_revision,
+  mod_revision,
+  lease = '0',
+}: KeyValue): StoredEntry {
   return {
     key: fromBase64(key),
     value: fromBase64(value),
+    createRevision: Number(create_revision),
     modRevision: Number(mod_revision),
     isLeased: lease !== '0',
   }

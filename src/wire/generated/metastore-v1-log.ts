@@ -1637,6 +1637,7 @@ export interface Command {
   stopCorruptMember?: StopCorruptMember | undefined
   rollback?: RollbackRequest | undefined
   rollbackSettings?: RollbackRequest | undefined
+  rollbackWithOffsets?: RollbackRequest | undefined
   stamp?: Stamp | undefined
 }
 
@@ -1665,6 +1666,7 @@ export const Command: CommandCodec = {
     stopCorruptMember: init.stopCorruptMember,
     rollback: init.rollback,
     rollbackSettings: init.rollbackSettings,
+    rollbackWithOffsets: init.rollbackWithOffsets,
     stamp: init.stamp,
   }),
   encode: (message: Command) => {
@@ -1697,6 +1699,7 @@ function readCommand(reader: Reader): Command {
   let stopCorruptMember: StopCorruptMember | undefined
   let rollback: RollbackRequest | undefined
   let rollbackSettings: RollbackRequest | undefined
+  let rollbackWithOffsets: RollbackRequest | undefined
   let stamp: Stamp | undefined
   while (reader.more()) {
     const tag = reader.tag()
@@ -1729,6 +1732,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1753,6 +1757,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1777,6 +1782,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1801,6 +1807,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1825,6 +1832,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1849,6 +1857,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1873,6 +1882,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1897,6 +1907,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1921,6 +1932,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1945,6 +1957,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1969,6 +1982,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -1993,6 +2007,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -2017,6 +2032,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -2041,6 +2057,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -2065,6 +2082,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -2089,6 +2107,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         rollback = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -2113,6 +2132,7 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -2137,6 +2157,32 @@ function readCommand(reader: Reader): Command {
         changeMembers = undefined
         stopCorruptMember = undefined
         rollback = undefined
+        rollbackWithOffsets = undefined
+        reader.leave(outer)
+        break
+      }
+      case 170: {
+        const outer = reader.enter()
+        reader.once(rollbackWithOffsets)
+        rollbackWithOffsets = RollbackRequest.read(reader)
+        put = undefined
+        deleteRange = undefined
+        txn = undefined
+        compaction = undefined
+        leaseGrant = undefined
+        leaseRevoke = undefined
+        leaseCheckpoint = undefined
+        publishMember = undefined
+        setClusterVersion = undefined
+        alarm = undefined
+        setDowngrade = undefined
+        setQuota = undefined
+        changeAuth = undefined
+        grantToken = undefined
+        changeMembers = undefined
+        stopCorruptMember = undefined
+        rollback = undefined
+        rollbackSettings = undefined
         reader.leave(outer)
         break
       }
@@ -2171,11 +2217,17 @@ function readCommand(reader: Reader): Command {
     stopCorruptMember,
     rollback,
     rollbackSettings,
+    rollbackWithOffsets,
     stamp,
   }
 }
 
 function writeCommand(message: Command, writer: Writer): void {
+  if (message.rollbackWithOffsets !== undefined) {
+    const mark = writer.mark()
+    RollbackRequest.write(message.rollbackWithOffsets, writer)
+    writer.message(170, mark)
+  }
   if (message.rollbackSettings !== undefined) {
     const mark = writer.mark()
     RollbackRequest.write(message.rollbackSettings, writer)

@@ -96,10 +96,11 @@ function kindOf({
   header,
   rollback,
   rollbackSettings,
+  rollbackWithOffsets,
   leaseRevoke,
 }: Command): RevisionInfo['kind'] {
   if (stamp === undefined) return RevisionKind.UNKNOWN
-  if (rollback ?? rollbackSettings) return RevisionKind.ROLLBACK
+  if (rollback ?? rollbackSettings ?? rollbackWithOffsets) return RevisionKind.ROLLBACK
   if (leaseRevoke !== undefined) {
     return header?.expiredGrant ? RevisionKind.LEASE_EXPIRY : RevisionKind.LEASE_REVOKE
   }

@@ -22,7 +22,8 @@ export function taggedEnd(key: string, tag: string): Buffer {
 /** Undefined if the command is not from a client, or may legitimately be applied more than once. */
 export function tagOf(command: Command): string | undefined {
   const { put, deleteRange, txn, leaseGrant } = command
-  if (command.rollback ?? command.rollbackSettings) return command.stamp?.reason
+  if (command.rollback ?? command.rollbackSettings ?? command.rollbackWithOffsets)
+    return command.stamp?.reason
   if (put !== undefined) return tagOfValue(put.value)
   if (deleteRange !== undefined) return tagOfEnd(deleteRange.rangeEnd)
   if (leaseGrant !== undefined) return `lease ${leaseGrant.id}`

@@ -180,7 +180,8 @@ export class ClusterRun {
       gaps: this.archive?.checker.reportedGaps.length ?? 0,
       infosChecked: this.infos.checked,
       rollbacks: this.appliedLog.commands.filter(
-        ({ command, wrote }) => (command.rollback ?? command.rollbackSettings) && wrote,
+        ({ command, wrote }) =>
+          (command.rollback ?? command.rollbackSettings ?? command.rollbackWithOffsets) && wrote,
       ).length,
       simulatedMs: Math.round(this.clock.nowMs()),
     }

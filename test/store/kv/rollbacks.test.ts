@@ -1,6 +1,6 @@
-import { expect, test } from 'vitest'
-import { anonymous } from '../../../src/base/caller.js'
-import { thisRelease } from '../../../src/store/mvcc/index.js'
+import { expect, test, vi } from 'vitest'
+import { anonymous, topicController } from '../../../src/base/caller.js'
+import { KeyValueState, thisRelease } from '../../../src/store/mvcc/index.js'
 import {
   type ChangeAuth,
   KeyChange,
@@ -119,4 +119,58 @@ test('beside a 0.7.0 member, only a rollback that has offsets to skip is rejecte
   expect(await rejection(rollback())).toBe('not-capable')
   await cluster.wait(cluster.store(1n).deleteRange({ key }))
   expect(await rollback()).toMatchObject({ recreated: 1, deleted: 1, skipped: 1 })
+})
+
+/** Adds a topic, and the offsets of the consumers a and b. Then deletes those of a, at revision 9. */
+async function loseOffsets({ cluster, history }) {
+  const store = cluster.store(1n)
+  const keyOf = (name) => bytes(`k/__consumers/t/${name}`)
+  const save = (name, next) =>
+    store.put({
+      key: keyOf(name),
+      value: bytes(`{"topicId":6,"owner":"o","offsets":{"0":${next}}}`),
+    })
+  const remove = (name) => cluster.wait(store.deleteRange({ key: keyOf(name) }))
+  await cluster.wait(store.put({ key: bytes('__metastore/topics/t') }, { caller: topicController }))
+  for (const name of 'ab') await cluster.wait(save(name, 1))
+  await remove('a')
+  const rollback = (ifUnchangedSince = 0) =>
+    cluster.wait(history.rollback({ ...range, targetRevision: 8, ifUnchangedSince }))
+  return { store, save, remove, rollback }
+}
+
+test('a rollback restores the offsets that its preview showed, while other consumers commit', async () => {
+  await using setup = await start()
+  const { cluster, history } = setup
+  const { store, save, remove, rollback } = await loseOffsets(setup)
+  await cluster.wait(save('b', 2))
+  for (const key of ['k4', 'm']) await cluster.wait(store.put({ key: bytes(key) }))
+  const { diffs, toRevision } = await cluster.wait(history.diff({ ...range, fromRevision: 8 }))
+  expect(diffs.map(({ leased }) => leased)).toEqual([false, true, false])
+  await cluster.wait(save('b', 3))
+  const response = await rollback(toRevision)
+  expect(response).toMatchObject({ recreated: 1, restored: 0, deleted: 1, skipped: 1 })
+  await remove('b')
+  expect(await rejection(rollback(response.header.revision))).toBe('rollback-conflict')
+})
+
+test('beside a 0.8.0 member, a rollback restores offsets or skips them, but not both', async () => {
+  await using setup = await start((id) =>
+    id === 3n ? { release: { ...thisRelease, version: '0.8.0' } } : {},
+  )
+  const { cluster } = setup
+  const { save, remove, rollback } = await loseOffsets(setup)
+  expect(await rollback()).toMatchObject({ recreated: 1, skipped: 0 })
+  await remove('a')
+  // This commit is applied between the rollback's plan and its log entry.
+  using planning = vi.spyOn(KeyValueState.prototype, 'compare')
+  planning.mockImplementationOnce(async function (...args) {
+    const plan = await this.compare(...args)
+    await save('b', 2)
+    return plan
+  })
+  expect(await rejection(rollback())).toBe('rollback-conflict')
+  expect(await rejection(rollback())).toBe('not-capable')
+  await cluster.wait(save('a', 1))
+  expect(await rollback()).toMatchObject({ recreated: 0, skipped: 1 })
 })

@@ -7,6 +7,7 @@ import {
   defaultTransactionLimits,
   planUndo,
   type RevisedKey,
+  readTopics,
   type UndoPlan,
 } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
@@ -28,8 +29,14 @@ export async function readUndoPlan(store: RemoteStore, revision: number): Promis
       'which also overwrites any later change to that key'
     throw new MetastoreError(error.code, message, { cause: error })
   })
-  const limits = (await transferStoreOf(store).readAtomicLimits()) ?? defaultTransactionLimits
-  return planUndo(revision, { keys: changes.map(revisedKeyOf), hasTopicMetadata }, limits)
+  const transfer = transferStoreOf(store)
+  const limits = (await transfer.readAtomicLimits()) ?? defaultTransactionLimits
+  const keys = changes.map(revisedKeyOf)
+  const hasTopic = await readTopics(
+    transfer,
+    keys.map(({ before }) => before),
+  )
+  return planUndo(revision, { keys, hasTopicMetadata }, limits, hasTopic)
 }
 
 function revisedKeyOf({ before, after, current }: RevisedKeyMessage): RevisedKey {

@@ -112,7 +112,7 @@ async function readGoodValue(
     return read(cause - 1)
   })
   if (now?.lease || good?.lease) return leasedAdvice
-  if ([now, good].some(belongsToClient)) return offsetsAdvice
+  if (belongsToClient(now)) return offsetsAdvice
   if ((good?.modRevision ?? 0) > goodAt || good?.modRevision === now?.modRevision) return noHistory
   return { key: fromText(key), value: good && toByteString(good.value) }
 }

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
-import { belongsToClient, countClientKeys } from '../../../base/keys/client-keys.js'
+import { belongsToClient, countClientKeys, holdsOffsets } from '../../../base/keys/client-keys.js'
 import type { RemoteStore } from '../../../client/index.js'
 import {
   concernsImport,
@@ -23,6 +23,7 @@ import {
   readAtomicity,
   readCurrent,
   readImportFile,
+  readTopics,
   type StoredEntry,
   type TransactionLimits,
   type TransferStore,
@@ -164,7 +165,8 @@ class ImportRun {
       limits,
       onProgress: (count) => this.progress.show(`comparing: ${counted(count, 'key')}`),
     })
-    const plan = planImport(file, current, { prune, pruneNeighbors, limits })
+    const hasTopic = await readTopics(transfer, file.entries)
+    const plan = planImport(file, current, { hasTopic, prune, pruneNeighbors, limits })
     if (plan.warning) this.#warn(`${plan.warning}; add --prune-neighbors to delete them`)
     if (plan.skipped.length > 0) this.#warn(`skipped ${countClientKeys(plan.skipped, counted)}`)
     const kept = schema ? keptEntries(current, plan) : []
@@ -300,7 +302,7 @@ async function readBytes(input: AsyncIterable<string | Buffer>, limit: number): 
 
 function importedEntries(file: ImportFile, plan: ImportPlan): FileEntry[] {
   const skipped = new Set(plan.skipped)
-  return file.entries.filter(({ key }) => !skipped.has(key))
+  return file.entries.filter((entry) => !skipped.has(entry.key) && !holdsOffsets(entry))
 }
 
 /** The stored settings that the import neither sets nor deletes. A client's key is not a setting. */

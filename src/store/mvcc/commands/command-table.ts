@@ -6,7 +6,7 @@ import {
 } from '../auth/required-permissions.js'
 import { keysOf } from '../key-set.js'
 import { isLeased, isOfClient } from '../reads/differences.js'
-import { clientKeysVersion, firstVersion, historyVersion } from '../release.js'
+import { clientKeysVersion, firstVersion, historyVersion, lostOffsetsVersion } from '../release.js'
 import { kindOfRevocation, kindOfWrite } from '../revision-info/revision-kind.js'
 import { costOfPut, costOfTxn, leaseBytes } from '../space.js'
 import {
@@ -14,7 +14,7 @@ import {
   putsReservedKey,
   txnChangesReservedKeys,
 } from '../writes/reserved-keys.js'
-import type { SkipRule } from '../writes/rollback-plan.js'
+import { currentSkipRule, type SkipRule } from '../writes/rollback-plan.js'
 import type { CommandKind, CommandSpec } from './command-spec.js'
 import {
   applyAlarm,
@@ -195,11 +195,12 @@ export const commandTable: CommandTable = {
     isHousekeeping: true,
     apply: applyStopCorruptMember,
   },
-  rollback: rollbackSpec(historyVersion, isLeased),
-  rollbackSettings: rollbackSpec(clientKeysVersion, isOfClient),
+  rollback: rollbackSpec(historyVersion, { skips: isLeased }),
+  rollbackSettings: rollbackSpec(clientKeysVersion, { skips: isOfClient }),
+  rollbackWithOffsets: rollbackSpec(lostOffsetsVersion, currentSkipRule),
 }
 
-function rollbackSpec(since: string, skips: SkipRule): CommandTable['rollback'] {
+function rollbackSpec(since: string, rule: SkipRule): CommandTable['rollback'] {
   return {
     since,
     permissions: ({ key, rangeEnd }) => [{ access: 'write', keys: keysOf(key, rangeEnd) }],
@@ -207,6 +208,6 @@ function rollbackSpec(since: string, skips: SkipRule): CommandTable['rollback'] 
     // The handler checks the cost of its plan, and the plan skips topic metadata.
     cost: free,
     revision: { kind: () => RevisionKind.ROLLBACK, changesReservedKeys: () => false },
-    applyInSteps: (context, request) => applyRollback(context, request, skips),
+    applyInSteps: (context, request) => applyRollback(context, request, rule),
   }
 }

@@ -79,11 +79,11 @@ export function* applyTxn(
 export function* applyRollback(
   context: CommandContext,
   request: RollbackRequest,
-  skips: SkipRule,
+  rule: SkipRule,
 ): Steps<CommandResult> {
   const { write, readable } = context
-  yield* requireUnchanged(write, readable, request, skips)
-  const { writes, cost, summary } = yield* planRollback(write, readable, request, skips)
+  yield* requireUnchanged(write, readable, request, rule)
+  const { writes, cost, summary } = yield* planRollback(write, readable, request, rule)
   const rejection = cost === 0 ? undefined : rejectionOfGrowth(context, cost)
   if (rejection !== undefined) throw rejection
   yield* write.writeKeys(writes)

@@ -1,6 +1,6 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
-import { belongsToClient } from '../../../base/keys/client-keys.js'
+import { areLostOffsets, belongsToClient } from '../../../base/keys/client-keys.js'
 import { reservedSpan } from '../../../base/keys/reserved-keys.js'
 import { type DiffRequest, DiffResponse, KeyDiff, type KeyValue } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
@@ -27,6 +27,8 @@ type KeyRangeRequest = Pick<DiffRequest, 'key' | 'rangeEnd'>
 export class Comparison {
   readonly #reader: KeyReader
   readonly #spans: readonly KeySpan[]
+  /** Whether the index compares records with the end of the span. Any search resets that. */
+  #hasSoughtEnd = false
   #keys = 0
   #rows = 0
   #bytes = 0
@@ -53,8 +55,8 @@ export class Comparison {
 
   /**
    * Visits all index records in key order, including deleted keys, until `visit` returns false.
-   * `visit` must not search the index. Which records of long-deleted keys remain depends on this
-   * member's sweeper.
+   * `visit` may search the index only through this class. Which records of long-deleted keys remain
+   * depends on this member's sweeper.
    */
   *walk(visit: (record: number) => boolean): Steps<void> {
     const { index } = this.#reader
@@ -63,10 +65,10 @@ export class Comparison {
       let isAtEnd = false
       for (let next: Uint8Array | undefined = start; next !== undefined && !isAtEnd; ) {
         yield* this.pace()
-        let isFirst = true
+        this.#hasSoughtEnd = false
         next = index.visitAll(next, Number.POSITIVE_INFINITY, (record) => {
-          if (isFirst && end !== undefined) index.records.seek(end)
-          isFirst = false
+          if (!this.#hasSoughtEnd && end !== undefined) index.records.seek(end)
+          this.#hasSoughtEnd = true
           isAtEnd = end !== undefined && index.records.compare(record) <= 0
           if (isAtEnd || this.#isPauseDue) return false
           this.#keys++
@@ -89,7 +91,24 @@ export class Comparison {
     const isSame =
       before && after && before.lease === after.lease && before.value.equals(after.value)
     if (isSame) return undefined
-    return KeyDiff.create({ before, after, leased: isOfClient(before) || isOfClient(after) })
+    const leased = isOfClient(after) || (isOfClient(before) && !this.isRestorable(before, to))
+    return KeyDiff.create({ before, after, leased })
+  }
+
+  /** Whether a version holds consumer offsets that are restored if they are absent at `revision`. */
+  isRestorable(keyValue: KeyValue | undefined, revision: number): boolean {
+    if (isLeased(keyValue)) return false
+    return areLostOffsets(keyValue, undefined, (key, id) => this.#topicId(key, revision) === id)
+  }
+
+  #topicId(topicKey: string, revision: number): number | undefined {
+    const { index } = this.#reader
+    this.#hasSoughtEnd = false
+    this.#keys++
+    const record = index.find(Buffer.from(topicKey))
+    const version = index.versionAt(record, revision)
+    if (version === 0) return index.records.createRevision(record)
+    return this.read(record, version)?.createRevision
   }
 
   /** Reads a version returned by `KeyIndex.versionAt`. */

@@ -16,8 +16,16 @@ const maxMebibytes = 64
 const maxNamedKeys = 1000
 const maxNamedBytes = 256 * 1024
 
-/** Whether a version of a key makes the rollback skip that key. */
-export type SkipRule = (keyValue: KeyValue | undefined) => boolean
+/** Each log command keeps its rule forever, so that its entries replay the same way. */
+export interface SkipRule {
+  /** Whether a version of a key makes the rollback skip that key. */
+  skips(keyValue: KeyValue | undefined): boolean
+  /** Whether offsets at the target revision are exempt, as long as their topic exists. */
+  readonly restoresOffsets?: boolean
+}
+
+/** The rule that a diff previews. */
+export const currentSkipRule: SkipRule = { skips: isOfClient, restoresOffsets: true }
 
 export interface RollbackPlan {
   /** In key order. */
@@ -27,6 +35,7 @@ export interface RollbackPlan {
   readonly summary: Omit<RollbackResponse, 'header'>
   /** Whether it skips a key that is not leased. */
   readonly skipsOffsets: boolean
+  readonly restoresOffsets: boolean
 }
 
 /**
@@ -38,7 +47,7 @@ export function* planRollback(
   reader: KeyReader,
   readable: Readable,
   request: RollbackRequest,
-  skips: SkipRule = isOfClient,
+  rule: SkipRule = currentSkipRule,
 ): Steps<RollbackPlan> {
   const { targetRevision } = request
   requireReadable(targetRevision, readable)
@@ -50,17 +59,19 @@ export function* planRollback(
   let bytes = 0
   let skippedBytes = 0
   let skipsOffsets = false
+  let restoresOffsets = false
   yield* comparison.walk((record) => {
     const diff = comparison.difference(record, targetRevision, readable.revision)
     if (diff === undefined) return true
     // A copy, so that the plan does not retain the values that it replaces.
     const key = reader.index.records.key(record)
-    if (skips(diff.before) || skips(diff.after)) {
+    if (rule.skips(diff.after) || skipsTarget(rule, diff.before, comparison, readable)) {
       skipsOffsets ||= !isLeased(diff.before) && !isLeased(diff.after)
       skippedBytes += key.length
       if (++summary.skipped <= maxNamedKeys && skippedBytes <= maxNamedBytes) skippedKeys.push(key)
       return true
     }
+    restoresOffsets ||= isOfClient(diff.before)
     const value = diff.before?.value
     writes.push({ key, value })
     reader.share?.take(key.length + (value?.length ?? 0))
@@ -74,7 +85,17 @@ export function* planRollback(
     }
     return true
   })
-  return { writes, cost, summary, skipsOffsets }
+  return { writes, cost, summary, skipsOffsets, restoresOffsets }
+}
+
+/** Whether a key's version at the target revision must not be written again. */
+function skipsTarget(
+  { skips, restoresOffsets }: SkipRule,
+  target: KeyValue | undefined,
+  comparison: Comparison,
+  { revision }: Readable,
+): boolean {
+  return skips(target) && !(restoresOffsets && comparison.isRestorable(target, revision))
 }
 
 function tooLarge(excess: string): Rejection {
@@ -91,7 +112,7 @@ export function* requireUnchanged(
   reader: KeyReader,
   readable: Readable,
   request: RollbackRequest,
-  skips: SkipRule,
+  rule: SkipRule,
 ): Steps<void> {
   const { targetRevision, ifUnchangedSince } = request
   if (ifUnchangedSince === 0) return
@@ -105,7 +126,7 @@ export function* requireUnchanged(
     return true
   })
   for (const record of changed) {
-    if (yield* isClientChurn(reader, comparison, record, request, skips)) continue
+    if (yield* isClientChurn(reader, readable, comparison, record, request, rule)) continue
     // It names no key, because the user may lack read permission.
     throw new Rejection(
       'rollback-conflict',
@@ -120,10 +141,11 @@ export function* requireUnchanged(
  */
 function* isClientChurn(
   { index }: KeyReader,
+  readable: Readable,
   comparison: Comparison,
   record: number,
   { targetRevision, ifUnchangedSince }: RollbackRequest,
-  skips: SkipRule,
+  rule: SkipRule,
 ): Steps<boolean> {
   const { records, past } = index
   function* read(version: number): Steps<KeyValue | undefined> {
@@ -131,18 +153,18 @@ function* isClientChurn(
     return comparison.read(record, version)
   }
   const target = yield* read(index.versionAt(record, targetRevision))
-  if (skips(target)) return true
+  if (skipsTarget(rule, target, comparison, readable)) return true
   const exists = records.createRevision(record) > 0
   if (exists && records.lease(record) === 0n) {
     const current = yield* read(index.versionAt(record, records.main(record)))
-    if (!skips(current)) return false
+    if (!rule.skips(current)) return false
   }
   // The preview showed the key as skipped, but now it would be re-created.
   if (!exists && target !== undefined && index.versionAt(record, ifUnchangedSince) >= 0)
     return false
   let version = past.lastPut(records.past(record), records.main(record))
   while (version > 0 && past.until(version) > ifUnchangedSince) {
-    if (!skips(yield* read(version))) return false
+    if (!rule.skips(yield* read(version))) return false
     version = past.lastPut(version, past.main(version) - 1)
   }
   return true
