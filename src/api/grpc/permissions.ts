@@ -53,7 +53,7 @@ export function methodPermissions({ auth }: Store): Interceptor {
 }
 
 function tokenOf(context: Sender): string | undefined {
-  return context.metadata('token') ?? context.metadata('authorization')?.replace(/^Bearer /, '')
+  return (context.metadata('token') ?? context.metadata('authorization'))?.replace(/^Bearer /, '')
 }
 
 export function credentialsOf(context: Sender): Credentials {

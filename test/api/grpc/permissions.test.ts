@@ -20,6 +20,10 @@ test.each([
   [{}, { commonName: 'app' }],
   [{ token: 'a', authorization: 'b' }, { token: 'a' }],
   [{ authorization: 'Bearer b' }, { token: 'b' }],
+  [{ token: 'Bearer a', authorization: 'Bearer b' }, { token: 'a' }],
+  [{ token: 'Bearer Bearer a' }, { token: 'Bearer a' }],
+  [{ token: 'bearer a' }, { token: 'bearer a' }],
+  [{ token: 'Bearer ' }, { token: '' }],
   [{ authorization: 'aBearer b' }, { token: 'aBearer b' }],
 ])('the credentials of a client with a certificate and the headers %j', (headers, expected) => {
   expect(credentialsOf(contextWith(headers))).toEqual(expected)
