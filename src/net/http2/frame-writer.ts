@@ -32,11 +32,12 @@ export class FrameWriter {
   }
 
   /** Writes one DATA frame containing `prefix` followed by `body`. */
-  data(streamId: number, prefix: Buffer, body: Buffer): void {
+  data(streamId: number, prefix: Buffer, body: Buffer, endStream = false): void {
     this.#hasResponded = true
     const out = this.#buffer
     const at = out.reserve(frameHeaderBytes + prefix.length)
-    writeHeader(out.buffer, at, prefix.length + body.length, frameTypes.data, 0, streamId)
+    const endFlag = endStream ? flags.endStream : 0
+    writeHeader(out.buffer, at, prefix.length + body.length, frameTypes.data, endFlag, streamId)
     if (prefix.length > 0) out.buffer.set(prefix, at + frameHeaderBytes)
     out.append(body)
   }

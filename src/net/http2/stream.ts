@@ -42,8 +42,8 @@ export interface Http2Stream {
   send(prefix: Buffer, body: Buffer): void
   /** Like {@link send} for a body in several parts, using as few frames as possible. */
   sendParts(prefix: Buffer, parts: readonly Buffer[]): void
-  /** Ends the response with trailers once the body has been sent. */
-  end(trailers: PreparedHeaders | readonly OutgoingField[]): void
+  /** Ends the response once the body has been sent: with trailers, or else with a DATA frame. */
+  end(trailers?: PreparedHeaders | readonly OutgoingField[]): void
   /** Resets the stream with one of {@link errorCodes}. */
   reset(code: number): void
   /**
@@ -65,7 +65,7 @@ export interface StreamConnection {
     fields: PreparedHeaders | readonly OutgoingField[],
     endStream: boolean,
   ): void
-  writeData(stream: ServerStream, prefix: Buffer, body: Buffer): void
+  writeData(stream: ServerStream, prefix: Buffer, body: Buffer, end: boolean): void
   /**
    * `bytes` were added to the stream's `pendingBytes`. Resets the stream if too much is pending.
    */
@@ -97,6 +97,7 @@ export class ServerStream implements Http2Stream {
   readonly #contentLength: number | undefined
   #receivedBytes = 0
   #pending: PendingBody | undefined
+  #isEnding = false
   /** Held until the pending body has been sent. */
   #trailers: PreparedHeaders | readonly OutgoingField[] | undefined
 
@@ -152,10 +153,11 @@ export class ServerStream implements Http2Stream {
     if (length > 0) this.#connection.onPending(this, length)
   }
 
-  end(trailers: PreparedHeaders | readonly OutgoingField[]): void {
-    if (this.closed || this.#trailers !== undefined) return
-    if (this.pendingBytes > 0) this.#trailers = trailers
-    else this.#writeTrailers(trailers)
+  end(trailers?: PreparedHeaders | readonly OutgoingField[]): void {
+    if (this.closed || this.#isEnding) return
+    this.#isEnding = true
+    this.#trailers = trailers
+    if (this.pendingBytes === 0) this.#writeEnd()
   }
 
   /**
@@ -196,7 +198,7 @@ export class ServerStream implements Http2Stream {
     connection.onPendingSent(this, bytes.length)
     this.#write(emptyBuffer, bytes)
     if (this.closed || this.pendingBytes > 0) return
-    if (this.#trailers !== undefined) this.#writeTrailers(this.#trailers)
+    if (this.#isEnding) this.#writeEnd()
   }
 
   /** @throws StreamError if the window overflows */
@@ -219,12 +221,14 @@ export class ServerStream implements Http2Stream {
     const length = prefix.length + body.length
     this.sendWindowBytes -= length
     this.#connection.sendWindowBytes -= length
-    this.#connection.writeData(this, prefix, body)
+    this.#connection.writeData(this, prefix, body, false)
     this.listener.onSent(length)
   }
 
-  #writeTrailers(trailers: PreparedHeaders | readonly OutgoingField[]): void {
-    this.#connection.writeHeaders(this, trailers, true)
+  #writeEnd(): void {
+    const trailers = this.#trailers
+    if (trailers === undefined) this.#connection.writeData(this, emptyBuffer, emptyBuffer, true)
+    else this.#connection.writeHeaders(this, trailers, true)
     this.#endLocally()
   }
 

@@ -193,8 +193,8 @@ export class Streams implements StreamConnection {
     this.#options.writer.headers(stream.id, block, endStream, this.maxFrameBytes)
   }
 
-  writeData(stream: ServerStream, prefix: Buffer, body: Buffer): void {
-    this.#options.writer.data(stream.id, prefix, body)
+  writeData(stream: ServerStream, prefix: Buffer, body: Buffer, end: boolean): void {
+    this.#options.writer.data(stream.id, prefix, body, end)
   }
 
   onPending(stream: ServerStream, bytes: number): void {

@@ -33,8 +33,8 @@ export interface SegmentedMessage {
 
 export interface ChunkSink {
   readonly client: ClientId
-  /** Whether a chunk may end inside a field. */
-  readonly splitsFields: boolean
+  /** Whether it converts the message, and so needs whole fields and a first pass to measure them. */
+  readonly converts: boolean
   unsentBytes(): number
   send(chunk: Buffer): void
   /** Called once, after the last chunk or a reset. */
@@ -64,7 +64,7 @@ export class LargeResponse implements Evictable {
     this.#memory = memory
     this.#sink = sink
     this.#source = source
-    this.#segments = segments.reverse()
+    this.#segments = (sink.converts ? segments.concat(segments) : segments).reverse()
     const { client } = sink
     this.#held = new UnsentResponses(memory, { client, pool: memory.large, reset: sink.reset })
   }
@@ -120,11 +120,13 @@ export class LargeResponse implements Evictable {
   }
 
   #takeChunk(bytes: Buffer): Buffer {
-    const end = this.#sink.splitsFields ? this.#offset + chunkBytes : bytes.length
+    const end = this.#sink.converts ? bytes.length : this.#offset + chunkBytes
     const chunk = bytes.subarray(this.#offset, end)
     this.#offset = end < bytes.length ? end : 0
     if (this.#offset === 0) {
-      this.#segments.pop()
+      const segment = this.#segments.pop()
+      // It may still be listed for the second pass.
+      if (this.#isEvicted && segment?.reload !== undefined) segment.bytes = undefined
       if (this.#isEvicted) this.#held.set(0)
     }
     // A view would keep its whole buffer in memory after an eviction.

@@ -145,7 +145,7 @@ export class UnaryCall extends ServerCall {
     if (memory === undefined || transport.sendChunk === undefined || this.isLost) return false
     const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0)
     const { method } = this.#route
-    // Some JSON clients need a response in one piece, which takes the whole message to measure.
+    // A converted message takes two passes, so evicting a small one costs more than it saves.
     const isConverted = !transport.prefixBytes
     const savesMemory = memory.isScarce && method.segment !== undefined && !isConverted
     if (sizeBytes <= (savesMemory ? minChunkedBytes : mediumResponseBytes)) return false
@@ -162,7 +162,7 @@ export class UnaryCall extends ServerCall {
     const { transport } = this
     this.#large = new LargeResponse(memory, message, {
       client: this.client,
-      splitsFields: Boolean(transport.prefixBytes),
+      converts: !transport.prefixBytes,
       unsentBytes: () => this.unsentBytes,
       send: (chunk) => this.addUnsent(transport.sendChunk?.(chunk, sizeBytes) ?? 0),
       end: () => transport.sendStatus(okStatus),

@@ -302,12 +302,8 @@ class GatewayCall implements CallTransport {
   }
 
   sendChunk(chunk: Buffer, messageBytes: number): number {
-    if (this.#response.hasBegun) this.#response.append(chunk)
-    else {
-      const missingBytes = messageBytes - chunk.length
-      const encoder = new JsonEncoder(this.#output, [chunk], this.#form, missingBytes)
-      this.#response.sendFirstPart(encoder, messageBytes)
-    }
+    const createEncoder = () => new JsonEncoder(this.#output, [], this.#form, messageBytes)
+    this.#response.sendPart(chunk, createEncoder, messageBytes)
     return chunk.length
   }
 

@@ -35,6 +35,16 @@ interface Measurement {
   readonly createEncoder: (() => JsonEncoder) | undefined
 }
 
+/** A message that arrives in parts, twice. */
+interface PartedMessage {
+  /** Takes the first pass, if the exchange needs the size. */
+  readonly measured: JsonEncoder | undefined
+  readonly written: JsonEncoder
+  receivedBytes: number
+  /** How much of the first pass the listener has been told of. */
+  reportedBytes: number
+}
+
 interface UnsentChunk {
   jsonBytes: number
   readonly messageBytes: number
@@ -48,6 +58,7 @@ export class JsonResponse implements ExchangeListener {
   readonly #exchange: Exchange
   readonly #listener: ExchangeListener
   #lines: Line[] = []
+  #parted: PartedMessage | undefined
   #unsentChunks: UnsentChunk[] = []
   #unsentBytes = 0
   #hasBegun = false
@@ -79,15 +90,18 @@ export class JsonResponse implements ExchangeListener {
     this.#addWhole('', '\n', sizeBytes, createEncoder)
   }
 
-  /** Like {@link sendOnly}, for a message that arrives in parts and so cannot be measured. */
-  sendFirstPart(encoder: JsonEncoder, sizeBytes: number): void {
-    this.#isEnding = true
-    this.#add({ prefix: '', encoder, suffix: '\n', sizeBytes, writtenBytes: 0 })
-  }
-
-  /** Continues the message of {@link sendFirstPart}. */
-  append(part: Buffer): void {
-    this.#lines[0]?.encoder?.append(part)
+  /**
+   * Like {@link sendOnly}, for a message that is too large to hold. All of its parts must be passed
+   * twice: first to be measured, then to be sent. Both passes count as progress.
+   */
+  sendPart(part: Buffer, createEncoder: () => JsonEncoder, sizeBytes: number): void {
+    if (this.#isClosed) return
+    this.#parted ??= this.#addParted(createEncoder, sizeBytes)
+    const parted = this.#parted
+    const encoder = parted.receivedBytes < sizeBytes ? parted.measured : parted.written
+    parted.receivedBytes += part.length
+    if (encoder === undefined) setImmediate(() => this.#listener.onSent(part.length))
+    else encoder.append(part)
     if (!this.#isWriting) this.#scheduleWrite()
   }
 
@@ -138,6 +152,7 @@ export class JsonResponse implements ExchangeListener {
   #close(): void {
     this.#isClosed = true
     this.#lines = []
+    this.#parted = undefined
     this.#unsentChunks = []
   }
 
@@ -158,6 +173,22 @@ export class JsonResponse implements ExchangeListener {
       writtenBytes: 0,
       measurement,
     })
+  }
+
+  #addParted(createEncoder: () => JsonEncoder, sizeBytes: number): PartedMessage {
+    const measured = this.#exchange.needsMessageSizes ? createEncoder() : undefined
+    const written = createEncoder()
+    this.#isEnding = true
+    this.#begin()
+    this.#add({
+      prefix: '',
+      encoder: measured ?? written,
+      suffix: '\n',
+      sizeBytes,
+      writtenBytes: 0,
+      measurement: measured && { jsonBytes: 0, createEncoder: () => written },
+    })
+    return { measured, written, receivedBytes: 0, reportedBytes: 0 }
   }
 
   #add(line: Line): void {
@@ -183,6 +214,7 @@ export class JsonResponse implements ExchangeListener {
       for (let length = 0; length < chunkLength && this.#canWrite; ) {
         const line = this.#lines[0] as Line
         length += line.measurement ? this.#measure(line, line.measurement) : this.#writeChunk(line)
+        this.#reportMeasured(line)
       }
       if (this.#isEnding && this.#lines.length === 0 && !this.#isClosed) {
         this.#isClosed = true
@@ -218,6 +250,17 @@ export class JsonResponse implements ExchangeListener {
     if (isFirst) line.prefix += text
     else line.encoder = measurement.createEncoder?.()
     return isFirst ? 0 : text.length
+  }
+
+  /** Frees the parts that have been measured, which makes the next ones arrive. */
+  #reportMeasured({ sizeBytes }: Line): void {
+    const parted = this.#parted
+    if (parted?.measured === undefined) return
+    const { isDone, readBytes } = parted.measured
+    const bytes = (isDone ? sizeBytes : readBytes) - parted.reportedBytes
+    if (bytes <= 0) return
+    parted.reportedBytes += bytes
+    this.#listener.onSent(bytes)
   }
 
   /** Returns the length of the chunk. */

@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { containErrors } from '../../../base/errors/contain-errors.js'
+import { nextTick } from '../../../base/time/timers.js'
 import type { CallStatus, SocketPeer } from '../../../net/rpc/call-context.js'
 import type { BodyAccount } from '../../../net/rpc/requests/request-body.js'
 import {
@@ -12,6 +13,7 @@ import { SenderLookup } from '../../../net/rpc/requests/sender-lookup.js'
 import { statusNumbers } from '../../grpc/error-mapping.js'
 import { streamErrorBody } from '../json-errors.js'
 import { Exchange, type Handshake } from '../transport/exchange.js'
+import { FrameSocket } from '../transport/frame-socket.js'
 import { partOverheadBytes } from './json-body.js'
 
 export interface WebSocketOptions {
@@ -48,9 +50,11 @@ export function acceptWebSocket(
     // Never select the other "protocol", which is the token.
     handleProtocols: (offered: Set<string>) => offered.has('Bearer') && 'Bearer',
   }
-  const { socket, head } = handshake
+  const { head } = handshake
+  const socket = new FrameSocket(handshake.socket)
+  containErrors(socket, (thrown) => request.fail(thrown))
   new WebSocketServer(settings).handleUpgrade(handshake.request, socket, head, (webSocket) => {
-    const exchange = new WebSocketExchange(request, webSocket)
+    const exchange = new WebSocketExchange(request, webSocket, socket)
     const partial = new PartialMessage(options, exchange)
     // These two run before and after the library has parsed the chunk.
     socket.prependListener('data', (chunk: Buffer) => partial.add(chunk.length))
@@ -65,7 +69,7 @@ export function acceptWebSocket(
 
 /**
  * Presents a WebSocket as a POST request, as etcd's gateway does: incoming messages are the lines of
- * the body, and each line of the response is sent as a text message.
+ * the body, and each line of the response is sent as one text frame.
  */
 class WebSocketExchange extends Exchange {
   readonly method = 'POST'
@@ -74,19 +78,21 @@ class WebSocketExchange extends Exchange {
   readonly body = new Readable({ read: () => this.#setPaused('unread', false) })
   readonly #request: Exchange
   readonly #webSocket: WebSocket
-  #unsentFrames = 0
-  /** Whether the last frame left a message unfinished. */
-  #isInMessage = false
+  readonly #socket: FrameSocket
+  #unsentWrites = 0
+  /** The declared size of the current line, with its newline. */
+  #lineBytes: number | undefined
   #hasEnded = false
   readonly #pauseReasons = new Set<PauseReason>()
 
-  constructor(request: Exchange, webSocket: WebSocket) {
+  constructor(request: Exchange, webSocket: WebSocket, socket: FrameSocket) {
     super()
     this.target = request.target
     this.peer = request.peer
     this.onInternalError = request.onInternalError
     this.#request = request
     this.#webSocket = webSocket
+    this.#socket = socket
     containErrors(this.body, (thrown) => this.fail(thrown))
     containErrors(webSocket, (thrown) => this.fail(thrown))
     webSocket.on('message', (message: Buffer) => {
@@ -110,20 +116,32 @@ class WebSocketExchange extends Exchange {
   /** A WebSocket has no place for a status or headers. Errors are in the body too. */
   begin(): void {}
 
-  /** Sends one frame. A newline, which may only be the last byte, ends the message. */
+  /** As in etcd, a message is never fragmented: Vitastor's client parses each frame on its own. */
+  override get needsMessageSizes(): boolean {
+    return true
+  }
+
+  override startMessage(bytes: number): void {
+    this.#lineBytes = bytes
+  }
+
+  /** Takes a whole line, or a piece of a declared one. The newline is not sent. */
   write(chunk: Buffer): void {
-    const fin = chunk.at(-1) === newline[0]
-    this.#isInMessage = !fin
-    this.#unsentFrames++
-    this.#webSocket.send(fin ? chunk.subarray(0, -1) : chunk, { binary: false, fin }, () => {
-      this.#unsentFrames--
+    this.#unsentWrites++
+    const onSent = () => {
+      this.#unsentWrites--
       try {
         this.listener.onSent(chunk.length)
         this.#closeIfSent()
       } catch (thrown) {
         this.fail(thrown)
       }
-    })
+    }
+    // No frame may start after the close frame.
+    if (this.#socket.isInFrame || this.#webSocket.readyState === this.#webSocket.OPEN) {
+      const piece = chunk.at(-1) === newline[0] ? chunk.subarray(0, -1) : chunk
+      this.#socket.writeText(piece, (this.#lineBytes ?? chunk.length) - newline.length, onSent)
+    } else nextTick(onSent)
   }
 
   end(): void {
@@ -150,7 +168,7 @@ class WebSocketExchange extends Exchange {
 
   /** Fails the call without reading the rest of the current message. */
   reject(status: CallStatus): void {
-    if (!this.#isInMessage) this.#webSocket.send(JSON.stringify(streamErrorBody(status)))
+    this.#webSocket.send(JSON.stringify(streamErrorBody(status)))
     this.#webSocket.close(closeCodes.policyViolation)
     this.#lose()
     this.#webSocket.pause()
@@ -159,7 +177,7 @@ class WebSocketExchange extends Exchange {
   /** Closing starts a timeout, which must not cut off a slow reader. */
   #closeIfSent(): void {
     const webSocket = this.#webSocket
-    if (!this.#hasEnded || this.#unsentFrames > 0 || webSocket.readyState !== webSocket.OPEN) return
+    if (!this.#hasEnded || this.#unsentWrites > 0 || webSocket.readyState !== webSocket.OPEN) return
     webSocket.close(closeCodes.normal)
     webSocket.resume()
   }
@@ -167,7 +185,9 @@ class WebSocketExchange extends Exchange {
   #lose(): void {
     if (this.body.destroyed) return
     this.body.destroy()
-    if (!this.#hasEnded || this.#unsentFrames > 0) this.lose()
+    // The frame will never be completed, so no close frame can follow it.
+    if (this.#socket.isInFrame) this.abort()
+    if (!this.#hasEnded || this.#unsentWrites > 0) this.lose()
   }
 }
 

@@ -175,7 +175,7 @@ export class Http2Exchange extends Exchange implements StreamListener {
   }
 
   end(): void {
-    this.#stream.end([])
+    this.#stream.end()
   }
 
   abort(): void {

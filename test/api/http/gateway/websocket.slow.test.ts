@@ -1,9 +1,11 @@
 import { on, once } from 'node:events'
+import { connect, type Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { bytes } from '../../../support/requests.js'
 import { turnOnAuth } from '../../../support/users.js'
 import { waitFor } from '../../../support/wait-for.js'
+import { textFrame, upgradeRequest } from '../../../support/websocket-frames.js'
 import { type HttpMember, serveHttp } from '../http-member.js'
 
 async function open(member: HttpMember, path: string, headers = {}, protocols: string[] = []) {
@@ -74,6 +76,29 @@ describe('a WebSocket', () => {
   })
 
   test.each([
+    ['closes', (socket: Socket) => socket.write(Buffer.of(0x88, 0x80, 0, 0, 0, 0))],
+    ['disconnects', (socket: Socket) => socket.destroy()],
+    ['omits the mask', (socket: Socket) => socket.write(Buffer.of(0x81, 0))],
+  ])('frees its response if the client %s in the middle of a frame', async (_, leave) => {
+    const { store } = server.member
+    // Each zero takes six bytes of JSON, so the frame exceeds the kernel's buffers.
+    const value = Buffer.alloc(60_000)
+    await Promise.all(
+      Array.from({ length: 30 }, (_, at) => store.put({ key: bytes(`w${at}`), value })),
+    )
+    const socket = connect(server.port, '127.0.0.1').on('error', () => {})
+    socket.write(upgradeRequest('kv/range?utf8=1'))
+    await once(socket, 'readable')
+    socket.read()
+    socket.write(textFrame({ key: 'w', range_end: 'x' }))
+    await waitFor('the frame to start', () => socket.readableLength > 0)
+    expect(store.budget.used).toBeGreaterThan(0)
+    leave(socket)
+    await expect.poll(() => store.budget.used).toBe(0)
+    socket.destroy()
+  })
+
+  test.each([
     ['watch', { origin: 'https://site.example' }, 403],
     ['watch', { host: 'site.example' }, 421],
     ['nothing', {}, 404],
@@ -119,6 +144,7 @@ describe('with authentication, a WebSocket', () => {
   test('takes the token from the header, the subprotocols or the cookie', async () => {
     expect(await rejection({})).toContain('user name is empty')
     expect(await rejection({ authorization: token })).toBeUndefined()
+    expect(await rejection({ 'grpc-metadata-token': `Bearer ${token}` })).toBeUndefined()
     expect(await rejection({}, ['Bearer', token])).toBeUndefined()
     expect(await rejection({ cookie: `a=b; token=${token}` })).toBeUndefined()
   })

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { connect } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { describe, expect, test } from 'vitest'
@@ -5,6 +6,7 @@ import { selfSigned, writeIdentity } from '../../../support/certificates.js'
 import { serveMember } from '../../../support/served-member.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 import { waitFor } from '../../../support/wait-for.js'
+import { readFrames, textFrame, upgradeRequest } from '../../../support/websocket-frames.js'
 
 function post(route: string, message: object, version = '1.1'): string {
   const body = JSON.stringify(message)
@@ -14,9 +16,6 @@ function post(route: string, message: object, version = '1.1'): string {
 
 const watch = { create_request: { key: 'k' } }
 const put = (value: string) => post('kv/put', { key: 'k', value })
-const upgrade =
-  'GET /v3/watch HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n' +
-  `sec-websocket-version: 13\r\nsec-websocket-key: ${'A'.repeat(22)}==\r\n\r\n`
 
 /** Parses each chunk of a response on its own. JSON never contains a raw CRLF. */
 function messagesOf(response: string) {
@@ -46,11 +45,14 @@ describe.concurrent.each([
       ...flags,
     )
     const address = { host: '127.0.0.1', port: Number(new URL(served.url).port), ca: identity.cert }
+    const open = () => (scheme === 'https' ? connectTls(address) : connect(address))
     return {
+      store: served.member.store,
+      open,
       responseMemory: served.member.store.budget.responses,
       /** Resolves once the response begins or the connection closes. */
       async send(request: string) {
-        const socket = scheme === 'https' ? connectTls(address) : connect(address)
+        const socket = open()
         const client = { socket, text: '' }
         socket.on('error', () => {}).write(request)
         socket.setEncoding('utf8').on('data', (text) => {
@@ -95,10 +97,15 @@ describe.concurrent.each([
     }
   })
 
-  test('a response of up to 2 MiB is one piece, even if memory is scarce', async () => {
+  test('a response is one chunk, even if memory is scarce', async () => {
     await using server = await serve()
     Object.defineProperty(server.responseMemory, 'isScarce', { value: true })
-    const values = ['é'.repeat(1024), 'x'.repeat(1_046_000), 'y'.repeat(1_046_000)]
+    const values = [
+      'é'.repeat(1024),
+      'x'.repeat(1_046_000),
+      'y'.repeat(1_046_000),
+      'é"'.repeat(9000),
+    ]
     for (const [at, value] of values.entries()) {
       const written = await server.send(post('kv/put', { key: `k${at}`, value }))
       expect(written.text).toContain('content-length')
@@ -111,12 +118,36 @@ describe.concurrent.each([
     }
   })
 
+  test('a paused WebSocket holds a part of its range, and gets one frame before its pong', async ({
+    expect,
+  }) => {
+    await using server = await serve()
+    const { store } = server
+    const value = Buffer.alloc(200_000, 'v')
+    const keys = Array.from({ length: 60 }, (_, at) => Buffer.from(`k${at}`))
+    await Promise.all(keys.map((key) => store.put({ key, value })))
+    const socket = server.open()
+    socket.write(upgradeRequest('kv/range?utf8=1'))
+    await once(socket, 'readable')
+    socket.read()
+    socket.write(textFrame({ key: 'k', range_end: 'l' }))
+    await waitFor('the frame to start', () => socket.readableLength > 0)
+    socket.write(Buffer.of(0x89, 0x80, 0, 0, 0, 0))
+    await expect.poll(() => store.budget.used).toBeLessThan(1_000_000)
+    await store.deleteRange({ key: Buffer.from('k'), rangeEnd: Buffer.from('l') })
+    const frames = readFrames(Buffer.concat(await socket.toArray()))
+    expect(frames.map(({ kind }) => kind)).toEqual(['text', 'pong', 'close'])
+    const { kvs } = JSON.parse(String(frames[0]?.payload))
+    expect(kvs.filter((kv) => kv.value === value.toString()).length).toBe(keys.length)
+    await expect.poll(() => store.budget.used).toBe(0)
+  })
+
   test('a new connection replaces an idle one, but no quiet watch or WebSocket', async ({
     expect,
   }) => {
     await using server = await serve('--max-client-connections=4')
     const watcher = await server.send(post('watch', { create_request: { key: 'quiet' } }))
-    const webSocket = await server.send(upgrade)
+    const webSocket = await server.send(upgradeRequest('watch'))
     const oldest = await server.send(put('1'))
     const kept = await server.send(put('2'))
     expect(kept.text).not.toMatch(/timeout=/)
