@@ -24,6 +24,7 @@ import {
 } from '../member/configuration/index.js'
 import type { MemberEnvironment } from '../member/environment.js'
 import { smallRowCacheBytes } from '../member/open/row-cache-size.js'
+import { waitLogger } from '../member/start-waits.js'
 import { maxMessageBytes } from '../member/system/client-host.js'
 import { system } from '../member/system/index.js'
 import { enableAuth, type ReplicatedStore, type SetupStore } from '../store/index.js'
@@ -143,7 +144,10 @@ export interface MetastoreOptions {
   readonly seed?: Seed
   /** Clock for lease expiry. Default: the system clock. */
   readonly clock?: TestClock
-  /** `console`, a pino logger or a `Logger`. Default: nothing is logged. */
+  /**
+   * `console`, a pino logger or a `Logger`. Default: nothing is logged, and what a start waits for
+   * goes to `process.emitWarning`.
+   */
   readonly logger?: LoggerOption
   /** A file that gets a JSON line for each change, denied request and failed login. Default: none. */
   readonly auditLog?: string
@@ -396,6 +400,8 @@ export class Metastore implements AsyncDisposable {
 
   /**
    * Starts a server and resolves once it is serving. If startup fails, all resources are released.
+   * While it waits for other members, the backup or its key, it reports that to `logger`, or else to
+   * `process.emitWarning`.
    * @throws MetastoreError `configuration-invalid`, `address-unusable`, `data-directory-unusable`,
    * `log-corrupt`, `data-corrupt`, `no-space`, `disk-failed`
    */
@@ -443,7 +449,9 @@ export class Metastore implements AsyncDisposable {
   ): Promise<Metastore> {
     const { configuration, names, warnings } = setupFrom(options)
     const seedData = new SeedData(options.seed, configuration)
-    const logger = names.inLog(toLogger(options.logger))
+    const onWait = (text: string) =>
+      warn(`member ${configuration.name} is still starting: ${names.inText(text)}`)
+    const logger = names.inLog(toLogger(options.logger ?? waitLogger(onWait)))
     warnOfDeprecatedOptions(options)
     for (const warning of warnings) {
       logger.warn(warning)

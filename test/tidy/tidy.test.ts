@@ -129,6 +129,7 @@ const memberLayers = [
   'recover-command.ts',
   'errors.ts',
   'client-ports.ts',
+  'start-waits.ts',
   'startup.ts',
   'peers',
   'report',

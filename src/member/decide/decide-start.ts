@@ -8,9 +8,11 @@ import type { DataDirectory } from '../data-directory/data-directory.js'
 import { isUnstartedSeed, RecoveryFile } from '../data-directory/recovery-record.js'
 import type { MemberTls } from '../environment.js'
 import type { EtcdSource } from '../etcd/etcd-source.js'
+import { logWait, reportIfSlow } from '../start-waits.js'
 import {
   CleanupStack,
   type ConnectedStartup,
+  hasOnlyCopy,
   type IdentifiedStartup,
   type Start,
   type Startup,
@@ -84,8 +86,8 @@ async function untilInstalled(
     } catch (error) {
       signal?.throwIfAborted()
       if (!hasCode(error, 'backup-unreachable', 'backup-key')) throw error
-      if (error.code === 'backup-key') logger.warn(awaitKey(error).reason, { error })
-      else logger.warn('cannot reach the backup to restore; retrying', { error })
+      if (error.code === 'backup-key') logWait(logger, awaitKey(error).reason, { error })
+      else logWait(logger, 'cannot reach the backup to restore; retrying', { error })
     } finally {
       await attempt.close()
     }
@@ -132,7 +134,10 @@ async function decideAndInstall(
 
   await recovery?.requireUnchanged()
   logStart(startup, start)
-  const directory = await install(startup, decision)
+  const installing = install(startup, decision)
+  const directory = await (hasOnlyCopy(start)
+    ? reportIfSlow(environment, "loading the cluster's data", installing)
+    : installing)
   // Deferred first so that it runs last: the directory's next owner must find the ports free.
   cleanup.defer(() => directory?.close())
   await advanceRecovery(startup, start)
@@ -160,7 +165,11 @@ async function readDiskAndFlags(
   if (!['empty', 'lost', 'damaged'].includes(found.disk.kind)) {
     return { ...found, configuration: given.configuration }
   }
-  const configuration = await withInitialMembers(given)
+  const configuration = await reportIfSlow(
+    given.environment,
+    "waiting for the initial members' DNS names to resolve",
+    withInitialMembers(given),
+  )
   // Discovery can change the ID after which the markers are named.
   return { ...(await readDisk({ ...given, configuration }, state, failure)), configuration }
 }

@@ -4,6 +4,7 @@ import { RateLimitedLogger } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
 import { peerTimeouts } from '../../consensus/peers/index.js'
 import { DataCopies } from '../data-directory/data-copies.js'
+import { logWait, quietMs } from '../start-waits.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import { requestReplacement } from './ask-peers.js'
 import type { Inquiry } from './inquiry.js'
@@ -12,8 +13,6 @@ import { directoryOf } from './read-disk.js'
 import { awaitResponses, type StartPlan, type Wait } from './start-plan.js'
 
 export const pollIntervalMs = 100
-/** Members rarely start at the same instant. */
-const quietMs = 3000
 /** Time for the others to collect this member's offer, and so to fail for the same reason. */
 const lingerMs = 10 * pollIntervalMs
 
@@ -54,8 +53,7 @@ export async function decide(
       throw new MetastoreError('data-directory-unusable', message)
     }
     if (waiting.reason !== reason) waiting = { reason, sinceMs: nowMs }
-    if (nowMs - waiting.sinceMs >= quietMs)
-      warnings.warn(reason, { decision: 'wait', missing, hint })
+    if (nowMs - waiting.sinceMs >= quietMs) logWait(warnings, reason, { missing, hint })
   }
 }
 

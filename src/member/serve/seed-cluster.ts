@@ -6,6 +6,7 @@ import type { Topics } from '../../topics/controller/index.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import { isUnstartedSeed } from '../data-directory/recovery-record.js'
 import type { OpenedData } from '../open/open-data.js'
+import { reportIfSlow } from '../start-waits.js'
 import { clusterWaitOf } from './cluster-wait.js'
 
 const claimPollMs = 20
@@ -24,7 +25,10 @@ export async function beginSeeding(data: OpenedData): Promise<void> {
           ? advertisedPeerUrls(configuration)
           : undefined,
     }
-    await clusterWaitOf(data).untilSuccess((signal) => store.cluster.recordRecovery(change, signal))
+    const recorded = clusterWaitOf(data).untilSuccess((signal) =>
+      store.cluster.recordRecovery(change, signal),
+    )
+    await reportIfSlow(data.environment, 'waiting to record the recovery', recorded)
     await recovery.updateSeed(() => ({ stage: 'serving' }))
   }
   if (configuration.initialCluster.length > 1) await peers.listen()

@@ -8,6 +8,7 @@ import type { MemberIdentity } from '../data-directory/member-identity.js'
 import type { ClientListener } from '../environment.js'
 import type { OpenedData } from '../open/open-data.js'
 import { spaceHint } from '../report/cluster-log.js'
+import { reportIfSlow } from '../start-waits.js'
 import { clusterWaitOf } from './cluster-wait.js'
 import { observePeers, openPortsWhenServing } from './hold-ports.js'
 import { enableInitialAuth } from './initial-auth.js'
@@ -15,6 +16,9 @@ import { openTopics } from './open-topics.js'
 
 /** Grace period for in-flight requests at shutdown. */
 const closeGraceMs = 700
+
+const awaitedQuorum =
+  'waiting for a quorum; start the other members, and check their peer URLs and certificates'
 
 interface Listening {
   readonly host: ClientListener
@@ -63,13 +67,14 @@ export async function serveClients(
     gate.awaitSetup()
     await listenOnce()
     logger.info(`waiting for a quorum to finish the setup; ${clientPorts.description}`)
-    await setup
+    await reportIfSlow(data.environment, awaitedQuorum, setup)
   }
   const clusterWait = waitFor(waitClusterReadyTimeoutMs)
   const isReady = await clusterWait.untilDone(caughtUp)
   if (isReady) await backups?.ahead?.warnIfForced()
   const isJoining = identity.initialMembers.every(({ id }) => id !== identity.memberId)
-  await prepare?.(setupStoreOf(data), isJoining ? caughtUp : Promise.resolve())
+  const prepared = prepare?.(setupStoreOf(data), isJoining ? caughtUp : Promise.resolve())
+  if (prepared) await reportIfSlow(data.environment, awaitedQuorum, prepared)
   gate.finishSetup()
   const { host, topics } = await listenOnce()
   const portsOpened = openPortsWhenServing(data)

@@ -1,0 +1,70 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { generateBackupKey } from '../../src/archive/target/index.js'
+import { freePorts } from '../../src/embed/testing/free-ports.js'
+import { createMetastore } from '../support/embedded-server.js'
+import { recordingLogger } from '../support/recording-logger.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
+
+const warnings: string[] = []
+beforeAll(() => {
+  vi.spyOn(process, 'emitWarning').mockImplementation((text) => warnings.push(text))
+})
+afterAll(() => vi.restoreAllMocks())
+
+const warningsOf = (name) => warnings.filter((text) => text.includes(`${name} is still starting`))
+const untilWarned = (name, part) =>
+  waitFor(`a warning with ${part}`, () => warningsOf(name).some((text) => text.includes(part)))
+
+const withBackup = (name, path, settings = {}) => ({
+  name,
+  dataDirectory: `${path}/data`,
+  settings: {
+    'backup-directory': `${path}/backup`,
+    'backup-continuous': true,
+    'restore-if-empty': true,
+    ...settings,
+  },
+})
+
+test.concurrent('a start names a missing key file, and continues once it exists', async () => {
+  await using folder = await temporaryFolder('waits')
+  mkdirSync(`${folder.path}/backup`)
+  const key = `${folder.path}/mistyped.key`
+  const starting = createMetastore(withBackup('keyless', folder.path, { 'backup-key-file': key }))
+  await untilWarned('keyless', key)
+  writeFileSync(key, await generateBackupKey(), { mode: 0o600 })
+  await (await starting).close()
+})
+
+test.concurrent('a start names a missing backup by its option', async () => {
+  await using folder = await temporaryFolder('waits')
+  const starting = createMetastore(withBackup('unmounted', folder.path))
+  await untilWarned('unmounted', "check settings['backup-directory']")
+  mkdirSync(`${folder.path}/backup`)
+  await (await starting).close()
+  expect(warningsOf('unmounted')).toHaveLength(1)
+})
+
+test.concurrent('with a logger, a wait is only logged', async () => {
+  await using folder = await temporaryFolder('waits')
+  const lines = []
+  const logger = recordingLogger(lines)
+  const starting = createMetastore({ ...withBackup('logged', folder.path), logger })
+  await waitFor('the line', () =>
+    lines.some(({ message }) => /cannot reach the backup/.test(message)),
+  )
+  mkdirSync(`${folder.path}/backup`)
+  await (await starting).close()
+  expect(warningsOf('logged')).toEqual([])
+})
+
+test.concurrent('a start says that it needs a quorum to set up users', async () => {
+  const [early, late] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
+  const options = { initialCluster: { early, late }, auth: { users: {} }, electionTimeoutMs: 500 }
+  const starting = createMetastore({ ...options, name: 'early', waitClusterReadyTimeoutMs: 1 })
+  await untilWarned('early', 'start the other members')
+  const servers = await Promise.all([starting, createMetastore({ ...options, name: 'late' })])
+  await Promise.all(servers.map((server) => server.close()))
+})
