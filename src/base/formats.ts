@@ -63,10 +63,11 @@ const storedFormats = {
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */
   etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /**
-   * The empty files `forced-ID` and `overruled-ID` (1), and `removed-ID` (2). The name is the whole
-   * format. Earlier releases ignore them beside data, and their absence needs no migration.
+   * The empty files `forced-ID` and `overruled-ID` (1), `removed-ID` (2) and `added-later-ID` (3).
+   * The name is the whole format. Earlier releases ignore them beside data, and their absence needs
+   * no migration.
    */
-  startMarkers: { name: 'start marker', introducedIn: { 1: '0.7.0', 2: '0.8.0' } },
+  startMarkers: { name: 'start marker', introducedIn: { 1: '0.7.0', 2: '0.8.0', 3: '0.9.0' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */
   savedIndex: { name: 'saved index', introducedIn: { 2: second } },
   /** A client's `cacheFile`. It is not in a data directory, and stays at 1 without leased keys. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
+import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { Metastore } from '../../src/index.js'
 import { startMember } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -27,4 +28,14 @@ test('the recorded `removed-ID` still applies', async () => {
   unpackFixture('start-markers-2', 'level', folder.path)
   const started = Metastore.create({ dataDirectory: folder.path, engine: 'level' })
   await expect(started).rejects.toMatchObject({ code: 'member-removed' })
+})
+
+test('the recorded `added-later-ID` still applies', async () => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('start-markers-3', 'level', folder.path)
+  const [a, b] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
+  const options = { name: 'a', initialCluster: { a, b }, dataDirectory: folder.path }
+  await using server = await Metastore.create(options)
+  await server.client.put('key', 'value')
+  expect(await server.client.get('key')).toBe('value')
 })

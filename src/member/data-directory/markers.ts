@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
-import { toHexId } from '../../base/ids.js'
+import { initialMemberId, toHexId } from '../../base/ids.js'
 import { entriesOf } from './location.js'
 
 /**
+ * - `added-later`: `cert member` has listed a member that takes no part in the bootstrap.
  * - `data-lost`: a peer knew the member with data, which this directory has never held.
  * - `joining`: the member has found its cluster, and has not been admitted yet.
  * - `outvoted`: the data is that of a second cluster.
@@ -12,7 +13,19 @@ import { entriesOf } from './location.js'
  * - `overruled`: the data has committed writes that a majority has lost.
  * - `removed`: the member has learned of its removal, which its log may not show.
  */
-export type MarkerKind = 'data-lost' | 'joining' | 'outvoted' | 'forced' | 'overruled' | 'removed'
+export type MarkerKind =
+  | 'added-later'
+  | 'data-lost'
+  | 'joining'
+  | 'outvoted'
+  | 'forced'
+  | 'overruled'
+  | 'removed'
+
+/** Names an `added-later` marker. The member has no ID yet, and its address may still change. */
+export function laterMemberId(name: string): bigint {
+  return initialMemberId([], name)
+}
 
 /**
  * What a member must know at its next start, when its peers may be down. Each marker is an empty

@@ -25,6 +25,7 @@ import { peersToAsk } from './find-members.js'
 import { archiveIntervalMs, Inquiry } from './inquiry.js'
 import type { DiskState } from './inspect-disk.js'
 import { logStart } from './log-start.js'
+import { bootstrapFlags } from './plan-later.js'
 import { awaitKey, mayRestore, ownOffer } from './plan-seeding.js'
 import type { FoundArchive } from './read-archive.js'
 import { directoryOf, type FoundDisk, readDisk, readDiskState } from './read-disk.js'
@@ -116,7 +117,7 @@ async function decideAndInstall(
 
   let offer = () => ownOffer(inquiry.facts)
   const listen = lazy(async () => {
-    const identity = etcd?.identity ?? identityFromFlags(configuration)
+    const identity = etcd?.identity ?? identityFromFlags(bootstrapFlags(inquiry.facts))
     const listener = await serveOffer(startup, identity, () => offer())
     attempt.defer(() => listener.close())
   })

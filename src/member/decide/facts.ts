@@ -29,7 +29,8 @@ interface OwnData {
 
 /** Each `error` is the one to exit with if nothing else is possible. */
 export type DiskFacts =
-  | { readonly kind: 'empty' }
+  /** `addedLater` names the listed members that take no part in the bootstrap. */
+  | { readonly kind: 'empty'; readonly addedLater?: readonly string[] }
   /** Empty, but the member knows that its cluster had data. */
   | { readonly kind: 'lost'; readonly error: Error }
   | ({ readonly kind: 'data' } & OwnData)

@@ -20,6 +20,7 @@ import {
   selfAt,
   votersOf,
 } from './find-members.js'
+import { awaitBootstrap, bootstrapFlags, planLaterJoin } from './plan-later.js'
 import { planRecovered } from './plan-recovered.js'
 import {
   awaitAll,
@@ -74,7 +75,7 @@ function planWithoutData(facts: StartFacts): StartPlan {
   const keyError = keyErrorOf(archive)
   if (keyError !== undefined) return awaitKey(keyError)
   if (mayRestore(facts) && archive.kind !== 'empty') return planRestore(facts)
-  return planCreation(facts)
+  return awaitBootstrap(facts) ?? planCreation({ ...facts, flags: bootstrapFlags(facts) })
 }
 
 /** A peer has data, so this member gets its identity from that cluster, or does not start. */
@@ -113,6 +114,8 @@ function planJoining(facts: StartFacts, best: PeerWithData, others: PeerWithData
     const problem = `${url}: the cluster has no member with these URLs`
     const hint = `run: ${addCommand(flags)}\nDuring a recovery, stop this member instead, and before you start it, run: ${recoverCommand(flags)}`
     if (facts.archive.kind === 'unread') return awaitResponses
+    const later = planLaterJoin(facts, peers)
+    if (later !== undefined) return later
     const expectsToJoin = flags.initialClusterState === 'existing' || flags.autoReplace
     return expectsToJoin ? cannotJoin([problem], hint) : reject(unlistedError(flags, problem, hint))
   }

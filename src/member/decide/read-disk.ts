@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { isAdmitted } from '../admission/identities.js'
 import { readIdentities } from '../admission/identities-file.js'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
-import type { MarkerKind } from '../data-directory/markers.js'
+import { laterMemberId, type MarkerKind } from '../data-directory/markers.js'
 import { unfinishedRestore } from '../data-directory/survey.js'
 import {
   OutdatedStart,
@@ -73,7 +73,11 @@ export async function readDisk(
       const [joiningId] = await markers.list('joining')
       const joining = joiningId && markers.pathOf('joining', joiningId)
       const marker = (await findMarker(startup, 'data-lost', memberId)) ?? joining
-      return marker ? lost(recordedLossError(configuration, memberId, marker)) : { disk: state }
+      if (marker) return lost(recordedLossError(configuration, memberId, marker))
+      const laterIds = await markers.list('added-later')
+      const names = configuration.initialCluster.map(({ name }) => name)
+      const addedLater = names.filter((name) => laterIds.includes(laterMemberId(name)))
+      return { disk: { kind: 'empty', addedLater } }
     }
     case 'data': {
       const { identity } = state

@@ -62,7 +62,7 @@ async function review(
     inquiry.close()
   }
   if (peers.directory.isEmpty) return
-  await markers.clear('joining')
+  await markers.clear('joining', 'added-later')
   if (startup.recovery?.record?.kind === 'join') await startup.recovery.write(undefined)
 }
 

@@ -503,3 +503,36 @@ describe('finding members', () => {
 test('a backup with the same quorum does not prevent a new cluster', () => {
   expect(outcome({ words: backup, archive: archives.own }, empty).kind).toBe('create')
 })
+
+describe('members that were added before the first start', () => {
+  const plan = (later: string, options) =>
+    planStart({ ...factsOf(options), disk: { kind: 'empty', addedLater: [...later] } })
+  const both = (peer) => ({ b: peer, c: peer })
+
+  test('are left out of the bootstrap, but still count as signs of a cluster', () => {
+    const at = both(peers.down)
+    expect(plan('bc', { at }).identity).toEqual(identityFromFlags(flagsOf('a')))
+    expect(plan('bc', { at: both(peers.remembers) }).kind).toBe('reject')
+    expect(plan('bc', { at, words: backup, archive: archives.own }).kind).toBe('wait')
+  })
+
+  test('never bootstrap, and outwait a slow bootstrap', () => {
+    const words = ['--initial-cluster-state=existing']
+    expect(plan('a', { at: both(peers.down), words }).expires).toBe(true)
+    expect(plan('a', { at: both(peers.empty), words })).toEqual({
+      kind: 'wait',
+      reason: expect.any(String),
+      missing: ['b', 'c'],
+    })
+    expect(plan('a', { at: both(peers.down) }).kind).toBe('wait')
+  })
+
+  test('add themselves after a grace period, unless their name is taken', () => {
+    const late = { at: both(peers.without), waitedMs: 5000 }
+    expect(plan('a', late)).toMatchObject({ kind: 'replace', mayBeRemoved: true })
+    expect(plan('a', { ...late, waitedMs: 4999 }).kind).toBe('wait')
+    expect(plan('b', late).kind).toBe('reject')
+    const members = [...peers.without.members, { ...membersOf('z')[0], name: 'a' }]
+    expect(plan('a', { ...late, at: both({ ...peers.without, members }) }).kind).toBe('reject')
+  })
+})

@@ -19,6 +19,7 @@ import {
 } from './cluster-plan.js'
 import { clientIdentity, envScript, identityFiles, memberFolder } from './folder-contents.js'
 import { describeMember, startCommand } from './init-command.js'
+import { markAddedLater } from './later-members.js'
 import { missingSettings, siblingsIncludeRecords, updateMemberLists } from './member-lists.js'
 import { createEntries } from './new-files.js'
 import { issueDuringRotation, readNextCas } from './next-cas.js'
@@ -70,6 +71,7 @@ export async function issueMember(
   await createEntries(directory, new Map([[member.name, folder]]))
   await updatePlan(directory, before, plan)
   const { updated, warnings } = await updateMemberLists(directory, { ...cluster, plan })
+  if (!known) warnings.push(...(await markAddedLater(directory, member.name, updated)))
   warnings.push(...missingSettings(directory, member.name, cluster))
   for (const warning of warnings) printProblem(process.stderr, `warning: ${warning}`)
 

@@ -21,6 +21,7 @@ export interface Cluster {
 }
 
 export const configFileName = 'metastore.yaml'
+export const dataFolderName = 'data'
 export const backupKeyFileName = 'backup.key'
 
 const backupKeyVariable = 'METASTORE_BACKUP_KEY_FILE'
@@ -110,7 +111,7 @@ paths-relative-to-file: true
 flags-override-file: true
 
 name: "${member.name}"
-data-dir: data
+data-dir: ${dataFolderName}
 listen-client-urls: ${urlOf(listening, 'client')}
 advertise-client-urls: ${urlOf(member, 'client')}
 listen-peer-urls: ${urlOf(listening, 'peer')}
