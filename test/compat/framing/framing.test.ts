@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freePort } from '../../../src/embed/testing/free-ports.js'
 import { selfSigned, writeIdentity } from '../../support/certificates.js'
@@ -67,8 +68,16 @@ afterAll(async () => {
 /** Applies the differences that docs/reference/differences.md lists to etcd's response. */
 function expectedFrom(etcd: string[], transport: string, request: Request): string[] {
   if (transport === 'WebSocket') return request.responses === undefined ? [...etcd, 'close'] : etcd
-  // etcd sends the newline of a long message as its own chunk, and older versions omit the last one.
+  // etcd sends the newline of a long message as its own chunk, and none after a unary response.
   return etcd.filter((unit) => unit !== 'chunk \n').map((unit) => unit.replace(/json$/, 'json\n'))
+}
+
+const isOldEtcd = /Version: 3\.[45]\./.test(execFileSync('etcd', ['--version']).toString())
+
+function isComparable(protocol: string, name: string, { responses }: Request): boolean {
+  if (name.includes('malformed')) return protocol !== 'gRPC'
+  // etcd 3.7 never completes a unary request on a WebSocket.
+  return protocol !== 'WebSocket' || responses !== undefined || isOldEtcd
 }
 
 const transports = { 'HTTP/1.0': http1('1.0'), 'HTTP/1.1': http1('1.1'), WebSocket: webSocket }
@@ -77,7 +86,7 @@ const transports = { 'HTTP/1.0': http1('1.0'), 'HTTP/1.1': http1('1.1'), WebSock
 describe.each(
   Object.entries(testHost === 'own' ? { ...transports, 'HTTP/2': http2, gRPC: grpc } : transports),
 )('over %s, the boundaries are those of etcd', (protocol, transport) => {
-  const possible = requests.filter(([name]) => transport !== grpc || !name.includes('malformed'))
+  const possible = requests.filter(([name, request]) => isComparable(protocol, name, request))
   test.each(possible)('for %s', async (_, request) => {
     const [etcd = [], own = []] = await Promise.all(servers.map((each) => transport(each, request)))
     expect(etcd.join()).toMatch(/json|headers/)

@@ -120,7 +120,7 @@ function http2Request(path: string, contentType: string, body: Buffer): Buffer {
     ':authority': 'localhost',
     ':path': path,
     'content-type': contentType,
-    te: 'trailers',
+    ...(contentType === 'application/grpc' && { te: 'trailers' }),
   }).flatMap((field) => [0, ...field.flatMap((text) => [text.length, ...Buffer.from(text)])])
   return Buffer.concat([
     Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
