@@ -1,9 +1,10 @@
 import type { Linked } from '../../base/collections/collections.js'
 import type { HeapItem } from '../../base/collections/min-heap.js'
 import type { ByteString } from '../../base/encoding/bytes.js'
+import type { KeySet } from '../mvcc/key-set.js'
 import type { TurnBudget } from './event-batch.js'
 import { IntervalIndex } from './interval-index.js'
-import type { Watcher } from './watcher.js'
+import { rangeOf, type Watcher } from './watcher.js'
 
 /** Lookups that cost about as much as visiting a watcher. */
 const lookupsPerVisit = 8
@@ -25,6 +26,29 @@ export class Cohort implements HeapItem, Linked {
   newcomers: Set<Watcher> | undefined
   /** The number of moves between cohorts when the last member moved here. */
   joinedAt = 0
+  /** Has the keys of every member. Weak, so that stalled streams do not each retain a large set. */
+  #within: WeakRef<KeySet> | undefined
+  /** The member that last failed {@link isWithin}. */
+  #outsider: Watcher | undefined
+
+  add(watcher: Watcher): void {
+    this.members.add(watcher)
+    if (this.#within?.deref()?.covers(rangeOf(watcher)) === false) this.#within = undefined
+  }
+
+  /** Whether `keys`, which must not change, has the keys of every member. Cheap if repeated. */
+  isWithin(keys: KeySet): boolean {
+    if (this.#within?.deref() === keys) return true
+    const outsider = this.#outsider
+    if (outsider && this.members.has(outsider) && !keys.covers(rangeOf(outsider))) return false
+    for (const watcher of this.members) {
+      if (keys.covers(rangeOf(watcher))) continue
+      this.#outsider = watcher
+      return false
+    }
+    if (this.members.size > 1) this.#within = new WeakRef(keys)
+    return true
+  }
 }
 
 /** What is known about the watchers of one chunk's keys. */
@@ -57,7 +81,7 @@ export class Cohorts {
   add(watcher: Watcher, cohort: Cohort): void {
     this.#index.add(watcher)
     this.#cohorts.set(watcher, cohort)
-    cohort.members.add(watcher)
+    cohort.add(watcher)
     cohort.newcomers ??= new Set()
     cohort.newcomers.add(watcher)
   }
@@ -73,7 +97,7 @@ export class Cohorts {
   move(watcher: Watcher, cohort: Cohort): void {
     this.#leave(watcher)
     this.#cohorts.set(watcher, cohort)
-    cohort.members.add(watcher)
+    cohort.add(watcher)
     cohort.joinedAt = ++this.#moves
   }
 

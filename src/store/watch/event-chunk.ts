@@ -67,10 +67,10 @@ export class EventChunk {
   }
 
   /** Whether the chunk has the next events of every member. */
-  serves({ rank, members }: Cohort): boolean {
+  serves(cohort: Cohort): boolean {
     const { firstRevision, keys } = this.#contents
-    if (rank < firstRevision || rank > this.lastRevision) return false
-    return keys === undefined || [...members].every((watcher) => keys.covers(rangeOf(watcher)))
+    if (cohort.rank < firstRevision || cohort.rank > this.lastRevision) return false
+    return keys === undefined || cohort.isWithin(keys)
   }
 
   /** Whether the chunk has the watcher's keys, and the previous values that it wants, if any. */

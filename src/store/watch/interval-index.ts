@@ -196,7 +196,7 @@ class SortedTree<Member> {
 
   /** Sorts `groups` in place, which is fast for concatenated sorted runs. */
   constructor(groups: Group<Member>[]) {
-    this.groups = groups.sort((left, right) => compare(left.start, right.start))
+    this.groups = groups.sort((left, right) => compareKeys(left.start, right.start))
     this.#highestEnds = new Array<ByteString>(groups.length)
     this.#setHighestEnds(0, groups.length)
   }
@@ -230,7 +230,7 @@ class SortedTree<Member> {
   }
 }
 
-function compare(left: ByteString, right: ByteString): number {
+export function compareKeys(left: ByteString, right: ByteString): number {
   if (left === right) return 0
   return left < right ? -1 : 1
 }

@@ -7,8 +7,6 @@ import { rangeOf, type Watcher, type WatcherStream, wantsPrevKv } from './watche
 
 /** With more `prevKv` watchers, reading it for all keys is faster than merging their ranges. */
 const maxPrevKvRanges = 200
-/** With more watchers, they share a scan of all keys instead of merging their ranges for each read. */
-const maxSelectiveWatchers = 1024
 const allKeys: KeyRange = { start: '', end: undefined }
 /** The assumed cost of a stream's first step: one read. */
 const firstStepCost = 512
@@ -91,16 +89,6 @@ export class UnsyncedQueue {
   get previousOf(): KeySet {
     const watchers = this.#withPrevKv
     return new KeySet(watchers.size > maxPrevKvRanges ? [allKeys] : [...watchers].map(rangeOf))
-  }
-
-  /**
-   * The keys to read for a step, or undefined for all. They include those of other watchers that can
-   * share the read, but not of paused streams, so that a stalled client slows nobody down.
-   */
-  keysFor({ backlog }: Step): KeySet | undefined {
-    if (backlog.lane === 'live' || this.size > maxSelectiveWatchers) return undefined
-    const ready = [...this.cohorts.watchers].filter(({ stream }) => !stream.paused)
-    return new KeySet(ready.map(rangeOf))
   }
 
   add(watcher: Watcher, lane: Lane): void {

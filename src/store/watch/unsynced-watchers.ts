@@ -5,6 +5,7 @@ import type { Clock, Timer } from '../../base/time/clock.js'
 import type { History, HistoryChunk, RevisionEvents } from '../mvcc/reads/history.js'
 import { EventBatch, memoryBytesOf } from './event-batch.js'
 import { type ChunkContents, EventChunk, type EventChunkOptions } from './event-chunk.js'
+import { KeySelection } from './key-selection.js'
 import { type Lane, type Step, UnsyncedQueue } from './unsynced-queue.js'
 import { compactedResponse } from './watch-stream.js'
 import type { Watcher, WatcherStream } from './watcher.js'
@@ -44,6 +45,7 @@ export interface UnsyncedWatchersOptions extends EventChunkOptions {
  */
 export class UnsyncedWatchers {
   readonly #queue = new UnsyncedQueue()
+  readonly #selection = new KeySelection(this.#queue.cohorts)
   /** The chunks last read for the lowest revision and for a client's turn. All streams share them. */
   #lowestChunk: EventChunk | undefined
   #turnChunk: EventChunk | undefined
@@ -70,7 +72,7 @@ export class UnsyncedWatchers {
 
   delete(watcher: Watcher): void {
     this.#queue.delete(watcher)
-    if (this.#queue.size === 0) this.#dropChunks()
+    this.#releaseIfEmpty()
   }
 
   /** Call when the stream is writable again. */
@@ -115,7 +117,7 @@ export class UnsyncedWatchers {
       turnStartMs = clock.nowMs()
     }
     this.#running = false
-    if (this.#queue.size === 0) this.#dropChunks()
+    this.#releaseIfEmpty()
   }
 
   /** Returns the number of events read and watchers visited. */
@@ -138,6 +140,12 @@ export class UnsyncedWatchers {
     }
   }
 
+  #releaseIfEmpty(): void {
+    if (this.#queue.size > 0) return
+    this.#dropChunks()
+    this.#selection.clear()
+  }
+
   #dropChunks(): void {
     this.#lowestChunk = undefined
     this.#turnChunk = undefined
@@ -150,9 +158,11 @@ export class UnsyncedWatchers {
 
   /** Returns undefined if the read must be retried. */
   async #read(step: Step): Promise<ChunkContents | undefined> {
-    const { history, publishedRevision } = this.#options
+    const { budget, history, publishedRevision } = this.#options
+    const isLive = step.backlog.lane === 'live'
+    const keys = isLive ? undefined : await this.#selection.keysFor(step.cohort, budget)
+    if (this.#closed) return undefined
     const { previousOf } = this.#queue
-    const keys = this.#queue.keysFor(step)
     const fromRevision = step.cohort.rank
     const toRevision = publishedRevision()
     const newEvents = new NewEvents()
@@ -164,7 +174,7 @@ export class UnsyncedWatchers {
         maxRows: this.#rowsPerRead,
         maxBytes: largeReadBytes,
       })
-      this.#adjustRows(chunk)
+      this.#countRead(chunk)
       const { revisions } = newEvents
       const isUpToDate = chunk.nextRevision > toRevision && revisions !== undefined
       return {
@@ -266,8 +276,10 @@ export class UnsyncedWatchers {
     return visits
   }
 
-  #adjustRows({ batches }: HistoryChunk): void {
+  #countRead({ batches }: HistoryChunk): void {
     const bytes = batches.reduce((sum, revision) => sum + memoryBytesOf(revision), 0)
+    const events = batches.reduce((sum, revision) => sum + revision.events.length, 0)
+    this.#selection.countRead(events, bytes)
     if (bytes > largeReadBytes) this.#rowsPerRead = Math.max(minRows, this.#rowsPerRead >>> 1)
     if (bytes < smallReadBytes) this.#rowsPerRead = Math.min(maxRows, this.#rowsPerRead << 1)
   }

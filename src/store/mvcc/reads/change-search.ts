@@ -1,5 +1,5 @@
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
-import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
+import type { KeySpan } from '../key-index/key-index.js'
 import type { KeySet } from '../key-set.js'
 import type { ChangeRange } from '../rows/change-sequence.js'
 import { type KeyReader, versionBytes } from './key-reader.js'
@@ -22,10 +22,16 @@ export interface SearchResult {
 }
 
 /** The number of keys that a {@link ChangeSearch} would examine. */
-export function countCandidates(index: KeyIndex, keys: KeySet, fromRevision: number): number {
+export async function countCandidates(
+  reader: KeyReader,
+  keys: KeySet,
+  fromRevision: number,
+): Promise<number> {
+  let spans = 0
   let count = 0
   for (const span of spansOf(keys)) {
-    index.visitLeaves(span, ({ changedAt }, from, to) => {
+    if (++spans % reader.keysPerTurn === 0) await reader.pause?.()
+    reader.index.visitLeaves(span, ({ changedAt }, from, to) => {
       if (changedAt >= fromRevision) count += to - from
       return true
     })
@@ -66,6 +72,7 @@ export class ChangeSearch {
 
   async #findPuts(span: KeySpan): Promise<void> {
     const { index, keysPerTurn } = this.#reader
+    if (this.#examined++ >= keysPerTurn) await this.#pause()
     for (let start: Uint8Array | undefined = span.start; start !== undefined; ) {
       start = index.visitLeaves({ start, end: span.end }, ({ records, changedAt }, from, to) => {
         if (changedAt < this.#range.fromRevision) return true
@@ -149,9 +156,8 @@ export class ChangeSearch {
   }
 }
 
-function spansOf({ ranges }: KeySet): KeySpan[] {
-  return ranges.map(({ start, end }) => ({
-    start: fromByteString(start),
-    end: end === undefined ? undefined : fromByteString(end),
-  }))
+function* spansOf({ ranges }: KeySet): Iterable<KeySpan> {
+  for (const { start, end } of ranges) {
+    yield { start: fromByteString(start), end: end === undefined ? undefined : fromByteString(end) }
+  }
 }

@@ -73,9 +73,9 @@ async function* scanWhileCheaper(
       changes.push({ main, sub, keyValue, isWanted })
     }
     yield changes
-    if (keys === undefined || waste < minWaste) continue
+    if (keys === undefined || waste < Math.max(minWaste, keys.ranges.length)) continue
     const { main, sub } = changes.at(-1) as Change
-    candidates ??= countCandidates(reader.index, keys, main)
+    candidates ??= await countCandidates(reader, keys, main)
     if (waste >= keys.ranges.length + candidates / candidatesPerCost) {
       return { ...range, fromRevision: main, fromSub: sub + 1 }
     }

@@ -8,7 +8,7 @@ import {
 } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
 import { Rejection } from '../rejection.js'
-import { type Pause, runSteps, type Steps, settled } from '../steps.js'
+import { runSteps, type Steps } from '../steps.js'
 import type { CommittedReader } from './committed-reader.js'
 import {
   countKeys,
@@ -20,6 +20,7 @@ import {
   type Take,
   walkKeys,
 } from './key-reader.js'
+import { sortInTurns } from './sort.js'
 
 /** A range response without its header. */
 export interface RangeResult {
@@ -203,56 +204,6 @@ function compareBy(target: number): (left: KeyValue, right: KeyValue) => number 
     default:
       return (left, right) => left.key.compare(right.key)
   }
-}
-
-type Compare = (left: KeyValue, right: KeyValue) => number
-
-/** About a millisecond of sorting or merging. */
-const keysPerTurn = 1024
-
-/**
- * A stable merge sort that yields periodically so that large ranges do not block the event loop.
- */
-export function* sortInTurns(
-  keyValues: readonly KeyValue[],
-  compare: Compare,
-  pause: Pause | undefined,
-): Steps<readonly KeyValue[]> {
-  let runs: (readonly KeyValue[])[] = []
-  for (let from = 0; from < keyValues.length; from += keysPerTurn) {
-    if (from > 0 && pause !== undefined) yield* settled(pause())
-    runs.push(keyValues.slice(from, from + keysPerTurn).sort(compare))
-  }
-  while (runs.length > 1) {
-    const merged: (readonly KeyValue[])[] = []
-    for (let at = 0; at < runs.length; at += 2) {
-      merged.push(yield* merge(runs[at] ?? [], runs[at + 1] ?? [], compare, pause))
-    }
-    runs = merged
-  }
-  return runs[0] ?? []
-}
-
-function* merge(
-  left: readonly KeyValue[],
-  right: readonly KeyValue[],
-  compare: Compare,
-  pause: Pause | undefined,
-): Steps<readonly KeyValue[]> {
-  if (right.length === 0) return left
-  const merged: KeyValue[] = []
-  let leftAt = 0
-  let rightAt = 0
-  while (leftAt < left.length || rightAt < right.length) {
-    if (merged.length % keysPerTurn === 0 && pause !== undefined) yield* settled(pause())
-    const first = left[leftAt]
-    const second = right[rightAt]
-    const takesFirst = first && (second === undefined || compare(first, second) <= 0)
-    merged.push((takesFirst ? first : second) as KeyValue)
-    if (takesFirst) leftAt++
-    else rightAt++
-  }
-  return merged
 }
 
 /** Size limits for one chunk of a range. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { sortInTurns } from '../../../../src/store/mvcc/reads/range.js'
+import { sortInTurns } from '../../../../src/store/mvcc/reads/sort.js'
 import { runSteps } from '../../../../src/store/mvcc/steps.js'
 import { KeyValue } from '../../../../src/wire/index.js'
 import { seededRandom } from '../../../support/seeded-random.js'
