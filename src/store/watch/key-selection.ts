@@ -1,18 +1,19 @@
 import { KeySet } from '../mvcc/key-set.js'
 import { sortInTurns } from '../mvcc/reads/sort.js'
 import { runSteps } from '../mvcc/steps.js'
-import type { Cohort, Cohorts } from './cohort.js'
+import type { Cohorts } from './cohort.js'
 import type { TurnBudget } from './event-batch.js'
 import { compareKeys } from './interval-index.js'
+import type { Step } from './unsynced-queue.js'
 import { rangeOf } from './watcher.js'
 
-/** About a millisecond of merging, which any read can afford. */
+/** About a millisecond of merging, which any replay can afford. */
 const rangesPerTurn = 1024
 /** Bytes that cost as much to read as one more event. */
 const bytesPerEvent = 4096
 
 /**
- * Chooses the keys that a replay reads. They include those of other watchers that can share the
+ * Chooses the keys to read for a step. They include those of other watchers that can share the
  * read, but not of paused streams, so that a stalled client slows nobody down.
  *
  * Merging the ranges of many watchers costs more than a read, so it is amortized: each event read
@@ -29,8 +30,13 @@ export class KeySelection {
   }
 
   /** Returns keys that include those of the cohort's current members, or undefined for all. */
-  async keysFor(cohort: Cohort, budget: TurnBudget): Promise<KeySet | undefined> {
-    if (this.#cohorts.size > rangesPerTurn + this.#credit) {
+  async keysFor({ backlog, cohort }: Step, budget: TurnBudget): Promise<KeySet | undefined> {
+    const isLive = backlog.lane === 'live'
+    const [first] = cohort.members
+    // Streams that flow control paused briefly resume one by one, and share a read of all keys.
+    if (isLive && !first?.mergesRevisions) return undefined
+    // Live watchers usually need just one short read, so they do not merge in advance.
+    if (this.#cohorts.size > (isLive ? 0 : rangesPerTurn) + this.#credit) {
       return this.#keys !== undefined && cohort.isWithin(this.#keys) ? this.#keys : undefined
     }
     this.#credit = 0

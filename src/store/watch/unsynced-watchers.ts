@@ -159,8 +159,7 @@ export class UnsyncedWatchers {
   /** Returns undefined if the read must be retried. */
   async #read(step: Step): Promise<ChunkContents | undefined> {
     const { budget, history, publishedRevision } = this.#options
-    const isLive = step.backlog.lane === 'live'
-    const keys = isLive ? undefined : await this.#selection.keysFor(step.cohort, budget)
+    const keys = await this.#selection.keysFor(step, budget)
     if (this.#closed) return undefined
     const { previousOf } = this.#queue
     const fromRevision = step.cohort.rank

@@ -112,3 +112,13 @@ test('a watcher that is created after many ranges were merged gets its events', 
   await settled()
   expect(late.eventsOf(0n)).toEqual(['put b/1=y at 3'])
 })
+
+test('a quiet watch that is a few large revisions behind skips them', async () => {
+  const setup = new WatchSetup()
+  heartbeats(setup, 30)
+  setup.put('a/1', 'x')
+  const { sink } = setup.watch(prefix('a'))
+  await settled()
+  expect(sink.eventsOf(0n)).toEqual(['put a/1=x at 32'])
+  expect(rowsRead(setup)).toBeLessThan(500)
+})
