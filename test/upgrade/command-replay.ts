@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { Readable, Writable } from 'node:stream'
 import { pathToFileURL } from 'node:url'
 import type { runCommand } from '../../src/cli/command.js'
+import { freePort } from '../../src/embed/testing/free-ports.js'
 import type { Metastore } from '../../src/index.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { type Step, sessions } from './command-sessions.js'
@@ -51,12 +52,14 @@ export async function runSession(build: Build, steps: readonly Step[]): Promise<
   await server.store.leaseGrant({ id: 7n, ttl: 3600 })
   await server.store.put({ key: Buffer.from('seed/leased'), value: Buffer.from('1'), lease: 7n })
   const env = { ETCDCTL_ENDPOINTS: server.endpoints.join() }
+  const unusedUrl = `http://127.0.0.1:${await freePort()}`
   const results: Result[] = []
   for (const step of steps) {
     const words = step.line.split(' ').map((word) =>
       word
         .replace('""', '')
         .replace('<folder>', folder.path)
+        .replace('<unused-url>', unusedUrl)
         .replace('<endpoint>', env.ETCDCTL_ENDPOINTS)
         .replace('<second-endpoint>', second?.endpoints.join() ?? ''),
     )

@@ -11,6 +11,9 @@ export interface Step {
 
 const misuse = (line: string): Step => ({ line, isMisuse: true })
 const alsoJson = (...lines: string[]) => lines.flatMap((line) => [line, `${line} --json`])
+const recover =
+  'recover --name a --data-dir <folder>/data --listen-client-urls http://127.0.0.1:0 ' +
+  '--listen-peer-urls <unused-url> --initial-advertise-peer-urls <unused-url>'
 
 /**
  * The command lines to record. Each session starts a server whose only key is `seed/leased`, and
@@ -41,6 +44,7 @@ export const sessions: Readonly<Record<string, readonly (string | Step)[]>> = {
     'history app/ --prefix --since 4 --until 8 --limit 2',
     'history app/ --prefix --author nobody',
     'history app/a --since 1000',
+    ...alsoJson('history seed/ --prefix --skip-leased'),
     ...alsoJson('diff app/ --since 5', 'diff app/ --since 3 --until 6', 'diff none/ --since 3'),
     'diff app/a --since 3',
     'diff --key app/a --since 3',
@@ -114,7 +118,11 @@ export const sessions: Readonly<Record<string, readonly (string | Step)[]>> = {
     'export --prefix a/',
     ...['undo', 'undo 5'].map(misuse),
   ],
-  instances: [...alsoJson('instances none/', 'instances seed/'), misuse('instances')],
+  instances: [
+    ...alsoJson('instances none/', 'instances seed/'),
+    'instances none/ --wait --expect 2 --timeout 100ms',
+    misuse('instances'),
+  ],
   administration: [
     ...alsoJson('member list', 'compact 2 --dry-run'),
     'member add b --peer-urls http://127.0.0.1:1 --dry-run',
@@ -135,6 +143,14 @@ export const sessions: Readonly<Record<string, readonly (string | Step)[]>> = {
     'snapshot restore <folder>/a.db --data-dir <folder>/one',
     misuse('snapshot status <folder>/missing.db'),
     misuse('snapshot save'),
+  ],
+  recover: [
+    ...alsoJson(`${recover} --dry-run`),
+    'snapshot save <folder>/a.db',
+    // `--from` is left out: it would probe the default peer URL that the snapshot names.
+    'snapshot restore <folder>/a.db --data-dir <folder>/data --name a --initial-cluster a=<unused-url> --initial-advertise-peer-urls <unused-url>',
+    ...alsoJson(`${recover} --dry-run`, `${recover} --yes`),
+    misuse(`${recover} --json`),
   ],
   mirror: [
     { line: 'mirror --from <endpoint> --to <second-endpoint>', until: 'following' },
@@ -161,6 +177,9 @@ export const sessions: Readonly<Record<string, readonly (string | Step)[]>> = {
     'topic read orders --partition 9',
     'topic alter single retention.ms=86400000',
     'topic alter single --partitions 2',
+    ...alsoJson('topic alter single --replicas 1', 'topic consumers orders'),
+    'topic alter single --replicas 2',
+    'topic consumers missing',
     ...alsoJson('topic reassign orders a', 'topic reassignments', 'topic elect orders'),
     ...alsoJson('topic quorum orders'),
     'topic accept-loss orders --partition 0',

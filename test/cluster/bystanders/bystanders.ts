@@ -52,9 +52,9 @@ export class Bystanders {
   }
 
   /** Waits for further requests, and checks everything since the last call. */
-  async expectUndisturbed(procedure: string, knownFault?: RegExp): Promise<void> {
+  async expectUndisturbed(procedure: string): Promise<void> {
     await this.#advance(2)
-    const failures = this.#failures.splice(0).filter((each) => !knownFault?.test(each))
+    const failures = this.#failures.splice(0)
     expect.soft(failures, `failures during ${procedure}`).toEqual([])
     for (const { name, acknowledged, events } of this.#histories) {
       const written = new Set(acknowledged)

@@ -4,15 +4,9 @@ import { Operator } from '../../cluster/bystanders/operator.js'
 import { releasedBuild } from './mixed-cluster.js'
 import { latestRelease } from './tested-releases.js'
 
-/** A follower of 0.7.0 passes on the error of a leader that is shutting down. The lease survives. */
-const knownFault =
-  latestRelease.version === '0.7.0'
-    ? /LeaseKeepAlive ended with UNAVAILABLE: etcdserver: server stopped/
-    : undefined
-
 test("a rolling upgrade from the latest release does not disturb other people's clients", async () => {
   const operator = await Operator.start((await releasedBuild(latestRelease.commit)).entryPoint)
   const bystanders = await Bystanders.start(operator.access)
   await operator.restartEach(bystanders)
-  await bystanders.expectUndisturbed('a rolling upgrade', knownFault)
+  await bystanders.expectUndisturbed('a rolling upgrade')
 })
