@@ -46,7 +46,7 @@ import { readConfig } from './retention.js'
 import { within } from './within.js'
 
 /** Total time a request may wait for brokers and leaders. */
-const callTimeoutMs = 30_000
+export const callTimeoutMs = 30_000
 /** Partitions reject appends during a leadership transfer, so transfers are batched. */
 const leadersPerBatch = 32
 /** How long one batch may take. */
@@ -84,12 +84,10 @@ export class TopicChanges {
   async create(
     request: CreateTopicRequest,
     options: CallerOptions,
-    deadlineMs = this.#deadlineMs(),
+    deadlineMs: number,
   ): Promise<CreateTopicResponse> {
     const { catalog } = this.#parts
-    checkTopic(request)
-    const existing = await catalog.find({ name: request.name, topicId: 0 }, true, options)
-    catalog.requireCurrent('write', request.name, options)
+    const existing = await admitCreation(catalog, request, options)
     if (existing !== undefined) {
       requireSame(existing.stored, request)
       await this.#untilLed(existing.stored, deadlineMs, options)
@@ -455,6 +453,21 @@ export class TopicChanges {
     await Promise.all(waits)
     return failures
   }
+}
+
+/**
+ * Validates and authorizes the request. Returns the topic if it already exists.
+ * @throws MetastoreError `invalid-topic`, or any error from {@link Catalog.require}
+ */
+export async function admitCreation(
+  catalog: Catalog,
+  request: CreateTopicRequest,
+  options: CallerOptions,
+): Promise<FoundTopic | undefined> {
+  checkTopic(request)
+  const existing = await catalog.find({ name: request.name, topicId: 0 }, true, options)
+  catalog.requireCurrent('write', request.name, options)
+  return existing
 }
 
 /** @throws MetastoreError `topic-exists` */

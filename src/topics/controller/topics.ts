@@ -9,6 +9,8 @@ import type {
   AlterReplicasRequest,
   AppendRequest,
   AppendResponse,
+  CreateTopicRequest,
+  CreateTopicResponse,
   DescribeQuorumRequest,
   DescribeTopicRequest,
   DescribeTopicResponse,
@@ -38,7 +40,7 @@ import { describeQuorum } from './quorum.js'
 import { AppendOrder, type OrderOptions } from './routing/append-order.js'
 import { PartitionCalls } from './routing/partition-calls.js'
 import { indexesOf } from './routing/record-waits.js'
-import { TopicChanges } from './topic-changes.js'
+import { admitCreation, callTimeoutMs, TopicChanges } from './topic-changes.js'
 
 export interface TopicsOptions {
   readonly store: ReplicatedStore
@@ -59,6 +61,8 @@ export interface TopicsOptions {
 
 type Handler<Request, Response> = (request: Request, options: CallerOptions) => Promise<Response>
 
+type TopicRequest = { readonly name: string; readonly topicId?: number }
+
 /** Components that run once topic metadata exists. */
 interface Work {
   readonly broker: LocalBroker
@@ -76,7 +80,6 @@ interface Work {
 export class Topics {
   readonly brokers: Brokers
   readonly catalog: Catalog
-  readonly create = this.#change((changes) => changes.create)
   readonly delete = this.#change((changes) => changes.delete)
   readonly createPartitions = this.#change((changes) => changes.createPartitions)
   readonly alterConfig = this.#change((changes) => changes.alterConfig)
@@ -105,6 +108,13 @@ export class Topics {
     if (store.isPrefixReserved) this.#beginSoon()
   }
 
+  /** See {@link TopicChanges.create}. */
+  async create(request: CreateTopicRequest, options: CallerOptions): Promise<CreateTopicResponse> {
+    const deadlineMs = this.#options.clock.nowMs() + callTimeoutMs
+    const { changes } = await this.#beginAfter(() => admitCreation(this.catalog, request, options))
+    return changes.create(request, options, deadlineMs)
+  }
+
   /** Like {@link Catalog.describe}, with each partition's health. */
   async describe(
     request: DescribeTopicRequest,
@@ -130,7 +140,7 @@ export class Topics {
   async alterReplicas(request: AlterReplicasRequest, options: CallerOptions) {
     const { clock, store } = this.#options
     const { catalog, brokers } = this
-    const { broker, capacity } = await this.#begin()
+    const { broker, capacity } = await this.#beginToChange(request, options)
     return alterReplicas(request, { store, clock, capacity, broker, brokers, catalog }, options)
   }
 
@@ -220,11 +230,11 @@ export class Topics {
   }
 
   /** Exposes a method of {@link TopicChanges}, which exists only once topics are in use. */
-  #change<Request, Response>(
+  #change<Request extends TopicRequest, Response>(
     methodOf: (changes: TopicChanges) => Handler<Request, Response>,
   ): Handler<Request, Response> {
     return async (request, options) => {
-      const { changes } = await this.#begin()
+      const { changes } = await this.#beginToChange(request, options)
       return methodOf(changes).call(changes, request, options)
     }
   }
@@ -253,6 +263,18 @@ export class Topics {
     )
   }
 
+  #beginToChange({ name, topicId = 0 }: TopicRequest, options: CallerOptions): Promise<Work> {
+    const current = { ...options, linearizable: true }
+    return this.#beginAfter(() => this.catalog.get({ name, topicId }, 'write', current))
+  }
+
+  /** For a handler that begins with `check` itself: runs it early if there is anything to start. */
+  async #beginAfter(check: () => Promise<unknown>): Promise<Work> {
+    if (this.#work === undefined && !this.#isClosed) await check()
+    return this.#begin()
+  }
+
+  /** Creates directories and starts jobs, so authorize the caller first. */
   #begin(): Promise<Work> {
     if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
     this.#work ??= this.#open().catch((error: unknown) => {
