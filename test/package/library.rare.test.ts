@@ -37,6 +37,26 @@ test.each(nodeVersions)('on Node %s, import and require return the same classes'
   expect(await project.runOn(node, 'node', 'embed.mjs')).toBe('ok\n')
 })
 
+test.each(nodeVersions)('on Node %s, every library loads, and encryption works', async (node) => {
+  expect(await project.runOn(node, 'node', 'libraries.cjs')).toBe('ok\n')
+  const command = 'node_modules/.bin/metastore'
+  const metastore = (...args: string[]) => project.runOn(node, command, ...args)
+  const [file, key] = [`${node}.db`, `--backup-key-file=cluster-${node}/a/backup.key`]
+  await metastore(
+    'init',
+    'a=localhost',
+    '--dir',
+    `cluster-${node}`,
+    '--backup-url',
+    '/backups',
+    '--encrypt-backups',
+  )
+  await using server = await startCommand(project, command, node)
+  await metastore('snapshot', 'save', file, key, '--endpoints', server.url)
+  expect(readFileSync(join(project.path, file), 'latin1')).toMatch(/^age-encryption/)
+  expect(await metastore('snapshot', 'status', file, key)).toContain('checksum: valid')
+})
+
 test.each([
   ['bun', []],
   ['deno', ['run', ...['read', 'write', 'net', 'env', 'sys', 'ffi'].map((to) => `--allow-${to}`)]],

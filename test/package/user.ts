@@ -3,7 +3,7 @@ import { delimiter, join } from 'node:path'
 
 export const projectRoot = join(import.meta.dirname, '..', '..')
 
-export const nodeVersions = ['20', '22', '24', '26']
+export const nodeVersions = ['20', '22.11', '22', '24', '26']
 
 /**
  * Returns the `bin` folder of a runtime installed by `.ci/install-runtimes`, such as `node-24`,

@@ -12,7 +12,7 @@ const maxKeys = 32
 const overwriteMs = 1000
 const secretPattern = /AGE-SECRET-KEY-/i
 
-/** The package is an ES module, which Jest and Node 22 before 22.12 cannot require. */
+/** The package is an ES module, which Jest cannot load by default. */
 export const loadAge = lazy(() =>
   import('age-encryption').catch((error: unknown) => {
     throw keyError(`cannot load age-encryption, which encrypted backups need: ${messageOf(error)}`)
