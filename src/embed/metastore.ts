@@ -449,8 +449,7 @@ export class Metastore implements AsyncDisposable {
   ): Promise<Metastore> {
     const { configuration, names, warnings } = setupFrom(options)
     const seedData = new SeedData(options.seed, configuration)
-    const onWait = (text: string) =>
-      warn(`member ${configuration.name} is still starting: ${names.inText(text)}`)
+    const onWait = (text: string) => warn(`member ${configuration.name} ${names.inText(text)}`)
     const logger = names.inLog(toLogger(options.logger ?? waitLogger(onWait)))
     warnOfDeprecatedOptions(options)
     for (const warning of warnings) {

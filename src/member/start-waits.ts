@@ -1,6 +1,6 @@
 // The log lines that say what a start waits for. An embedded server without a logger emits them as warnings.
 
-import { messageOf } from '../base/errors/errors.js'
+import { hasCode, messageOf } from '../base/errors/errors.js'
 import { type Logger, silentLogger } from '../base/logging/logger.js'
 import type { MemberEnvironment } from './environment.js'
 
@@ -31,9 +31,13 @@ export async function reportIfSlow<T>(
   }
 }
 
-/** Returns a logger that passes on only the lines of {@link logWait}, as text and without repeats. */
+/**
+ * Returns a logger that passes on only the lines of {@link logWait}, as text and without repeats. A member
+ * with data does not wait for its backup or its key, so their errors are passed on too, once for each code.
+ */
 export function waitLogger(report: (text: string) => void): Logger {
   let last = ''
+  const codes = new Set<string>()
   const logger: Logger = {
     ...silentLogger,
     with: () => logger,
@@ -41,8 +45,14 @@ export function waitLogger(report: (text: string) => void): Logger {
       if (decision !== 'wait') return
       const { missing = [], error, hint }: WaitDetails = details
       const text = [reason, ...missing, error && messageOf(error), hint].filter(Boolean).join('; ')
-      if (text !== last) report(text)
+      if (text !== last) report(`is still starting: ${text}`)
       last = text
+    },
+    error(_message, { error } = {}) {
+      if (!hasCode(error, 'backup-key', 'backup-denied', 'backup-failed', 'backup-unreachable'))
+        return
+      if (!codes.has(error.code)) report(`cannot write its backup: ${error.message}`)
+      codes.add(error.code)
     },
   }
   return logger

@@ -36,6 +36,15 @@ test.concurrent('a start names a missing key file, and continues once it exists'
   await untilWarned('keyless', key)
   writeFileSync(key, await generateBackupKey(), { mode: 0o600 })
   await (await starting).close()
+  const typo = `${folder.path}/typo.key`
+  await using _ = await createMetastore(
+    withBackup('keyless', folder.path, { 'backup-key-file': typo }),
+  )
+  await waitFor('the warning of a restart', () =>
+    warnings.some(
+      (text) => text.includes('keyless cannot write its backup') && text.includes(typo),
+    ),
+  )
 })
 
 test.concurrent('a start names a missing backup by its option', async () => {

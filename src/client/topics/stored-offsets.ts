@@ -94,7 +94,7 @@ export class StoredOffsets {
   #decode({ value }: KeyValue): StoredValue {
     const stored = parseOffsets(value.toString())
     if (stored !== undefined) return stored
-    const message = `${quote(this.#name)} does not contain consumer offsets: delete it or use another name`
+    const message = `${quote(this.#name)} does not contain consumer offsets: undo the change that overwrote them, or to start afresh, delete it or use another name`
     throw new MetastoreError('value-unreadable', message)
   }
 }

@@ -187,7 +187,7 @@ function planCreation(facts: StartFacts): StartPlan {
     const missing = [...facts.peers].map(([url, peer]) =>
       'problem' in peer ? peer.problem : `${url}: has none of the cluster's data`,
     )
-    const hint = `start a member that has data.\nIf none is left, ${recoveryAdvice(flags)}`
+    const hint = `start a member that has data, or the initial members of a new cluster.\nIf none is left, ${recoveryAdvice(flags)}`
     return cannotJoin(missing, loss?.message ?? hint)
   }
   if (loss) return reject(loss)

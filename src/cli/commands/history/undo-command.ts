@@ -1,5 +1,6 @@
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, MetastoreError } from '../../../base/errors/errors.js'
+import { isNamedLikeOffsets } from '../../../base/keys/client-keys.js'
 import type { RemoteStore } from '../../../client/index.js'
 import {
   defaultUndoReason,
@@ -22,6 +23,9 @@ import { readUndoPlan } from './undo-reading.js'
 
 /** How often `--force` plans and writes, while other clients keep changing the keys. */
 const maxForcedAttempts = 5
+
+const offsetsWarning =
+  'warning: a consumer that has restarted without its offsets may have skipped records; to rewind it, stop it, delete its key and run this command again'
 
 /** Runs `metastore undo`. */
 export function runUndo(command: Subcommand<'undo'>, process: CommandProcess): Promise<void> {
@@ -66,7 +70,7 @@ async function show(plan: UndoPlan, revision: number, preview: Preview): Promise
   return preview.summarize({
     subject: { undoneRevision: revision, conflicts: conflicts.map(({ key }) => keyField(key)) },
     ifEmpty: unchanged > 0 ? `revision ${revision} is already undone` : 'nothing to undo',
-    warnings: [],
+    warnings: skipped.some(isNamedLikeOffsets) ? [offsetsWarning] : [],
   })
 }
 

@@ -80,3 +80,24 @@ test.each(Object.entries(remedies))(
     expect(await next('absent', 'latest')).toBe('second')
   },
 )
+
+test('undo says how to rewind a consumer that has restarted since, and repairs overwritten offsets', async () => {
+  const key = '__consumers/orders/restarted'
+  const consumer = server.client.topics.consumer('orders', { name: 'restarted', start: 'earliest' })
+  for await (const _ of consumer) {
+    await consumer.commit()
+    break
+  }
+  const saved = await server.client.get(key)
+  const { revision } = JSON.parse(await run(`del ${key} --json`))
+  await server.client.put(key, JSON.stringify({ ...JSON.parse(saved), offsets: { 0: 2 } }))
+  const undo = `undo ${revision} --yes`
+  const { err } = await runLine(undo, { ETCDCTL_ENDPOINTS: server.endpoints[0] })
+  expect(err).toContain('delete its key and run this command again')
+  await run(`del ${key}`)
+  await run(undo)
+  expect(await server.client.get(key)).toBe(saved)
+
+  await run(`undo ${JSON.parse(await run(`put ${key} junk --json`)).revision} --yes`)
+  expect(await server.client.get(key)).toBe(saved)
+})
