@@ -56,8 +56,12 @@ const storedFormats = {
   archiveClaim: { name: 'recovery claim', introducedIn: { 1: '0.8.0' } },
   /** The empty files `encryption/vVERSION-KEYID`. The version covers an encrypted archive's layout. */
   archiveEncryption: { name: 'encryption marker', introducedIn: { 1: '0.8.0' } },
-  /** `recovery.json`, which `recover` leaves for the next start. Earlier releases ignore it beside data. */
-  recoveryRecord: { name: 'recovery record', introducedIn: { 1: '0.8.0' } },
+  /** `recovery.json`, which `recover` leaves for the next start. Earlier releases ignore it beside data. It returns to 1 once the recovery is finished. */
+  recoveryRecord: { name: 'recovery record', introducedIn: { 1: '0.8.0', 2: '0.9.0' } },
+  /** What a machine holds during a recovery. Earlier releases ignore the file. */
+  recoveryOffer: { name: 'recovery offer', introducedIn: { 1: '0.9.0' } },
+  /** A member row, which earlier releases keep, and files in an archive, which they ignore. Its absence needs no migration. */
+  ancestry: { name: 'ancestry', introducedIn: { 1: '0.9.0' } },
   /** A file under `restores/` in an archive, by which members agree on the point to restore. */
   restorePoint: { name: 'restore point', introducedIn: { 1: '0.4.0' } },
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */

@@ -19,6 +19,11 @@ export function toHexId(id: bigint): string {
   return id.toString(16).padStart(16, '0')
 }
 
+/** A replacer for `JSON.stringify`. */
+export function withHexIds(_key: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? toHexId(value) : value
+}
+
 function leadingId(parts: readonly Buffer[]): bigint {
   const digest = createHash('sha1')
   for (const part of parts) digest.update(part)

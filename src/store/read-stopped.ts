@@ -3,6 +3,7 @@ import { type LogPosition, type NodeStorage, readStoredLog } from '../consensus/
 import { Command } from '../wire/index.js'
 import type { ReplaceableEngine } from './engine/index.js'
 import type { AppliedPosition } from './maintenance/applied-log.js'
+import { recordedAncestry } from './membership/ancestry-record.js'
 import { type BootstrapRecord, recordedBootstrap } from './membership/bootstrap-record.js'
 import { type MemberInfo, Members, type StaticMember } from './membership/members.js'
 import { specOf } from './mvcc/index.js'
@@ -28,6 +29,7 @@ export interface StoppedStore {
   readonly terms: readonly LogPosition[]
   readonly members: readonly MemberInfo[]
   readonly bootstrap: BootstrapRecord | undefined
+  readonly ancestry: string
   readonly hasTopics: boolean
 }
 
@@ -78,6 +80,7 @@ export async function readStoppedStore(
     terms,
     members,
     bootstrap: recordedBootstrap(engine),
+    ancestry: recordedAncestry(engine),
     hasTopics,
   }
 }

@@ -71,6 +71,7 @@ import { reportedAlarms } from './maintenance/memory-alarms.js'
 import type { MemoryGuard } from './maintenance/memory-guard.js'
 import { PrefixSizes } from './maintenance/prefix-sizes.js'
 import { Snapshots } from './maintenance/snapshots.js'
+import { recordedAncestry } from './membership/ancestry-record.js'
 import { type RecordedHistory, recordedBootstrap } from './membership/bootstrap-record.js'
 import type { ClusterService } from './membership/cluster.js'
 import type { MemberAttributes, MemberInfo } from './membership/members.js'
@@ -355,6 +356,7 @@ export class ReplicatedStore implements Store {
     const { engine, members, node, state } = this.#parts
     return {
       bootstrap: recordedBootstrap(engine),
+      ancestry: recordedAncestry(engine),
       directories: members.directories(),
       revision: state.revision,
       lastWriteMs: state.keyValues.lastTimeMs,

@@ -41,6 +41,21 @@ export {
   type MergeTuning,
 } from './cleanup/merger.js'
 export { applyRetention } from './cleanup/retention.js'
+export {
+  type Ancestry,
+  decodeAncestry,
+  type Extent,
+  encodeAncestry,
+  type Fork,
+  forkSchema,
+  type History,
+  historySchema,
+  idSchema,
+  readAncestry,
+  recoveredKey,
+  timelineAncestryKey,
+  writeAncestry,
+} from './files/ancestry.js'
 export { claimKey, type RecoveryClaim, readClaim, writeClaim } from './files/claim.js'
 export { type CurrentRecord, currentKey, readCurrent, writeCurrent } from './files/current.js'
 export type { ArchiveFile } from './files/envelope.js'
@@ -71,8 +86,18 @@ export {
   timelineOf,
 } from './files/names.js'
 export {
+  decodeOffer,
+  encodeOffer,
+  type Offer,
+  type OfferedSeed,
+  offerKey,
+  readOffers,
+  writeOffer,
+} from './files/offer.js'
+export {
   countSchema,
   describePosition,
+  isSamePosition,
   type Position,
   positionSchema,
   type RecordedHash,

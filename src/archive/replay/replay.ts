@@ -43,6 +43,7 @@ export interface Replayed {
   readonly revision: number
   /** The last log entry that was applied. */
   readonly index: number
+  readonly term: number
   /** The time of `revision`, or 0 if it is unknown. */
   readonly timeMs: number
   readonly timeline: string
@@ -152,10 +153,20 @@ async function replayFrom(
       if (state.revision === lastRevision) break
     }
   }
-  const { revision, appliedIndex: index } = state
+  const { revision, appliedIndex: index, appliedTerm: term } = state
   const timeMs = state.revisionInfo(revision)?.timeMs ?? 0
   const { checkedHashes } = expectations
-  return { state, revision, index, timeMs, checkedHashes, timeline: plan.timeline.id, plan, base }
+  return {
+    state,
+    revision,
+    index,
+    term,
+    timeMs,
+    checkedHashes,
+    timeline: plan.timeline.id,
+    plan,
+    base,
+  }
 }
 
 async function firstUsableBase(

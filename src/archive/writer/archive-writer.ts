@@ -9,6 +9,7 @@ import type { AppliedLog, ReplicatedStore } from '../../store/index.js'
 import { ArchiveStatus } from '../../wire/index.js'
 import { runFolder } from '../format/files/names.js'
 import {
+  type Ancestry,
   type ArchiveFile,
   type BaseManifest,
   type Compress,
@@ -17,9 +18,12 @@ import {
   type Origin,
   type Position,
   type RunManifest,
+  readAncestry,
   runIdOf,
   segmentTargetBytes,
   type Tip,
+  timelineAncestryKey,
+  writeAncestry,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
@@ -62,6 +66,7 @@ export interface ArchiveWriterOptions {
   readonly restoredRevision?: () => number
   /** Whether the cluster comes from the recovery with this ID. */
   readonly isRecoveredBy?: (id: string) => boolean
+  readonly ancestry?: () => Ancestry | undefined
   readonly memberName: string
   /** Whether this process began with `--force-new-cluster`, and so leaves its timeline. */
   readonly isForked: boolean
@@ -410,8 +415,10 @@ export class ArchiveWriter {
     if (this.#mustFork) this.#forkedTimeline ??= timelines.next
     // Unlike a forced start, a claim outlasts the seed's process.
     const isReplaced = isClaimed && claim.replaces.includes(found.timeline)
+    const ancestry = this.#options.ancestry?.() ?? []
+    const hasForked = found.kind !== 'new' && (await this.#hasForkedFrom(found.timeline, ancestry))
     const start: StartingPoint =
-      this.#mustFork || isReplaced
+      this.#mustFork || isReplaced || hasForked
         ? { kind: 'new', timeline: this.#forkedTimeline ?? timelines.next }
         : found
     if (start.kind === 'new' && mustCatchUp) {
@@ -421,16 +428,29 @@ export class ArchiveWriter {
         ...timelines,
         next: start.timeline,
         restored,
-        isForced: store.isForcedStart,
+        isForced: store.isForcedStart || hasForked,
         isClaimed,
         continued: found.kind === 'new' ? undefined : found.timeline,
         members: log.membership.members,
+      }
+      if (ancestry.length > 0) {
+        const key = timelineAncestryKey(start.timeline)
+        await this.#call(timeoutMs, (signal) => writeAncestry(target, key, ancestry, signal))
       }
       // It may read the whole catalogue.
       await this.#call(10 * timeoutMs, (signal) => recordLineage(this.#options, created, signal))
     }
     const isStuck = start.kind === 'continue' && start.tip.position.index === this.#unreadableIndex
     return isStuck ? { ...start, kind: 'gap' } : start
+  }
+
+  /** A timeline holds one history, so each fork begins another. */
+  async #hasForkedFrom(timeline: string, ancestry: Ancestry): Promise<boolean> {
+    if (ancestry.length === 0) return false
+    const archived = await this.#call(timeoutMs, (signal) =>
+      readAncestry(this.#options.target, timelineAncestryKey(timeline), signal),
+    )
+    return archived.at(-1)?.id !== ancestry.at(-1)?.id
   }
 
   #began(start: StartingPoint, { revision }: Position): void {

@@ -17,6 +17,7 @@ export interface BootstrapRecord {
 
 export interface RecordedHistory {
   readonly bootstrap: BootstrapRecord | undefined
+  readonly ancestry: string
   /** The data directory of each member that has published one. */
   readonly directories: ReadonlyMap<bigint, bigint>
   readonly revision: number

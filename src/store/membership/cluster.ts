@@ -31,6 +31,7 @@ import {
 import type { StoreContext } from '../context.js'
 import { internalHeader } from '../proposal-rules/headers.js'
 import type { CallerOptions, Cluster } from '../store.js'
+import { ancestryCommand } from './ancestry-record.js'
 import { followLeadership } from './leadership.js'
 import {
   type ClusterCondition,
@@ -176,7 +177,7 @@ export class ClusterService implements Cluster {
 
   /**
    * On the only member of a recovered cluster, records its address and the removal of the former members.
-   * The recovery's ID is retired like theirs, which tells every later member of it without a new kind of row.
+   * The recovery's ID is retired like theirs, because that is how 0.8.0 recognizes its claim.
    */
   async recordRecovery({ id, formerIds, peerUrls }: Recovery, signal: CancelSignal): Promise<void> {
     const { node, proposer, members } = this.#parts
@@ -189,6 +190,13 @@ export class ClusterService implements Cluster {
       raft,
       { members: [...record, ...retired] },
       { signal, onlyInTerm: term },
+    )
+  }
+
+  async recordAncestry(ancestry: string, signal: CancelSignal): Promise<void> {
+    await this.#parts.proposer.propose(
+      { publishMember: ancestryCommand(ancestry) },
+      { ...asProgram, signal },
     )
   }
 

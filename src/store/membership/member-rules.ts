@@ -3,6 +3,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, toHexId } from '../../base/ids.js'
 import { parseSocketUrl } from '../../base/network/socket-url.js'
 import { parseUrl } from '../../base/network/url.js'
+import { ancestryRecordId } from './ancestry-record.js'
 import { bootstrapRecordId } from './bootstrap-record.js'
 import type { MemberInfo } from './members.js'
 
@@ -29,7 +30,7 @@ export interface MemberLimits {
 
 /** @throws MetastoreError `configuration-invalid` */
 export function requireUnreserved(id: bigint): void {
-  if (id === bootstrapRecordId || id === removedMemberId) {
+  if (id === bootstrapRecordId || id === ancestryRecordId || id === removedMemberId) {
     throw new MetastoreError('configuration-invalid', `member ID ${toHexId(id)} is reserved`)
   }
 }

@@ -63,6 +63,7 @@ export interface PeerClusterRequest {
   membershipId: bigint
   wantsSeedOffer?: boolean | undefined
   mayBeRemoved?: boolean | undefined
+  wantsRecoveryOffer: boolean | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -78,6 +79,7 @@ export const PeerClusterRequest: PeerClusterRequestCodec = {
     membershipId: init.membershipId ?? 0n,
     wantsSeedOffer: init.wantsSeedOffer,
     mayBeRemoved: init.mayBeRemoved,
+    wantsRecoveryOffer: init.wantsRecoveryOffer,
   }),
   encode: (message: PeerClusterRequest) => {
     const writer = messageWriter.begin()
@@ -97,6 +99,7 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
   let membershipId = 0n
   let wantsSeedOffer: boolean | undefined
   let mayBeRemoved: boolean | undefined
+  let wantsRecoveryOffer: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -121,6 +124,9 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
       case 56:
         mayBeRemoved = reader.bool()
         break
+      case 64:
+        wantsRecoveryOffer = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -133,10 +139,12 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
     membershipId,
     wantsSeedOffer,
     mayBeRemoved,
+    wantsRecoveryOffer,
   }
 }
 
 function writePeerClusterRequest(message: PeerClusterRequest, writer: Writer): void {
+  if (message.wantsRecoveryOffer !== undefined) writer.bool(64, message.wantsRecoveryOffer)
   if (message.mayBeRemoved !== undefined) writer.bool(56, message.mayBeRemoved)
   if (message.wantsSeedOffer !== undefined) writer.bool(48, message.wantsSeedOffer)
   if (message.membershipId) writer.id(40, message.membershipId)
@@ -160,6 +168,7 @@ export interface PeerCluster {
   isServing?: boolean | undefined
   history?: PeerHistory | undefined
   recovery?: PeerRecovery | undefined
+  recoveryOffer: string | undefined
 }
 
 export const PeerCluster: MessageCodec<PeerCluster> = {
@@ -176,6 +185,7 @@ export const PeerCluster: MessageCodec<PeerCluster> = {
     isServing: init.isServing,
     history: init.history,
     recovery: init.recovery,
+    recoveryOffer: init.recoveryOffer,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -199,6 +209,7 @@ function readPeerCluster(reader: Reader): PeerCluster {
   let isServing: boolean | undefined
   let history: PeerHistory | undefined
   let recovery: PeerRecovery | undefined
+  let recoveryOffer: string | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -253,6 +264,9 @@ function readPeerCluster(reader: Reader): PeerCluster {
         reader.leave(outer)
         break
       }
+      case 250:
+        recoveryOffer = reader.string()
+        break
       default:
         reader.skip(tag)
     }
@@ -269,10 +283,12 @@ function readPeerCluster(reader: Reader): PeerCluster {
     isServing,
     history,
     recovery,
+    recoveryOffer,
   }
 }
 
 function writePeerCluster(message: PeerCluster, writer: Writer): void {
+  if (message.recoveryOffer !== undefined) writer.string(250, message.recoveryOffer)
   if (message.recovery !== undefined) {
     const mark = writer.mark()
     writePeerRecovery(message.recovery, writer)
@@ -475,6 +491,7 @@ export interface PeerHistory {
   timeMs: number
   hasTopics: boolean
   members: readonly PeerMemberState[]
+  ancestry: string | undefined
 }
 
 export const PeerHistory: MessageCodec<PeerHistory> = {
@@ -488,6 +505,7 @@ export const PeerHistory: MessageCodec<PeerHistory> = {
     timeMs: init.timeMs ?? 0,
     hasTopics: init.hasTopics ?? false,
     members: init.members ?? [],
+    ancestry: init.ancestry,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -508,6 +526,7 @@ function readPeerHistory(reader: Reader): PeerHistory {
   let timeMs = 0
   let hasTopics = false
   const members: PeerMemberState[] = []
+  let ancestry: string | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -538,6 +557,9 @@ function readPeerHistory(reader: Reader): PeerHistory {
         reader.leave(outer)
         break
       }
+      case 74:
+        ancestry = reader.string()
+        break
       default:
         reader.skip(tag)
     }
@@ -551,10 +573,12 @@ function readPeerHistory(reader: Reader): PeerHistory {
     timeMs,
     hasTopics,
     members,
+    ancestry,
   }
 }
 
 function writePeerHistory(message: PeerHistory, writer: Writer): void {
+  if (message.ancestry !== undefined) writer.string(74, message.ancestry)
   for (let index = message.members.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writePeerMemberState(message.members[index] as PeerMemberState, writer)

@@ -1,10 +1,8 @@
 import * as v from 'valibot'
-import { hasCode } from '../../../base/errors/errors.js'
-import { toHexId } from '../../../base/ids.js'
 import type { Target } from '../../target/index.js'
-import { openHeader, seal } from './envelope.js'
+import { idSchema } from './ancestry.js'
+import { readRecord, writeRecord } from './envelope.js'
 import { maxListedTimelines } from './lineage.js'
-import { maxManifestHeaderBytes } from './manifests.js'
 import { archiveFolder } from './names.js'
 import { countSchema, type Position, positionSchema } from './position.js'
 
@@ -34,7 +32,7 @@ const schema = v.object({
   id,
   name: v.string(),
   peerUrls: v.array(v.string()),
-  clusterId: id,
+  clusterId: idSchema,
   position: positionSchema,
   isDeliberate: v.boolean(),
   dateMs: v.number(),
@@ -48,24 +46,16 @@ export function writeClaim(
   signal?: AbortSignal,
 ): Promise<void> {
   const replaces = claim.replaces.slice(-maxListedTimelines)
-  const header = { ...claim, clusterId: toHexId(claim.clusterId), replaces }
-  return target.put(claimKey, seal('archiveClaim', claimKey, header).bytes, { signal })
+  return writeRecord(target, 'archiveClaim', claimKey, { ...claim, replaces }, signal)
 }
 
 /**
  * Returns undefined if there is none. A damaged claim counts as none: that stops its seed, and no restore.
  * @throws `program-too-old`, or an error of the target
  */
-export async function readClaim(
+export function readClaim(
   target: Target,
   signal?: AbortSignal,
 ): Promise<RecoveryClaim | undefined> {
-  try {
-    const bytes = await target.get(claimKey, { length: maxManifestHeaderBytes, signal })
-    const header = openHeader('archiveClaim', { key: claimKey, bytes }, schema)
-    return { ...header, clusterId: BigInt(`0x${header.clusterId}`) }
-  } catch (error) {
-    if (hasCode(error, 'backup-not-found', 'data-corrupt')) return undefined
-    throw error
-  }
+  return readRecord(target, 'archiveClaim', claimKey, schema, signal)
 }

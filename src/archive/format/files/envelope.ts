@@ -2,8 +2,10 @@ import * as v from 'valibot'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { crc32 } from '../../../base/encoding/crc32.js'
 import { parseJson } from '../../../base/encoding/parse-json.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
+import { withHexIds } from '../../../base/ids.js'
+import type { Target } from '../../target/index.js'
 
 export interface ArchiveFile {
   /** The object's name in the target. */
@@ -19,7 +21,11 @@ const magics = {
   archiveMembers: 'MSARCMEM',
   archiveCurrent: 'MSARCCUR',
   archiveClaim: 'MSARCREC',
+  recoveryOffer: 'MSARCOFR',
+  ancestry: 'MSARCANC',
 } as const
+
+const maxRecordBytes = 1024 * 1024
 
 type Kind = keyof typeof magics
 
@@ -46,7 +52,7 @@ export function seal(
   body = emptyBuffer,
   version = currentFormat(kind),
 ): ArchiveFile {
-  const header = Buffer.from(JSON.stringify({ ...fields, key }))
+  const header = Buffer.from(JSON.stringify({ ...fields, key }, withHexIds))
   const bytes = Buffer.concat([Buffer.alloc(at.header), header, body])
   bytes.write(magics[kind], 'latin1')
   bytes.writeUInt32LE(version, at.version)
@@ -99,6 +105,37 @@ export function openBody({ key, bytes }: ArchiveFile): Buffer {
     throw damaged(key, 'checksum mismatch')
   }
   return body
+}
+
+/** Stores a file that has only a header. */
+export function writeRecord(
+  target: Target,
+  kind: Kind,
+  key: string,
+  fields: object,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  return target.put(key, seal(kind, key, fields).bytes, { signal })
+}
+
+/**
+ * Returns undefined if the file is missing or damaged.
+ * @throws `program-too-old`, or an error of the target
+ */
+export async function readRecord<Header>(
+  target: Target,
+  kind: Kind,
+  key: string,
+  schema: v.GenericSchema<unknown, Header>,
+  signal: AbortSignal | undefined,
+): Promise<Header | undefined> {
+  try {
+    const bytes = await target.get(key, { length: maxRecordBytes, signal })
+    return openHeader(kind, { key, bytes }, schema)
+  } catch (error) {
+    if (hasCode(error, 'backup-not-found', 'data-corrupt')) return undefined
+    throw error
+  }
 }
 
 function bodyOffset(bytes: Buffer): number {

@@ -61,6 +61,8 @@ export async function* listContents(raw: Target, options: TargetOptions): AsyncG
   const isRun = (name: string) => /-\d{16}$/.test(name)
   yield (await raw.list('', options)).filter(isSnapshot).reverse()
   const names = await list('continuous')
-  yield names.filter((name) => /(?:\/current|\/recovery|-lineage|\.members|\.base)$/.test(name))
+  yield names.filter((name) =>
+    /(?:\/current|\/recovery|-lineage|-ancestry|-recovered|-offer|\.members|\.base)$/.test(name),
+  )
   for (const folder of [...names.filter(isRun), 'restores']) yield await list(folder)
 }
