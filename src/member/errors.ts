@@ -43,6 +43,18 @@ export class OutdatedStart extends MetastoreError {
   }
 }
 
+/** What a recovered member has found no longer holds, so it must decide again how to start. */
+export class RecoveryChanged extends MetastoreError {
+  constructor() {
+    super('no-leader', 'the recovery has changed while this member was starting')
+  }
+}
+
+export function recoverAgainError(flags: Flags, problem: string): MetastoreError {
+  const steps = `1. Run: ${recoverCommand(flags)}\n2. Start the member.`
+  return startError(flags, 'data-directory-unusable', `${problem}\n${steps}`)
+}
+
 /** For an empty member that the peer knew with its data. */
 export function replacedError(flags: Flags, id: bigint, peerId?: bigint): MetastoreError {
   const peer = peerId === undefined ? 'a peer' : `member ${toHexId(peerId)}`

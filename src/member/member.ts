@@ -8,12 +8,13 @@ import type { MemberConfiguration } from './configuration/index.js'
 import { Markers } from './data-directory/markers.js'
 import { decideStart } from './decide/decide-start.js'
 import type { ClientListener, MemberEnvironment } from './environment.js'
-import { OutdatedStart } from './errors.js'
+import { OutdatedStart, RecoveryChanged } from './errors.js'
 import { installDirectory } from './install/install-directory.js'
 import { withAuditLog } from './open/open-audit-log.js'
 import { openBackupTarget } from './open/open-backup-target.js'
 import { type OpenedData, openData } from './open/open-data.js'
 import type { PeerHost } from './peers/peer-host.js'
+import { resumeRecovery } from './recover/resume.js'
 import { programStoreOf } from './serve/serve-clients.js'
 import { startServing } from './serve/start-serving.js'
 import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
@@ -91,6 +92,7 @@ export class Member {
         mayRetry = true
         return await serve(member)
       } catch (error) {
+        if (error instanceof RecoveryChanged) continue
         if (!mayRejoinAfter(error, configuration) || !mayRetry || given.signal?.aborted) throw error
         logger.warn('local data is lost or corrupt; rejoining as a new member', { error })
         failure = error as Error
@@ -122,7 +124,10 @@ export class Member {
         problems: new ProblemSources(),
       }
       const data = await withAuditLog(startup, async (audited) => {
-        const installed = await decideStart(audited, failure, installDirectory)
+        const installed = await decideStart(audited, failure, {
+          resume: resumeRecovery,
+          install: installDirectory,
+        })
         onDecided()
         return openData(installed)
       })

@@ -32,6 +32,9 @@ export interface ConnectedStartup extends Startup {
   readonly recovery?: RecoveryFile | undefined
 }
 
+/** @throws RecoveryChanged unless the seed may still start a cluster */
+export type ConfirmSeed = (listenForPeers: () => Promise<void>) => Promise<void>
+
 /** A start that has established which member this is. */
 export interface IdentifiedStartup extends ConnectedStartup {
   readonly start: Start
@@ -39,6 +42,8 @@ export interface IdentifiedStartup extends ConnectedStartup {
   /** Undefined if rows are kept only in memory. */
   readonly directory: DataDirectory | undefined
   readonly work: WorkCounts
+  /** Undefined unless the member is a seed that has never served. */
+  readonly confirmSeed?: ConfirmSeed | undefined
   /** Undefined unless the start took long. */
   readonly waitingListener?: WaitingListener | undefined
 }

@@ -126,6 +126,7 @@ const memberLayers = [
   'environment.ts',
   'etcd',
   'admission',
+  'ancestry',
   'recover-command.ts',
   'errors.ts',
   'client-ports.ts',

@@ -1,6 +1,7 @@
 import type { Position } from '../../archive/format/index.js'
+import { isAt, type Offer } from '../../archive/format/index.js'
 import { hasUnusedRestore, type PeerFacts, type RecoveryFacts } from '../../member/recover/facts.js'
-import type { RecoveryPlan } from '../../member/recover/plan-recovery.js'
+import type { RecoveryPlan } from '../../member/recover/plan.js'
 import { formatTable } from './printing.js'
 
 export interface SourceRow {
@@ -18,13 +19,17 @@ type Finding = RecoveryFacts['local'] | PeerFacts | NonNullable<RecoveryFacts['b
 
 export function sourceRows(facts: RecoveryFacts): SourceRow[] {
   const { name, local, peers, backup, named } = facts
+  const storedEnd = ({ kind, url }: PeerFacts) => {
+    const history = backup?.offers?.find((each) => isAt(each, [url]))?.history
+    return kind === 'unreachable' && history ? describeEnd(history.end) : {}
+  }
   const rows: SourceRow[] = [
     {
       kind: 'local',
       name,
       location: local.location,
       ...describe(local),
-      ...(hasUnusedRestore(facts) && { state: 'restored' }),
+      ...(hasUnusedRestore(facts) && local.kind === 'empty' && { state: 'restored' }),
     },
     ...peers.map(
       (peer): SourceRow => ({
@@ -32,6 +37,7 @@ export function sourceRows(facts: RecoveryFacts): SourceRow[] {
         name: peer.name,
         location: peer.url,
         ...describe(peer),
+        ...storedEnd(peer),
       }),
     ),
   ]
@@ -50,11 +56,16 @@ export function sourceRows(facts: RecoveryFacts): SourceRow[] {
 }
 
 function describe(found: Finding): Omit<SourceRow, 'kind' | 'name' | 'location'> {
+  if (found.kind === 'offer') return describeOffer(found.offer)
   if (found.kind !== 'data')
     return { state: found.kind, problem: 'problem' in found ? found.problem : undefined }
   const end = found.history && describeEnd(found.history.end)
   if ('isServing' in found) return { state: found.isServing ? 'serving' : 'running', ...end }
   return { state: 'isRemoved' in found && found.isRemoved ? 'removed' : 'readable', ...end }
+}
+
+function describeOffer({ history }: Offer): Pick<SourceRow, 'state' | 'revision' | 'lastWrite'> {
+  return { state: 'running', ...(history && describeEnd(history.end)) }
 }
 
 function describeEnd({ revision, timeMs }: Position): Pick<SourceRow, 'revision' | 'lastWrite'> {

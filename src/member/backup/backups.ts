@@ -1,6 +1,6 @@
 import { clusterStatus } from '../../api/grpc/index.js'
 import type { BackupReport } from '../../api/http/index.js'
-import { compressInThreadPool, maxRunSegments } from '../../archive/format/index.js'
+import { compressInThreadPool, decodeAncestry, maxRunSegments } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { ContinuousBackup } from '../../archive/writer/index.js'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
@@ -139,6 +139,7 @@ export class Backups {
       directories: async () => peers.directory.backupOwners(),
       restoredRevision: () => peers.directory.standing.restoredRevision,
       isRecoveredBy: (id) => store.cluster.isRecoveredBy(id),
+      ancestry: () => decodeAncestry(store.recorded.ancestry),
       memberName: configuration.name,
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),

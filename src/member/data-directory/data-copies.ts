@@ -97,14 +97,18 @@ export class DataCopies {
     return { paths: this.#partsOf(number), deleted }
   }
 
-  /** Returns the number of the new copy, which is the same after an interruption. */
+  /** The number of the copy that {@link add} makes, which is the same after an interruption. */
+  async nextNumber(): Promise<number> {
+    const marked = (await this.#markers()).map(({ name }) => /\d+$/.exec(name)?.[0]).find(Boolean)
+    return marked === undefined ? nextCopyNumber(await this.#numbers()) : Number(marked)
+  }
+
   async #mark(): Promise<number> {
-    const names = (await this.#markers()).map(({ name }) => name)
-    const marked = names.map((name) => /\d+$/.exec(name)?.[0]).find(Boolean)
-    const number = marked === undefined ? nextCopyNumber(await this.#numbers()) : Number(marked)
+    const number = await this.nextNumber()
     for (const { path } of this.#directories.slice(-1)) {
       const marker = join(path, `setting-aside-${number}`)
-      if (marked === undefined) await (await this.#files.open(marker, 'create')).close()
+      if (!(await this.#files.exists(marker)))
+        await (await this.#files.open(marker, 'create')).close()
       await this.#files.syncDirectory(path)
     }
     return number

@@ -7,6 +7,8 @@ export const stagedRecordName = `${recordFileName}.new`
 /** Exists while an install loads data, and holds its temporary files. */
 export const loadingFolder = 'restoring'
 export const scratchFolder = 'scratch'
+/** Holds a restore of `metastore recover` until it is complete. */
+export const stagedFolderName = 'staged'
 export const lockFolderName = 'lock'
 /** Holds self-signed certificates. */
 export const tlsFolderName = 'tls'
@@ -26,6 +28,7 @@ const entries = {
     lockFolderName,
     tlsFolderName,
     setAsideFolderName,
+    stagedFolderName,
     'lost+found',
     recoveryRecordName,
     `${recoveryRecordName}.new`,

@@ -110,6 +110,12 @@ async function run<T>(
   })
 }
 
+/** Removes what an unfinished install has left in directories without data. */
+export async function clearLeftovers(locked: LockedDirectories): Promise<void> {
+  const { leftovers } = await checkInstall(locked.location)
+  await clear(locked, leftovers)
+}
+
 function markLoading(locked: LockedDirectories): Promise<void> {
   const files = locked.location.disk.fileSystem
   return locked.each(async ({ path }) => {

@@ -1,25 +1,43 @@
 import { join } from 'node:path'
 import * as v from 'valibot'
-import { positionSchema } from '../../archive/format/index.js'
+import {
+  forkSchema,
+  historySchema,
+  idSchema as id,
+  positionSchema,
+} from '../../archive/format/index.js'
 import { Mutex } from '../../base/async/mutex.js'
 import { readWholeFile, replaceFile } from '../../base/disk/file-system.js'
 import { parseJson } from '../../base/encoding/parse-json.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat } from '../../base/formats.js'
+import { withHexIds } from '../../base/ids.js'
 import { recoveryRecordName } from './entries.js'
 import { hexId, newerRecordProblem } from './json-record.js'
 import { type DirectoryLocation, unusable, withReason } from './location.js'
 
-const id = v.pipe(
-  hexId,
-  v.transform((text) => BigInt(`0x${text}`)),
-)
 const urls = v.pipe(v.array(v.string()), v.readonly())
+
+const swapSchema = v.object({
+  /** The data to move in: a staged restore, or the number of a copy that was set aside. */
+  from: v.optional(v.union([v.literal('staged'), v.number()])),
+  /** Whether the old data has moved out, so that everything in the directories is new. */
+  isCleared: v.boolean(),
+})
 
 const common = {
   clusterId: id,
   /** False until `metastore recover` has finished. No member starts meanwhile. */
   isReady: v.boolean(),
+  /** Whether the operator has named the source. */
+  isDeliberate: v.optional(v.boolean(), false),
+  /** Whether the directories hold anything but the member's own data by now. */
+  isMoved: v.boolean(),
+  /** That data as `recover` found it, and the number of its copy once it is set aside. */
+  own: v.optional(
+    v.object({ history: historySchema, isForced: v.boolean(), copy: v.optional(v.number()) }),
+  ),
+  swap: v.optional(swapSchema),
 }
 
 const seedSchema = v.object({
@@ -37,16 +55,24 @@ const seedSchema = v.object({
   stage: v.picklist(['prepared', 'forcing', 'serving', 'done']),
   position: positionSchema,
   highest: v.object({ revision: v.number(), term: v.number() }),
-  isDeliberate: v.boolean(),
+  /** Ends with this recovery's fork. Absent in format 1. */
+  ancestry: v.optional(v.pipe(v.array(forkSchema), v.readonly())),
   /** Whether the backup has a claim for this recovery. */
   isClaimed: v.boolean(),
   /** The other members of the old cluster, until they have joined. */
   formerMembers: v.array(v.object({ id, name: v.string(), peerUrls: urls })),
 })
 
-const joinSchema = v.object({ ...common, kind: v.literal('join'), peerUrls: urls })
+const joinSchema = v.object({
+  ...common,
+  kind: v.literal('join'),
+  peerUrls: urls,
+  /** Whether no cluster was running yet. */
+  awaitsSeed: v.optional(v.boolean(), false),
+})
 const schema = v.variant('kind', [seedSchema, joinSchema])
 
+export type Swap = v.InferOutput<typeof swapSchema>
 export type SeedRecord = Readonly<v.InferOutput<typeof seedSchema>>
 export type JoinRecord = Readonly<v.InferOutput<typeof joinSchema>>
 /** What `metastore recover` has left for the member's next start. */
@@ -117,7 +143,7 @@ export class RecoveryFile {
     const newer = newerRecordProblem(json, this.path, 'recoveryRecord')
     if (newer !== undefined)
       throw new MetastoreError('program-too-old', `the data directory ${newer}`)
-    const parsed = v.safeParse(schema, json)
+    const parsed = v.safeParse(schema, migrated(json))
     if (parsed.success) return parsed.output
     throw unusable(
       this.#location,
@@ -136,13 +162,19 @@ export class RecoveryFile {
   }
 }
 
-export function recordedId(value: bigint): string {
-  return value.toString(16).padStart(16, '0')
+const firstFormat = v.looseObject({ formatVersion: v.literal(1), isReady: v.boolean() })
+
+/** 0.8.0 set the data aside at once, unless it was the source, and did not record where. */
+function migrated(json: unknown): unknown {
+  if (!v.is(firstFormat, json)) return json
+  return { ...json, isMoved: json.isReady && json.source !== 'local' }
 }
 
 function encode(record: RecoveryRecord): Buffer {
-  const json = { formatVersion: currentFormat('recoveryRecord'), ...record }
-  const withIds = (_key: string, value: unknown) =>
-    typeof value === 'bigint' ? recordedId(value) : value
-  return Buffer.from(`${JSON.stringify(json, withIds, 2)}\n`)
+  // A finished recovery needs no more than format 1, and so permits a downgrade.
+  const json =
+    record.kind === 'seed' && record.stage === 'done'
+      ? { formatVersion: 1, ...record, isMoved: undefined, own: undefined, ancestry: undefined }
+      : { formatVersion: currentFormat('recoveryRecord'), ...record }
+  return Buffer.from(`${JSON.stringify(json, withHexIds, 2)}\n`)
 }

@@ -6,14 +6,18 @@ import { messageOf } from '../../base/errors/errors.js'
 import { clusterIdOf } from '../../base/ids.js'
 import { randomPositiveId } from '../../base/random.js'
 import { type DescribeLimits, incompatiblePeer } from '../../consensus/peers/index.js'
-import { PeerCluster, type PeerClusterMember, type SeedOffer } from '../../wire/index.js'
+import {
+  PeerCluster,
+  type PeerClusterMember,
+  type PeerClusterRequest,
+  type SeedOffer,
+} from '../../wire/index.js'
 import { comparePeerUrls } from '../configuration/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
-import { isUnstartedSeed } from '../data-directory/recovery-record.js'
 import type { Describer, PeerConnections } from '../environment.js'
 import { addCommand } from '../errors.js'
 import { listenForPeers, openPeers, peerConnectionOptions } from '../peers/peer-connections.js'
-import { describeSeed, needsMemberAdd } from '../peers/recovered-peers.js'
+import { needsMemberAdd } from '../peers/recovered-peers.js'
 import { recoveryAdvice } from '../recover-command.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import type { PeerFacts } from './facts.js'
@@ -33,7 +37,6 @@ export async function askPeer(
       return {
         kind: 'silent',
         problem: `${url}: is recovering the cluster`,
-        seed: cluster.recovery,
       }
     }
     if (offer !== undefined || cluster.isEmpty) return { kind: 'empty', clusterId, offer }
@@ -101,11 +104,23 @@ export async function requestReplacement(
   return cannotJoin(problems, hint)
 }
 
-/** Tells the other empty members what this one could load, or that it is a seed. The caller closes the listener. */
-export async function serveOffer(
+/** Tells the other empty members what this one could load. The caller closes the listener. */
+export function serveOffer(
+  startup: ConnectedStartup,
+  identity: MemberIdentity,
+  offer: () => SeedOffer | undefined,
+): Promise<PeerConnections> {
+  return serveDescriptions(startup, identity, ({ wantsSeedOffer }) => {
+    const seedOffer = wantsSeedOffer ? offer() : undefined
+    return seedOffer && PeerCluster.create({ clusterId: identity.clusterId, seedOffer })
+  })
+}
+
+/** Listens only for Describe requests. The caller closes the listener. */
+export async function serveDescriptions(
   startup: ConnectedStartup,
   { memberId, clusterId }: MemberIdentity,
-  offer: () => SeedOffer | undefined,
+  describe: (request: PeerClusterRequest) => PeerCluster | undefined,
 ): Promise<PeerConnections> {
   const directoryId = randomPositiveId(startup.environment.random)
   const connections = openPeers(startup, new WorkCounts(), {
@@ -113,13 +128,7 @@ export async function serveOffer(
     clusterId,
     peers: new Map(),
     directoryId: () => directoryId,
-    async describeCluster({ wantsSeedOffer }) {
-      const seed = startup.recovery?.record
-      if (isUnstartedSeed(seed))
-        return PeerCluster.create({ clusterId: seed.clusterId, recovery: describeSeed(seed) })
-      const seedOffer = wantsSeedOffer ? offer() : undefined
-      return seedOffer && PeerCluster.create({ clusterId, seedOffer })
-    },
+    describeCluster: async (request) => describe(request),
   })
   try {
     await listenForPeers(startup, connections)

@@ -5,12 +5,13 @@ import { pause } from '../../base/time/clock.js'
 import { SeedOffer } from '../../wire/index.js'
 import { checkInitialCluster, type MemberConfiguration } from '../configuration/index.js'
 import type { DataDirectory } from '../data-directory/data-directory.js'
-import { isUnstartedSeed, RecoveryFile } from '../data-directory/recovery-record.js'
+import { RecoveryFile, readRecoveryRecord } from '../data-directory/recovery-record.js'
 import type { MemberTls } from '../environment.js'
 import type { EtcdSource } from '../etcd/etcd-source.js'
 import { logWait, reportIfSlow } from '../start-waits.js'
 import {
   CleanupStack,
+  type ConfirmSeed,
   type ConnectedStartup,
   hasOnlyCopy,
   type IdentifiedStartup,
@@ -43,10 +44,13 @@ export interface Decision {
   readonly setsAside: boolean
 }
 
-type Install = (startup: Startup, decision: Decision) => Promise<DataDirectory | undefined>
+interface Steps {
+  /** Continues what `metastore recover` has prepared, before anything else is decided. */
+  readonly resume: (startup: ConnectedStartup, waiting: Waiting) => Promise<ConfirmSeed | undefined>
+  readonly install: (startup: Startup, decision: Decision) => Promise<DataDirectory | undefined>
+}
 
-interface UndecidedStartup extends Startup {
-  readonly install: Install
+interface UndecidedStartup extends Startup, Steps {
   readonly openTls: () => Promise<MemberTls>
   readonly waiting: Waiting
 }
@@ -59,13 +63,13 @@ interface UndecidedStartup extends Startup {
 export async function decideStart(
   given: Startup,
   failure: Error | undefined,
-  install: Install,
+  steps: Steps,
 ): Promise<IdentifiedStartup> {
   await given.environment.network.checkAddresses(given.configuration)
   const tls = lazy(() => openTls(given))
   const waiting = new Waiting(given, tls)
   try {
-    const identified = await untilInstalled({ ...given, install, openTls: tls, waiting }, failure)
+    const identified = await untilInstalled({ ...given, ...steps, openTls: tls, waiting }, failure)
     return { ...identified, waitingListener: await waiting.settle() }
   } finally {
     // Deferred after the directory, whose next owner must find the ports free.
@@ -96,15 +100,19 @@ async function untilInstalled(
 }
 
 async function decideAndInstall(
-  { install, openTls, waiting, ...given }: UndecidedStartup,
+  { resume, install, openTls, waiting, ...given }: UndecidedStartup,
   failure: Error | undefined,
   attempt: CleanupStack,
 ): Promise<IdentifiedStartup> {
   const { markers, cleanup, environment } = given
+  const location = directoryOf(given)
+  const isRecovering = location && (await readRecoveryRecord(location))
+  const confirmSeed = isRecovering
+    ? await resume({ ...given, tls: await openTls() }, waiting)
+    : undefined
   const state = await readDiskState(given)
   const { configuration, disk, etcd } = await readDiskAndFlags(given, state, failure)
   attempt.defer(() => etcd?.close())
-  const location = directoryOf(given)
   const recovery = location && (await RecoveryFile.open(location))
   const startup: ConnectedStartup = { ...given, configuration, recovery, tls: await openTls() }
   const lostIds = await markers.list('data-lost')
@@ -124,7 +132,7 @@ async function decideAndInstall(
   const start = await decide(startup, inquiry, async (wait) => {
     const { facts } = inquiry
     waiting.report(wait, facts)
-    const isAwaited = etcd || mayRestore(facts) || isUnstartedSeed(facts.recovery)
+    const isAwaited = etcd || mayRestore(facts)
     if (isAwaited && peersToAsk(facts).length > 0) await listen()
   })
   waiting.decided(start, inquiry.facts)
@@ -141,19 +149,17 @@ async function decideAndInstall(
     : installing)
   // Deferred first so that it runs last: the directory's next owner must find the ports free.
   cleanup.defer(() => directory?.close())
-  await advanceRecovery(startup, start)
+  // The data of an earlier seed has been superseded.
+  if (recovery?.seed && !confirmSeed && start.kind !== 'restart') await recovery.write(undefined)
   await markers.clear('data-lost', 'outvoted')
-  return { ...startup, start, identity: start.identity, directory, work: new WorkCounts() }
-}
-
-/** Call with the directory locked, and before the store opens. */
-async function advanceRecovery(startup: ConnectedStartup, { kind }: Start): Promise<void> {
-  const { recovery } = startup
-  if (recovery?.seed === undefined) return
-  const isUnstarted = isUnstartedSeed(recovery.record)
-  if (isUnstarted && kind === 'force') await recovery.updateSeed(() => ({ stage: 'forcing' }))
-  // The recovery is canceled, or its data has been superseded.
-  else if (isUnstarted || kind !== 'restart') await recovery.write(undefined)
+  return {
+    ...startup,
+    start,
+    identity: start.identity,
+    directory,
+    confirmSeed,
+    work: new WorkCounts(),
+  }
 }
 
 /** The initial members matter only to a member without usable data. */

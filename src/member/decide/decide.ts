@@ -1,10 +1,8 @@
 import { abortable } from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { RateLimitedLogger } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
 import { peerTimeouts } from '../../consensus/peers/index.js'
 import { DataCopies } from '../data-directory/data-copies.js'
-import { logWait, quietMs } from '../start-waits.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import { requestReplacement } from './ask-peers.js'
 import type { Inquiry } from './inquiry.js'
@@ -26,11 +24,9 @@ export async function decide(
   inquiry: Inquiry,
   onWait: (wait: Wait) => Promise<unknown>,
 ): Promise<Start> {
-  const { clock, logger, signal } = startup.environment
+  const { clock, signal } = startup.environment
   const { requestTimeoutMs } = peerTimeouts(startup.configuration.electionTimeoutMs)
-  const warnings = new RateLimitedLogger(logger, clock)
   let joiningSinceMs = clock.nowMs()
-  let waiting = { reason: '', sinceMs: 0 }
   for (; ; await inquiry.next()) {
     signal?.throwIfAborted()
     const planned = await planAndRemember(startup, inquiry)
@@ -52,8 +48,6 @@ export async function decide(
       const message = `${reason}: ${[...missing, hint].join('; ')}`
       throw new MetastoreError('data-directory-unusable', message)
     }
-    if (waiting.reason !== reason) waiting = { reason, sinceMs: nowMs }
-    if (nowMs - waiting.sinceMs >= quietMs) logWait(warnings, reason, { missing, hint })
   }
 }
 

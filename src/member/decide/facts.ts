@@ -3,7 +3,7 @@
 import type { ArchivedMember } from '../../archive/format/index.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, initialMemberId } from '../../base/ids.js'
-import type { PeerRecovery, SeedOffer } from '../../wire/index.js'
+import type { SeedOffer } from '../../wire/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import type { RecoveryRecord } from '../data-directory/recovery-record.js'
@@ -48,8 +48,6 @@ export type PeerFacts =
   | {
       readonly kind: 'unreachable' | 'silent' | 'incompatible'
       readonly problem: string
-      /** Set if it is about to seed a recovered cluster. */
-      readonly seed?: PeerRecovery
     }
   | { readonly kind: 'empty'; readonly clusterId: bigint; readonly offer: SeedOffer | undefined }
   | PeerWithData
@@ -76,8 +74,6 @@ export function canServe(peer: PeerFacts): boolean {
 
 export type ArchiveFacts = {
   readonly members: readonly ArchivedMember[]
-  /** The ID of a pending recovery. Empty if there is none, and undefined if that is unknown. */
-  readonly claimId?: string | undefined
 } & (
   | { readonly kind: 'none' | 'unread' | 'empty' }
   | { readonly kind: 'unreachable' | 'unusable'; readonly error: MetastoreError }

@@ -5,7 +5,7 @@ import { initialMemberId } from '../../base/ids.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
-import { isUnstartedSeed, type JoinRecord } from '../data-directory/recovery-record.js'
+import type { JoinRecord } from '../data-directory/recovery-record.js'
 import type { PeerFacts, PeerWithData, StartFacts } from './facts.js'
 
 export type Addressed = Pick<ClusterMember, 'name' | 'peerUrls'>
@@ -63,8 +63,6 @@ export function peersToAsk(facts: StartFacts): Addressed[] {
   const isOther = (each: Addressed) =>
     each.peerUrls.length > 0 && !isAt(each, advertisedPeerUrls(flags))
   if (recovery?.kind === 'join') return membersToJoin(facts, recovery).filter(isOther)
-  if (isUnstartedSeed(recovery))
-    return [...recovery.formerMembers, ...listedPeers(flags)].filter(isOther)
   if (disk.kind === 'etcd') {
     return disk.identity.initialMembers.filter(({ id }) => id !== disk.identity.memberId)
   }

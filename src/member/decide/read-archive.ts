@@ -38,7 +38,6 @@ export async function readArchive(
   signal: AbortSignal,
 ): Promise<FoundArchive> {
   const members: ArchivedMember[] = []
-  let claimId: string | undefined
   try {
     const location = target.locate()
     // Checked first, in case it is mounted during the listing.
@@ -46,15 +45,13 @@ export async function readArchive(
     await target.encryption?.check({ signal })
     const catalogue = await readCatalogue(target, signal)
     const claim = pendingClaim(catalogue)
-    if (claim !== undefined || unmounted === undefined || catalogue.timelines.length > 0)
-      claimId = claim?.id ?? ''
     const used = catalogue.timelines.filter((each) => hasWrites(each) || each.periods.length > 0)
     if (
       claim === undefined &&
       used.length + catalogue.problems.length + catalogue.snapshots.length === 0
     ) {
       if (unmounted !== undefined) throw unmounted
-      return { facts: { kind: 'empty', members, claimId } }
+      return { facts: { kind: 'empty', members } }
     }
     // Even an archive that cannot be restored can lead to a running member.
     const candidates = await findCandidates(configuration, target, catalogue, signal)
@@ -75,7 +72,7 @@ export async function readArchive(
     }
     const clusterId = BigInt(`0x${timeline.clusterId}`)
     return {
-      facts: { kind: 'restorable', members, claimId, clusterId, revision: timeline.end.revision },
+      facts: { kind: 'restorable', members, clusterId, revision: timeline.end.revision },
       source: { target, catalogue, timeline },
     }
   } catch (cause) {
@@ -84,7 +81,7 @@ export async function readArchive(
         ? cause
         : new MetastoreError('backup-failed', messageOf(cause), { cause })
     const kind = error.code === 'backup-unreachable' ? 'unreachable' : 'unusable'
-    return { facts: { kind, members, claimId, error } }
+    return { facts: { kind, members, error } }
   }
 }
 

@@ -63,7 +63,6 @@ async function review(
   }
   if (peers.directory.isEmpty) return
   await markers.clear('joining', 'added-later')
-  if (startup.recovery?.record?.kind === 'join') await startup.recovery.write(undefined)
 }
 
 type Cluster = Pick<MemberIdentity, 'clusterId' | 'initialMembers'>

@@ -1,9 +1,11 @@
 import type { WaitingState } from '../../api/grpc/index.js'
+import { RateLimitedLogger } from '../../base/logging/logger.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import { anyRecoverCommand } from '../../base/problems/recovery-steps.js'
 import type { Timer } from '../../base/time/clock.js'
 import type { ClientPorts } from '../client-ports.js'
 import type { MemberTls, WaitingListener } from '../environment.js'
+import { logWait, quietMs } from '../start-waits.js'
 import type { Startup } from '../startup.js'
 import { hasOnlyCopy, type Start } from '../startup.js'
 import { canServe, type StartFacts } from './facts.js'
@@ -13,13 +15,16 @@ import { awaitResponses, type Wait } from './start-plan.js'
 /** Most starts are decided sooner, and so open their ports only when they can serve. */
 const listenAfterMs = 5000
 /** Its flags have the member's paths. */
-const ownCommand = /metastore recover --.*?( --from local)?$/gm
+const ownCommand = /metastore recover --.*?( --from \w+)?$/gm
 
 /** Answers probes and `status` once a member has taken long to decide how to start. */
 export class Waiting {
   readonly #timer: Timer | undefined
   /** Undefined in a simulation, which has no ports. */
   readonly #clientPorts: ClientPorts | undefined
+  readonly #startup: Startup
+  readonly #warnings: RateLimitedLogger
+  #current = { reason: '', sinceMs: 0 }
   #listening: Promise<WaitingListener | undefined> | undefined
   #state: () => WaitingState
 
@@ -27,6 +32,8 @@ export class Waiting {
     const { configuration, audit, clientPorts } = startup
     const { clock, logger, network } = startup.environment
     const { listenWhileWaiting } = network
+    this.#startup = startup
+    this.#warnings = new RateLimitedLogger(logger, clock)
     this.#state = () => ({
       problem: waitProblem(awaitResponses, { flags: configuration }),
       othersHaveData: false,
@@ -55,11 +62,17 @@ export class Waiting {
     this.#clientPorts?.observe(peersWithData(facts).some(canServe))
   }
 
-  report(wait: Wait, facts: StartFacts): void {
+  /** Logs a wait that lasts. A recovery's waits come before there are any `facts`. */
+  report(wait: Wait, facts?: StartFacts): void {
+    const { configuration: flags, environment } = this.#startup
     this.#state = () => ({
-      problem: waitProblem(wait, facts),
-      othersHaveData: peersWithData(facts).length > 0,
+      problem: waitProblem(wait, facts ?? { flags }),
+      othersHaveData: facts !== undefined && peersWithData(facts).length > 0,
     })
+    const { reason, missing, hint } = wait
+    const nowMs = environment.clock.nowMs()
+    if (this.#current.reason !== reason) this.#current = { reason, sinceMs: nowMs }
+    if (nowMs - this.#current.sinceMs >= quietMs) logWait(this.#warnings, reason, { missing, hint })
   }
 
   /** Loading a backup or etcd's data still counts as waiting, because it can take long. */

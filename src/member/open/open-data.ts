@@ -6,7 +6,6 @@ import { readIdentities } from '../admission/identities-file.js'
 import { DataCopies } from '../data-directory/data-copies.js'
 import type { DataDirectory } from '../data-directory/data-directory.js'
 import { etcdGuardProblem } from '../data-directory/etcd-guard.js'
-import { confirmSeed } from '../decide/confirm-seed.js'
 import { listProblems } from '../decide/list-problems.js'
 import { directoryOf } from '../decide/read-disk.js'
 import { reviewWhileEmpty } from '../decide/review.js'
@@ -44,7 +43,10 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   const rejections = new PeerRejections(startup)
   const peers = await PeerHost.open({ ...startup, identities, rejections })
   cleanup.defer(() => peers.close())
-  await confirmSeed(startup, peers)
+  if (startup.confirmSeed !== undefined) {
+    await startup.confirmSeed(peers.listen)
+    await startup.recovery?.updateSeed(() => ({ stage: 'forcing' }))
+  }
   problems.register(() => peers.problems)
   problems.register(() => tlsProblems(startup, peers.members))
   const lostWrites = await LostWrites.open(startup, peers)

@@ -1,8 +1,14 @@
 // What a member tells `metastore recover` about its data.
 
-import { timelineOf } from '../../archive/format/index.js'
+import {
+  decodeAncestry,
+  type History,
+  type Position,
+  timelineOf,
+} from '../../archive/format/index.js'
 import type { BootstrapRecord, ReplicatedStore } from '../../store/index.js'
-import { PeerHistory } from '../../wire/index.js'
+import { type PeerCluster, PeerHistory, type PeerRecovery } from '../../wire/index.js'
+import { withAncestry } from '../ancestry/compare.js'
 
 /** The ID of a bootstrap's first timeline. It is a hash, so it does not reveal the directory ID. */
 export function originOf(clusterId: bigint, { memberId, directoryId }: BootstrapRecord): string {
@@ -15,10 +21,11 @@ export function describeHistory(
   members: readonly { readonly id: bigint; readonly isLearner: boolean }[],
   isConnected: (id: bigint) => boolean,
 ): PeerHistory {
-  const { bootstrap, revision, lastWriteMs, logEnd } = store.recorded
+  const { bootstrap, ancestry, revision, lastWriteMs, logEnd } = store.recorded
   return PeerHistory.create({
     memberId,
     origin: bootstrap ? originOf(clusterId, bootstrap) : '',
+    ancestry,
     lastIndex: logEnd.index,
     term: logEnd.term,
     revision,
@@ -30,4 +37,36 @@ export function describeHistory(
       isConnected: isConnected(id),
     })),
   })
+}
+
+/** Undefined for a peer before 0.8.0. */
+export function reportedHistory({
+  clusterId,
+  members,
+  history,
+  appliedIndex = 0,
+}: PeerCluster): History | undefined {
+  if (history === undefined) return undefined
+  const extent = {
+    clusterId,
+    origins: history.origin === '' ? [] : [history.origin],
+    memberIds: members.map(({ memberId }) => memberId),
+    end: positionOf(history),
+    committed: { ...positionOf(history), index: appliedIndex },
+    hasUnapplied: appliedIndex < history.lastIndex,
+    hasTopics: history.hasTopics,
+  }
+  return withAncestry(
+    extent,
+    history.ancestry === undefined ? undefined : decodeAncestry(history.ancestry),
+  )
+}
+
+export function positionOf({
+  lastIndex: index,
+  term,
+  revision,
+  timeMs,
+}: PeerHistory | PeerRecovery): Position {
+  return { index, term, revision, timeMs }
 }

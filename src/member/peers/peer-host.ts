@@ -14,6 +14,7 @@ import { type Identities, newIdentities } from '../admission/identities.js'
 import { type IdentitiesFolder, writeIdentities } from '../admission/identities-file.js'
 import { awaitedConfirmation, IdentityGate } from '../admission/identity-gate.js'
 import type { OwnDirectory } from '../admission/own-directory.js'
+import { machineOf, offerOf } from '../ancestry/offers.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { PeerConnections } from '../environment.js'
 import type { IdentifiedStartup } from '../startup.js'
@@ -27,7 +28,7 @@ import {
 import { describeHistory } from './peer-history.js'
 import type { PeerRejections } from './peer-rejections.js'
 import { PeerRequests } from './peer-requests.js'
-import { describeSeed, readmit } from './recovered-peers.js'
+import { describeSeed, describeWaiting, readmit } from './recovered-peers.js'
 
 /** Group for process-level requests. The store's group uses the cluster ID. */
 export const processGroupId = 0n
@@ -150,10 +151,21 @@ export class PeerHost {
   }
 
   async #describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
-    const seed = this.#options.recovery?.seed
-    const recovery = seed && describeSeed(seed)
-    if (recovery?.isPending)
-      return PeerCluster.create({ clusterId: this.#options.identity.clusterId, recovery })
+    const record = this.#options.recovery?.record
+    const recovery = record?.kind === 'seed' ? describeSeed(record) : undefined
+    const isListed = this.recordedMembers.some(({ id }) => id === this.#options.identity.memberId)
+    if (
+      recovery?.isPending ||
+      (record?.kind === 'join' && !isListed && request.wantsRecoveryOffer)
+    ) {
+      const offer = offerOf(
+        machineOf(this.#options.configuration),
+        record,
+        record?.own?.history,
+        true,
+      )
+      return describeWaiting(request, record, offer)
+    }
     if (request.wantsSeedOffer && this.directory.isEmpty) {
       return PeerCluster.create({ clusterId: this.#options.identity.clusterId, isEmpty: true })
     }

@@ -1,11 +1,11 @@
 // What a member tells, and does for, the peers on which `metastore recover` has run.
 
-import { isAt } from '../../archive/format/index.js'
+import { encodeOffer, isAt, type Offer } from '../../archive/format/index.js'
 import { asProgram } from '../../base/caller.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { ReplicatedStore } from '../../store/index.js'
-import type { PeerClusterRequest, PeerRecovery } from '../../wire/index.js'
-import type { SeedRecord } from '../data-directory/recovery-record.js'
+import { PeerCluster, type PeerClusterRequest, type PeerRecovery } from '../../wire/index.js'
+import type { RecoveryRecord, SeedRecord } from '../data-directory/recovery-record.js'
 import type { ConnectedStartup } from '../startup.js'
 import { hasOpenPeerPort } from './peer-connections.js'
 
@@ -15,6 +15,26 @@ export const needsMemberAdd =
 export function describeSeed({ id, stage, position, isDeliberate }: SeedRecord): PeerRecovery {
   const { index: lastIndex, ...end } = position
   return { id, isPending: stage !== 'done', lastIndex, ...end, isDeliberate }
+}
+
+/**
+ * Describes a member that is not part of a cluster yet. To a caller that cannot read an offer, one that is
+ * to join looks down: it is neither empty nor about to serve.
+ */
+export function describeWaiting(
+  { wantsRecoveryOffer }: PeerClusterRequest,
+  record: RecoveryRecord | undefined,
+  offer: Offer,
+): PeerCluster {
+  const recovery = record?.kind === 'seed' ? describeSeed(record) : undefined
+  if (record === undefined || !(recovery || wantsRecoveryOffer)) {
+    throw new MetastoreError('no-leader', 'is waiting for the recovered cluster')
+  }
+  return PeerCluster.create({
+    clusterId: record.clusterId,
+    recovery,
+    recoveryOffer: encodeOffer(offer),
+  })
 }
 
 /**

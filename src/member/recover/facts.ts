@@ -1,8 +1,15 @@
 // What `metastore recover` knows when it decides.
 
-import type { ArchivedMember, Point, Position } from '../../archive/format/index.js'
-import type { JoinRecord, SeedRecord } from '../data-directory/recovery-record.js'
-import type { History } from './compare.js'
+import type {
+  Ancestry,
+  ArchivedMember,
+  History,
+  Offer,
+  Point,
+  Position,
+  RecoveryClaim,
+} from '../../archive/format/index.js'
+import type { RecoveryRecord } from '../data-directory/recovery-record.js'
 
 export type SourceKind = 'local' | 'backup' | 'snapshot'
 
@@ -16,8 +23,8 @@ export interface RecoveryFacts {
   /** The source that the operator has named. */
   readonly from: SourceKind | 'cluster' | undefined
   readonly local: LocalFacts
-  /** What an earlier run has left for the next start. */
-  readonly prepared?: Preparation | undefined
+  /** What an earlier run has left for the next start. A seed whose data is gone is not ready. */
+  readonly prepared?: RecoveryRecord | undefined
   readonly peers: readonly PeerFacts[]
   /** The latest state of the configured backup. */
   readonly backup?: BackupFacts | undefined
@@ -25,8 +32,13 @@ export interface RecoveryFacts {
   readonly named?: NamedSource | undefined
   /** Whether a member was seen writing to the backup. */
   readonly hasLiveWriter?: boolean
+  /** Why the backup has rejected a write of this run. */
+  readonly writeProblem?: string | undefined
+  /** Whether it is the member that asks, while it starts. */
+  readonly isStarting?: boolean
 }
 
+/** The member's own data. An earlier run's restore, which has never served, does not count. */
 export type LocalFacts = { readonly location: string } & (
   | { readonly kind: 'running' | 'empty' }
   | { readonly kind: 'damaged'; readonly problem: string; readonly clusterId: bigint | undefined }
@@ -39,26 +51,18 @@ export interface LocalData {
   readonly members: readonly ArchivedMember[]
   readonly history: History
   readonly isRemoved: boolean
-}
-
-/** No member starts while one is not ready. */
-export type Preparation =
-  | JoinRecord
-  | Pick<SeedRecord, 'kind' | 'id' | 'stage' | 'isReady' | 'isClaimed' | 'isDeliberate'>
-
-/** What the first member of a recovered cluster began with. */
-export interface Seeding {
-  readonly position: Position
-  /** Whether the operator has knowingly given up later writes. */
-  readonly isDeliberate: boolean
-  /** Whether that member has yet to start. */
-  readonly isPending: boolean
+  /** Whether an unfinished start has rewritten the log. {@link history} is then the one before. */
+  readonly isForced: boolean
+  /** The number of the copy that holds it, if an unfinished recovery has set it aside. */
+  readonly copy?: number | undefined
 }
 
 export type PeerFacts = { readonly name: string; readonly url: string } & (
   | { readonly kind: 'unreachable'; readonly problem: string }
   /** A `starting` peer has not said what it holds. A `foreign` one has only taken over an old address. */
   | { readonly kind: 'empty' | 'starting' | 'foreign' }
+  /** `recover` has run there, and the member is not part of a cluster yet. */
+  | { readonly kind: 'offer'; readonly offer: Offer }
   | RunningPeer
 )
 
@@ -72,20 +76,28 @@ export interface RunningPeer {
   readonly isServing: boolean
   /** Undefined before 0.8.0. */
   readonly history: History | undefined
-  readonly seeding?: Seeding | undefined
+  /** What it began with, if it was the seed of a recovery that recorded no fork. */
+  readonly source?: History | undefined
 }
 
-export interface Claim extends Seeding {
-  readonly id: string
-  readonly name: string
-  readonly peerUrls: readonly string[]
-  readonly clusterId: bigint
+export interface Claim extends RecoveryClaim {
+  /** Whether the backup shows no cluster that has run since. */
+  readonly isPending: boolean
 }
 
 export type BackupFacts = {
   readonly location: string
   readonly members: readonly ArchivedMember[]
+  /** Whether this member is configured to archive its log there. */
+  readonly isContinuous?: boolean
   readonly claim?: Claim | undefined
+  readonly offers?: readonly Offer[]
+  /** The ancestry of the latest recovery that has begun to serve. */
+  readonly recovered?: Ancestry
+  /** The IDs of all timelines, the highest revision and term in them, and the ends of the latest ones. */
+  readonly timelines?: readonly string[]
+  readonly highest?: Pick<Position, 'revision' | 'term'>
+  readonly ends?: readonly Position[]
   /** Whether any snapshot was saved with topic records. */
   readonly hasRecords?: boolean
   /** The newest snapshot that is not part of the continuous backup. */
@@ -111,8 +123,8 @@ export interface NamedSource {
 }
 
 /** Whether the data directory holds an earlier run's restore, which has never served. */
-export function hasUnusedRestore({ local, prepared }: RecoveryFacts): boolean {
-  return local.kind === 'empty' && prepared?.kind === 'seed' && prepared.isReady
+export function hasUnusedRestore({ prepared }: RecoveryFacts): boolean {
+  return prepared?.kind === 'seed' && prepared.isReady && prepared.source !== 'local'
 }
 
 export function runningPeers({ peers }: Pick<RecoveryFacts, 'peers'>): RunningPeer[] {

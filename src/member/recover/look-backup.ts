@@ -1,16 +1,22 @@
 import {
   type ArchivedMember,
   type Catalogue,
+  type History,
   hasWrites,
   latestTimelines,
   type Point,
+  type Position,
   pendingClaim,
   pendingSuccessor,
   planRestore,
+  readAncestry,
   readCatalogue,
   readCurrent,
   readLatestMembers,
+  readOffers,
+  recoveredKey,
   type Timeline,
+  timelineAncestryKey,
   unforkedId,
   writeCurrent,
 } from '../../archive/format/index.js'
@@ -21,6 +27,7 @@ import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
+import { withAncestry } from '../ancestry/compare.js'
 import { mountProblem } from '../decide/read-archive.js'
 import type { MemberEnvironment } from '../environment.js'
 import { nameFile, withSnapshot } from '../install/restore/restore.js'
@@ -34,10 +41,14 @@ type Environment = Pick<MemberEnvironment, 'clock' | 'disk' | 'signal'>
 const writerResponseMs = 8000
 const pollMs = 500
 
-/** Reads the latest state of the configured backup. A failure is a finding. */
+/**
+ * Reads the latest state of the configured backup. A failure is a finding.
+ * @param ownClusterId is that of the local data. Default: the backup's.
+ */
 export async function lookAtBackup(
   target: Target,
   { disk, signal }: Environment,
+  ownClusterId: bigint | undefined,
 ): Promise<BackupFacts> {
   let found: Omit<BackupFacts, 'kind'> = { location: target.locate(), members: [] }
   try {
@@ -45,8 +56,18 @@ export async function lookAtBackup(
     await target.encryption?.check({ signal })
     const catalogue = await readCatalogue(target, signal)
     const { timelines, problems, snapshots, claim } = catalogue
+    const latest = latestTimelines(catalogue)
+    const clusterId = ownClusterId ?? claim?.clusterId
+    const highestOf = (field: keyof Position) =>
+      Math.max(0, ...timelines.map(({ end }) => end[field]))
     found = {
       ...found,
+      offers: await readOffers(target, signal),
+      recovered:
+        clusterId === undefined ? [] : await readAncestry(target, recoveredKey(clusterId), signal),
+      timelines: [...new Set(timelines.map(unforkedId))],
+      highest: { revision: highestOf('revision'), term: highestOf('term') },
+      ends: latest.map(({ end }) => end),
       claim: claim && { ...claim, isPending: pendingClaim(catalogue) !== undefined },
       members: await latestMembers(target, catalogue, signal),
       hasRecords: await hasRecords(target, signal),
@@ -61,14 +82,8 @@ export async function lookAtBackup(
     }
     const { timeline, through: end } = planRestore(catalogue, { kind: 'latest' })
     if (timeline.unreadable !== undefined) throw timeline.unreadable
-    const { parent = '', supersedes = [] } = timeline.lineage ?? {}
-    const origins = [unforkedId(timeline), parent, ...supersedes]
-    const history = {
-      clusterId: clusterIdOf(timeline),
-      origins,
-      memberIds: found.members.map(({ id }) => id),
-      end,
-    }
+    const memberIds = found.members.map(({ id }) => id)
+    const history = { ...(await historyOf(target, timeline, end, signal)), memberIds }
     return { ...found, kind: 'data', history, timeline: timeline.id }
   } catch (error) {
     signal?.throwIfAborted()
@@ -78,6 +93,18 @@ export async function lookAtBackup(
       : 'unusable'
     return { ...found, kind, problem: messageOf(error) }
   }
+}
+
+export async function historyOf(
+  target: Target,
+  timeline: Timeline,
+  end: Position,
+  signal: AbortSignal | undefined,
+): Promise<History> {
+  const { parent, supersedes = [] } = timeline.lineage ?? {}
+  const origins = [unforkedId(timeline), ...(parent ? [parent] : []), ...supersedes]
+  const ancestry = await readAncestry(target, timelineAncestryKey(unforkedId(timeline)), signal)
+  return withAncestry({ clusterId: clusterIdOf(timeline), origins, memberIds: [], end }, ancestry)
 }
 
 /** @throws MetastoreError if the point cannot be restored */
@@ -131,9 +158,9 @@ export function lookAtSnapshot(
 }
 
 /** Contests the current timeline, which even an idle writer responds to. That changes no restore. */
-export async function provokeWriter(
+export async function probeForWriter(
   target: Target,
-  { clock, signal }: Environment,
+  { clock, signal }: Omit<Environment, 'disk'>,
 ): Promise<boolean> {
   const startMs = clock.nowMs()
   const { current } = await readCatalogue(target, signal)

@@ -1,12 +1,15 @@
+import { decodeAncestry } from '../../archive/format/index.js'
 import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { MemoryEngine } from '../../store/engine/index.js'
 import { readStoppedStore } from '../../store/index.js'
+import { withAncestry } from '../ancestry/compare.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { DataDirectory } from '../data-directory/data-directory.js'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
 import { inUse } from '../data-directory/locked-directories.js'
 import { Markers } from '../data-directory/markers.js'
 import { readRecoveryRecord } from '../data-directory/recovery-record.js'
+import { locationWithin } from '../data-directory/swap.js'
 import { inspectDisk } from '../decide/inspect-disk.js'
 import type { MemberEnvironment } from '../environment.js'
 import { migrationAdvice } from '../etcd/etcd-source.js'
@@ -28,23 +31,42 @@ export async function lookAtLocal(
 ): Promise<Pick<RecoveryFacts, 'local' | 'prepared'>> {
   const place = locationOf(configuration, environment.disk)
   const location = place.dataDirectory
-  const prepared = await readRecoveryRecord(place)
-  const withoutData = prepared?.kind === 'seed' ? { ...prepared, isReady: false } : prepared
+  const record = await readRecoveryRecord(place)
+  const found = await readPlace(place, environment)
+  if (record === undefined || found.kind === 'running') return { local: found }
+  const { own, isMoved } = record
+  // A log that lists the joining member has everything that the cluster had before it.
+  const hasJoined = found.kind === 'data' && found.members.some(({ id }) => id === found.memberId)
+  if (record.kind === 'join' && !record.awaitsSeed && isMoved && hasJoined) return { local: found }
+  const isSeed = record.kind === 'seed'
+  const prepared = isSeed && found.kind !== 'data' ? { ...record, isReady: false } : record
+  const moved = own?.copy && (await readPlace(locationWithin(place, own.copy), environment))
+  const local = isMoved ? moved || ({ kind: 'empty', location } as const) : found
+  if (local.kind !== 'data') return { local, prepared }
+  const isForced = own?.isForced === true || (isSeed && !isMoved && record.stage === 'forcing')
+  const history = own && (isForced || isMoved) ? own.history : local.history
+  // A seed must not promise entries that its disk has lost since.
+  const isShort = isSeed && !isMoved && history.end.index < (own?.history.end.index ?? 0)
+  return {
+    local: { ...local, history, isForced, copy: own?.copy },
+    prepared: isShort ? { ...prepared, isReady: false } : prepared,
+  }
+}
+
+async function readPlace(place: DirectoryLocation, environment: Environment): Promise<LocalFacts> {
+  const location = place.dataDirectory
   let clusterId: bigint | undefined
   try {
     const state = await inspectDisk(place)
     if (state.kind === 'etcd') throw unusable(place, `contains etcd data; ${migrationAdvice}`)
-    if (state.kind !== 'data') return { local: { kind: 'empty', location }, prepared: withoutData }
+    if (state.kind !== 'data') return { kind: 'empty', location }
     clusterId = state.identity.clusterId
-    const local = await readData(place, environment)
-    // Restored data that has never served has no write of its own.
-    const isUnused = prepared?.kind === 'seed' && prepared.isReady && prepared.source !== 'local'
-    return { local: isUnused ? { kind: 'empty', location } : local, prepared }
+    return await readData(place, environment)
   } catch (error) {
     const problem = messageOf(error)
-    if (problem.endsWith(inUse)) return { local: { kind: 'running', location } }
+    if (problem.endsWith(inUse)) return { kind: 'running', location }
     if (!hasCode(error, 'data-corrupt', 'log-corrupt') && !lostFiles.test(problem)) throw error
-    return { local: { kind: 'damaged', location, problem, clusterId }, prepared: withoutData }
+    return { kind: 'damaged', location, problem, clusterId }
   }
 }
 
@@ -64,15 +86,18 @@ async function readData(
     const options = { ...identity, engine, storage, pause: clock.nextTurn }
     const stored = await readStoppedStore(options).finally(() => engine.close())
     if (stored === undefined) return { kind: 'empty', location }
-    const { members, bootstrap, ...log } = stored
+    const { members, bootstrap, ancestry, ...log } = stored
     const markers = new Markers(disk.fileSystem, location)
     const memberIds = members.map(({ id }) => id)
     const origins = bootstrap ? [originOf(clusterId, bootstrap)] : []
     const isForked =
       (await markers.has('overruled', memberId)) || (await markers.has('outvoted', memberId))
     const isRemoved = !memberIds.includes(memberId) || (await markers.has('removed', memberId))
-    const history = { ...log, clusterId, origins, memberIds, isForked }
-    return { kind: 'data', location, memberId, members, history, isRemoved }
+    const history = withAncestry(
+      { ...log, clusterId, origins, memberIds, isForked },
+      decodeAncestry(ancestry),
+    )
+    return { kind: 'data', location, memberId, members, history, isRemoved, isForced: false }
   } finally {
     await directory.close()
   }

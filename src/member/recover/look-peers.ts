@@ -1,11 +1,14 @@
-import { isAt, type Position } from '../../archive/format/index.js'
+import { decodeOffer, isAt } from '../../archive/format/index.js'
 import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { isPeerUrl } from '../../consensus/peers/index.js'
-import type { PeerCluster, PeerHistory, PeerRecovery } from '../../wire/index.js'
+import type { PeerCluster } from '../../wire/index.js'
+import { extentAt } from '../ancestry/infer.js'
+import { claimedOffer } from '../ancestry/offers.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { Addressed } from '../decide/find-members.js'
 import type { Describer } from '../environment.js'
+import { positionOf, reportedHistory } from '../peers/peer-history.js'
 import {
   type PeerFacts,
   type RecoveryFacts,
@@ -20,7 +23,10 @@ const maxUrls = 256
 /** Asks everyone whom the configuration, the data, the backup or another peer names. */
 export async function lookAtPeers(
   { initialCluster }: MemberConfiguration,
-  stored: Pick<RecoveryFacts, 'local' | 'prepared' | 'backup' | 'named' | 'peerUrls'>,
+  stored: Pick<
+    RecoveryFacts,
+    'local' | 'prepared' | 'backup' | 'named' | 'peerUrls' | 'isStarting'
+  >,
   open: (url: string) => Describer,
   signal: AbortSignal | undefined,
 ): Promise<PeerFacts[]> {
@@ -31,13 +37,15 @@ export async function lookAtPeers(
     !clusterIds.includes(clusterId) &&
     !initialCluster.some((each) => isAt(each, [url]))
   const peers: PeerFacts[] = []
-  const asked = new Set<string>()
+  const asked = new Set<string>(stored.isStarting ? stored.peerUrls : [])
   let members: readonly Addressed[] = [
     ...initialCluster,
     ...(local.kind === 'data' ? local.members : []),
     ...(backup?.members ?? []),
     ...(backup?.claim?.isPending ? [backup.claim] : []),
+    ...(backup?.offers ?? []),
     ...(named?.members ?? []),
+    ...(prepared?.kind === 'seed' ? prepared.formerMembers : []),
     ...(prepared?.kind === 'join' ? [{ name: '', peerUrls: prepared.peerUrls }] : []),
   ]
   while (members.length > 0) {
@@ -70,7 +78,23 @@ async function ask(
   signal: AbortSignal | undefined,
 ): Promise<PeerFacts> {
   try {
-    const cluster = await describer.describe({ wantsSeedOffer: true }, { signal })
+    const cluster = await describer.describe(
+      { wantsSeedOffer: true, wantsRecoveryOffer: true },
+      { signal },
+    )
+    const { clusterId, recovery, recoveryOffer = '' } = cluster
+    const offer =
+      decodeOffer(recoveryOffer) ??
+      (recovery?.isPending &&
+        claimedOffer({
+          ...recovery,
+          name,
+          peerUrls: [url],
+          clusterId,
+          position: positionOf(recovery),
+          dateMs: 0,
+        }))
+    if (offer) return { kind: 'offer', name: offer.name, url, offer }
     if (cluster.seedOffer !== undefined || cluster.isEmpty) return { kind: 'empty', name, url }
     return runningPeer(name, url, cluster)
   } catch (error) {
@@ -86,7 +110,7 @@ async function ask(
 }
 
 function runningPeer(listedName: string, url: string, cluster: PeerCluster): RunningPeer {
-  const { clusterId, history, recovery, appliedIndex = 0, isServing = false } = cluster
+  const { clusterId, history, recovery, isServing = false } = cluster
   const stateOf = (id: bigint) => history?.members.find((each) => each.memberId === id)
   const members = cluster.members.map(({ memberId: id, name, peerUrls }) => ({
     id,
@@ -96,6 +120,8 @@ function runningPeer(listedName: string, url: string, cluster: PeerCluster): Run
     isConnected: stateOf(id)?.isConnected === true,
   }))
   const memberId = history?.memberId ?? members.find((each) => isAt(each, [url]))?.id
+  const reported = reportedHistory(cluster)
+  const isRecorded = reported?.ancestry?.some(({ id }) => id === recovery?.id)
   return {
     kind: 'data',
     name: members.find(({ id }) => id === memberId)?.name || listedName,
@@ -104,28 +130,7 @@ function runningPeer(listedName: string, url: string, cluster: PeerCluster): Run
     memberId,
     members,
     isServing,
-    history: history && {
-      clusterId,
-      origins: history.origin === '' ? [] : [history.origin],
-      memberIds: members.map(({ id }) => id),
-      end: positionOf(history),
-      committed: { ...positionOf(history), index: appliedIndex },
-      hasUnapplied: appliedIndex < history.lastIndex,
-      hasTopics: history.hasTopics,
-    },
-    seeding: recovery && {
-      position: positionOf(recovery),
-      isDeliberate: recovery.isDeliberate,
-      isPending: recovery.isPending,
-    },
+    history: reported,
+    source: recovery && !isRecorded ? extentAt(clusterId, positionOf(recovery)) : undefined,
   }
-}
-
-function positionOf({
-  lastIndex: index,
-  term,
-  revision,
-  timeMs,
-}: PeerHistory | PeerRecovery): Position {
-  return { index, term, revision, timeMs }
 }

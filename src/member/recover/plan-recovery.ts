@@ -1,72 +1,60 @@
-// The one decision of `metastore recover`. It is pure.
+// The one decision of `metastore recover`, which the next start repeats. It is pure, and README.md has its rules.
 
-import {
-  type ArchivedMember,
-  describePosition,
-  isAt,
-  type Position,
-} from '../../archive/format/index.js'
+import { type ArchivedMember, type History, isAt } from '../../archive/format/index.js'
 import { shellWord } from '../../base/encoding/quoting.js'
-import { type History, hasWritesOf, isRelated, mayBeRecoveredSince } from './compare.js'
 import {
-  type LocalData,
-  type NamedSource,
+  ancestryAfter,
+  covers,
+  hasWritesOf,
+  isGivenUp,
+  isSameHistory,
+} from '../ancestry/compare.js'
+import { mayBeRecoveredSince } from '../ancestry/infer.js'
+import {
+  type Copy,
+  chosenSeed,
+  copiesOf,
+  isLeftBehind,
+  openClaim,
+  type Seed,
+  uncoveredBy,
+  waivesLocal,
+} from './copies.js'
+import {
+  hasUnusedRestore,
   type RecoveryFacts,
   type RunningPeer,
   runningPeers,
-  type Seeding,
   type SourceKind,
 } from './facts.js'
-
-export type RecoveryPlan = {
-  readonly reason: string
-  readonly givesUp: readonly string[]
-  /** What the operator can do instead, or must do first. */
-  readonly next: readonly string[]
-} & (
-  | { readonly action: Inaction }
-  | { readonly action: 'seed'; readonly source: SourceKind; readonly position: Position }
-  | { readonly action: 'join'; readonly peerUrls: readonly string[]; readonly clusterId: bigint }
-)
-
-type Inaction = 'nothing' | 'begin-elsewhere' | 'choose' | 'reject'
-
-interface Copy {
-  readonly kind: 'local' | 'peer' | 'backup'
-  readonly label: string
-  readonly history: History
-}
+import {
+  choices,
+  claimLosses,
+  damageLosses,
+  describeEnd,
+  fallbackCommand,
+  type JoinPlan,
+  keyFlag,
+  nothing,
+  type RecoveryPlan,
+  recordLosses,
+  recordsOf,
+  rehearsal,
+  stop,
+  writesOf,
+} from './plan.js'
 
 /** A cluster that runs, or whose first member is about to start. */
-interface Cluster {
+interface Cluster
+  extends Pick<JoinPlan, 'peerUrls' | 'clusterId' | 'isRunning' | 'reason' | 'next'> {
   readonly name: string
-  readonly peerUrls: readonly string[]
-  readonly clusterId: bigint
   readonly histories: readonly History[]
-  readonly seeding: Seeding | undefined
 }
 
 export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
-  const { local, name } = facts
-  const isWaiting = facts.peers.some(
-    ({ kind, url }) => (kind === 'empty' || kind === 'starting') && isAt(facts, [url]),
-  )
-  if (local.kind === 'running' || isWaiting) {
-    return stop('reject', `member ${name} is running`, [
-      'to see whether the cluster needs recovery: metastore status',
-      'if it does, stop the member and run this command again',
-    ])
-  }
-  const running = runningPeers(facts)
-  const live = running.filter(
-    (peer) => peer.isServing || peer.seeding?.isPending || hasQuorum(peer.members, running),
-  )
-  if ((live.length > 0 ? live : running).some((peer) => seesRunning(peer, name))) {
-    return stop('reject', `member ${name} is already running elsewhere`, [
-      'to replace it, stop it and run this command again',
-      rehearsal(facts),
-    ])
-  }
+  const running = rejectIfRunning(facts)
+  if (running !== undefined) return running
+  const live = liveMembers(facts)
   if (live[0] !== undefined) return planBesideCluster(facts, live[0], live)
   if (facts.hasLiveWriter) {
     return stop('reject', 'a running member still writes to the backup', [
@@ -75,26 +63,103 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
       rehearsal(facts),
     ])
   }
-  const plan = planWithoutCluster(facts)
-  const starting = facts.peers.find(({ kind }) => kind === 'starting')
+  const { from } = facts
+  const plan =
+    from === undefined || from === 'cluster' ? planWithoutCluster(facts) : planNamed(facts, from)
+  const starting = facts.peers.find(
+    (peer) => peer.kind === 'starting' || (peer.kind === 'offer' && peer.offer.seed?.isStarting),
+  )
   if (plan.action !== 'seed' || starting === undefined) return plan
   return stop('reject', `member ${starting.name} is starting, and has not said what it holds`, [
     'wait for it or stop it, and run this command again',
   ])
 }
 
+export function rejectIfRunning(facts: RecoveryFacts): RecoveryPlan | undefined {
+  const { local, name, peers, isStarting } = facts
+  if (isStarting) return undefined
+  const isWaiting = peers.some(
+    ({ kind, url }) => ['empty', 'starting', 'offer'].includes(kind) && isAt(facts, [url]),
+  )
+  if (local.kind === 'running' || isWaiting) {
+    return stop('reject', `member ${name} is running`, [
+      'to see whether the cluster needs recovery: metastore status',
+      'if it does, stop the member and run this command again',
+    ])
+  }
+  const live = liveMembers(facts)
+  if (!(live.length > 0 ? live : runningPeers(facts)).some((peer) => seesRunning(peer, name)))
+    return undefined
+  return stop('reject', `member ${name} is already running elsewhere`, [
+    'to replace it, stop it and run this command again',
+    rehearsal(facts),
+  ])
+}
+
+/** The peers that serve, or will after an election. */
+export function liveMembers(facts: RecoveryFacts): RunningPeer[] {
+  const running = runningPeers(facts)
+  return running.filter((peer) => peer.isServing || hasQuorum(peer.members, running))
+}
+
 function planWithoutCluster(facts: RecoveryFacts): RecoveryPlan {
-  const { from, backup, name } = facts
-  if (from !== undefined && from !== 'cluster') return planNamed(facts, from)
-  const claim = backup?.claim
-  if (claim?.isPending && claim.name !== name)
-    return planJoin(facts, { ...claim, histories: [], seeding: claim })
-  if (from === 'cluster' && facts.prepared?.kind !== 'join') {
+  const { from, prepared } = facts
+  const seed = chosenSeed(facts)
+  if (!seed?.isStarting && !seed?.isNamed && needsOnlyStart(facts)) {
+    return nothing('restart', 'the cluster has a quorum once this member starts')
+  }
+  if (seed !== undefined && !seed.isOwn) return planFollowing(facts, seed)
+  // That cluster may merely be unreachable, and have later writes.
+  if (prepared?.kind === 'join' && prepared.isReady && !prepared.awaitsSeed) {
+    return nothing(
+      'wait',
+      `this member is already prepared to join the cluster at ${prepared.peerUrls.join(', ')}`,
+      [`start that cluster, or if it is lost, name a source: ${fallbackCommand(facts)}`],
+    )
+  }
+  if (from === 'cluster') {
     return stop('reject', 'no running cluster was found', [
       'start the member that was recovered first, and run this command again',
     ])
   }
-  return planRepeated(facts) ?? planUnnamed(facts)
+  if (seed !== undefined) return planPrepared(facts, seed)
+  // A second run must not undo what the operator chose in the first.
+  const claim = openClaim(facts)
+  const isOwn = prepared?.kind === 'seed' && prepared.isDeliberate
+  if (!isOwn && !claim?.isDeliberate) return planUnnamed(facts)
+  const member = isOwn || claim?.name === facts.name ? 'this member' : `member ${claim?.name}`
+  return stop('choose', `an unfinished recovery of ${member} named its source`, [
+    'to finish it, repeat its --from or --to',
+    ...choices(facts),
+  ])
+}
+
+function planPrepared(facts: RecoveryFacts, seed: Seed): RecoveryPlan {
+  const { prepared } = facts
+  // 0.8.0 did not record what the operator has given up.
+  const [unseen] = prepared?.kind === 'seed' && prepared.ancestry ? uncoveredBy(facts, seed) : []
+  if (unseen === undefined)
+    return nothing('seed', 'this member is already prepared to start the recovered cluster')
+  return stop('choose', `${unseen.label} has writes that were unknown when the source was named`, [
+    'to give them up too, repeat its --from or --to',
+    ...choices(facts),
+  ])
+}
+
+function planFollowing(
+  facts: RecoveryFacts,
+  { name, peerUrls, history, fork }: Seed,
+): RecoveryPlan {
+  return planJoin(facts, {
+    name,
+    peerUrls,
+    clusterId:
+      facts.backup?.claim?.id === fork.id ? facts.backup.claim.clusterId : history.clusterId,
+    histories: [{ ...history, ancestry: ancestryAfter(history, fork) }],
+    isRunning: false,
+    reason: `member ${name} was chosen to start it`,
+    next: [`start member ${name}, if you have not yet`],
+  })
 }
 
 function planBesideCluster(
@@ -102,7 +167,7 @@ function planBesideCluster(
   first: RunningPeer,
   live: readonly RunningPeer[],
 ): RecoveryPlan {
-  const { local, from, command } = facts
+  const { from, command } = facts
   const lists = (a: RunningPeer, b: RunningPeer) => a.members.some(({ id }) => id === b.memberId)
   const rival = live.find((peer) => peer !== first && !(lists(first, peer) && lists(peer, first)))
   if (rival !== undefined) {
@@ -120,11 +185,11 @@ function planBesideCluster(
       ],
     )
   }
-  const listed = local.kind === 'data' && mayRestart(facts) ? findListed(local, live) : undefined
+  const listed = findListed(facts, live)
   if (listed !== undefined && isAt(listed, facts.peerUrls)) {
-    return stop('nothing', 'the cluster is running, and this member still belongs to it')
+    return nothing('restart', 'the cluster is running, and this member still belongs to it')
   }
-  if (listed !== undefined && from === undefined) {
+  if (listed !== undefined) {
     return stop(
       'choose',
       `the cluster is running, and knows this member at ${listed.peerUrls.join(', ')}`,
@@ -137,58 +202,53 @@ function planBesideCluster(
   return planJoin(facts, {
     ...first,
     peerUrls: live.map(({ url }) => url),
-    histories: live.flatMap(({ history }) => history ?? []),
-    seeding: live.find(({ seeding }) => seeding)?.seeding ?? facts.backup?.claim,
+    histories: live.flatMap(({ history, source }) => [history ?? [], source ?? []].flat()),
+    isRunning: true,
+    reason: 'it is already running',
+    next: [],
   })
 }
 
-/** A start drops a preparation only if that has left the data as it was. */
-function mayRestart({ prepared }: RecoveryFacts): boolean {
+/** Whether the local data is still in place, and as its cluster knows it. */
+function mayRestart(facts: RecoveryFacts): boolean {
+  const { local, prepared } = facts
+  if (local.kind !== 'data' || local.isForced || local.history.isForked) return false
   return (
-    prepared === undefined ||
-    (prepared.kind === 'seed' && prepared.isReady && prepared.stage === 'prepared')
+    !waivesLocal(facts) && !isLeftBehind(facts) && !prepared?.isMoved && prepared?.isReady !== false
   )
 }
 
-/** This member's entry in a running cluster that can simply catch it up. */
+/** This member's entry at peers that can simply catch it up. */
 function findListed(
-  { memberId, history: own, isRemoved }: LocalData,
-  live: readonly RunningPeer[],
+  facts: RecoveryFacts,
+  peers: readonly RunningPeer[],
 ): ArchivedMember | undefined {
-  if (isRemoved || own.isForked) return undefined
-  return live
-    .filter(({ clusterId, seeding }) => clusterId === own.clusterId && !seeding?.isPending)
+  const { local } = facts
+  if (local.kind !== 'data' || !mayRestart(facts)) return undefined
+  const { memberId, history: own } = local
+  return peers
+    .filter(({ clusterId }) => clusterId === own.clusterId)
     .filter(
-      ({ history }) => !history || (isRelated(history, own) && !mayBeRecoveredSince(own, history)),
+      ({ history }) =>
+        !history || (isSameHistory(history, own) && !mayBeRecoveredSince(own, history)),
     )
     .flatMap(({ members }) => members)
     .find(({ id }) => id === memberId)
 }
 
 function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
-  const { local, from, command } = facts
-  const { name, peerUrls, clusterId, histories, seeding } = cluster
-  const reason = seeding?.isPending
-    ? `member ${name} was chosen to start it`
-    : 'it is already running'
-  const next = seeding?.isPending ? [`start member ${name}, if you have not yet`] : []
-  const join = { action: 'join', peerUrls, clusterId, reason, next } as const
+  const { local, command } = facts
+  const { name, peerUrls, clusterId, histories, isRunning, reason, next } = cluster
+  const join = { action: 'join', peerUrls, clusterId, isRunning, reason, next } as const
   if (local.kind !== 'data') return { ...join, givesUp: damageLosses(facts) }
   const own = local.history
-  const source = seeding && { clusterId, origins: [], memberIds: [], end: seeding.position }
-  const hasWrites = [...histories, ...(source ? [source] : [])].some((each) =>
-    hasWritesOf(each, own),
-  )
+  const hasWrites = histories.some((each) => hasWritesOf(each, own))
   const givesUp = [
     ...(hasWrites ? [] : [writesOf('the local data', own)]),
     ...(own.hasTopics ? [recordsOf('the local data')] : []),
   ]
-  // The operator's choice says nothing about what was written after that recovery.
-  const isLater =
-    source && mayBeRecoveredSince(own, source) && histories.some((each) => isRelated(each, own))
-  // Only a moment or a snapshot, which has no log position, gives up writes that nobody has seen.
-  const isGivenUp = seeding?.isDeliberate && seeding.position.index === 0
-  const isAccepted = from === 'cluster' || (isGivenUp && clusterId === own.clusterId && !isLater)
+  const isAccepted =
+    waivesLocal(facts) || histories.some(({ ancestry }) => isGivenUp(ancestry, own))
   if (givesUp.length === 0 || isAccepted) return { ...join, givesUp }
   return stop(
     'choose',
@@ -200,44 +260,8 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   )
 }
 
-/** A second run must not undo what the operator chose in the first. */
-function planRepeated(facts: RecoveryFacts): RecoveryPlan | undefined {
-  const { prepared, backup, command } = facts
-  const claim = backup?.claim
-  if (prepared?.kind === 'join' && !prepared.isReady) {
-    const { peerUrls, clusterId } = prepared
-    return {
-      action: 'join',
-      peerUrls,
-      clusterId,
-      reason: 'an earlier run was interrupted',
-      givesUp: [],
-      next: [],
-    }
-  }
-  if (prepared?.kind === 'join') {
-    return stop(
-      'nothing',
-      `this member is already prepared to join the cluster at ${prepared.peerUrls.join(', ')}`,
-      [
-        `start that cluster, or if it is lost, name a source: ${command} --from ${backup ? 'backup' : 'FILE'}`,
-      ],
-    )
-  }
-  const seed = prepared?.kind === 'seed' ? prepared : undefined
-  const holdsClaim = claim?.isPending ? claim.id === seed?.id : !seed?.isClaimed
-  if (seed?.isReady && holdsClaim) {
-    return stop('nothing', 'this member is already prepared to start the recovered cluster')
-  }
-  if (!seed?.isDeliberate && !(claim?.isPending && claim.isDeliberate)) return undefined
-  return stop('choose', 'an unfinished recovery of this member named its source', [
-    'to finish it, repeat its --from or --to',
-    ...choices(facts),
-  ])
-}
-
 function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
-  const { named } = facts
+  const { named, prepared, writeProblem } = facts
   const copies = copiesOf(facts)
   if (named !== undefined) {
     const givesUp = [
@@ -255,6 +279,18 @@ function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
     }
   }
   const copy = copies.find(({ kind }) => kind === from)
+  const isBackupUsable = copy !== undefined && writeProblem === undefined
+  if (
+    from === 'backup' &&
+    !isBackupUsable &&
+    prepared?.kind === 'seed' &&
+    hasUnusedRestore(facts)
+  ) {
+    const { source, position } = prepared
+    const reason = 'the backup cannot be used, but an earlier run has restored this'
+    const givesUp = ['every write after the state that it restored']
+    return { action: 'seed', source, position, isRestored: true, reason, givesUp, next: [] }
+  }
   if (copy !== undefined) return seedFrom(facts, copy, 'you named it')
   return stop(
     'reject',
@@ -264,9 +300,7 @@ function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
 }
 
 function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
-  const { local, backup } = facts
-  if (needsOnlyStart(facts))
-    return stop('nothing', 'the cluster has a quorum once this member starts')
+  const { backup, writeProblem } = facts
   const choose = (reason: string, ...first: string[]) =>
     stop('choose', reason, [...first, ...choices(facts)])
   if (backup?.kind === 'unreachable') {
@@ -287,6 +321,12 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
       `to find a --timeline or --to that can: metastore snapshot list ${shellWord(backup.location)}${keyFlag(facts)}`,
     )
   }
+  if (writeProblem !== undefined) {
+    return choose(
+      `the backup is not writable, so it cannot show what the other machines hold (${writeProblem})`,
+      'make it writable, and run this command again',
+    )
+  }
   const old = runningPeers(facts).find(({ history }) => history === undefined)
   if (old !== undefined) {
     return choose(
@@ -302,15 +342,14 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
       ...choices(facts),
     ])
   }
-  const hasTopics = copies.some(({ history }) => history.hasTopics)
-  const complete = copies.filter((copy) =>
-    copies.every((other) => hasWritesOf(copy.history, other.history)),
-  )
-  const best = complete.find(({ history }) => history.hasTopics || !hasTopics)
+  const best = copies.find((copy) => copies.every((other) => covers(copy.history, other.history)))
   if (best === undefined) {
+    const latest = copies.find((copy) =>
+      copies.every((other) => hasWritesOf(copy.history, other.history)),
+    )
     return choose(
-      complete[0]
-        ? `${complete[0].label} has the latest writes, but may lack topic records`
+      latest
+        ? `${latest.label} has the latest writes, but may lack topic records`
         : 'each source may have writes that another lacks',
     )
   }
@@ -323,7 +362,18 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
       'run this command again',
     ])
   }
-  if (best.kind === 'local' && local.kind === 'data' && local.isRemoved) {
+  if (best.offer !== undefined) {
+    const { label, history, offer } = best
+    return planJoin(facts, {
+      ...offer,
+      clusterId: history.clusterId,
+      histories: [history],
+      isRunning: false,
+      reason: `${label} has every write that was found`,
+      next: [`recover and start ${label}, if you have not yet`],
+    })
+  }
+  if (best.kind === 'local' && isLeftBehind(facts)) {
     return choose(
       'this member was removed, so its cluster went on without it',
       'to rejoin, start that cluster and run this command again',
@@ -338,16 +388,14 @@ function hasNewerSnapshot({ backup }: RecoveryFacts, { history: { end } }: Copy)
 }
 
 function needsOnlyStart(facts: RecoveryFacts): boolean {
-  const { local, backup, peerUrls } = facts
-  if (facts.prepared !== undefined) return false
-  if (local.kind !== 'data' || local.isRemoved || local.history.isForked) return false
-  const peers = runningPeers(facts).filter((peer) => findListed(local, [peer]))
+  const { local, peerUrls } = facts
+  if (local.kind !== 'data' || !mayRestart(facts)) return false
+  const peers = runningPeers(facts).filter((peer) => findListed(facts, [peer]))
   const own = peerUrls.map((url) => ({ url, memberId: local.memberId }))
   if (!hasQuorum(local.members, [...own, ...peers])) return false
-  // A quorum that came back empty, or from old disks, lacks what was archived.
-  return (
-    backup?.kind !== 'data' ||
-    [local, ...peers].some(({ history }) => !history || hasWritesOf(history, backup.history))
+  // A quorum that came back empty, or from old disks, lacks what the others have.
+  return copiesOf(facts).every((copy) =>
+    [local, ...peers].some(({ history }) => !history || covers(history, copy.history)),
   )
 }
 
@@ -364,20 +412,6 @@ function hasQuorum(
 
 function seesRunning({ members, memberId }: RunningPeer, name: string): boolean {
   return members.some((each) => each.name === name && (each.isConnected || each.id === memberId))
-}
-
-/** In order of preference: a member's data keeps its revisions, history and topic records. */
-function copiesOf(facts: RecoveryFacts): Copy[] {
-  const { local, backup } = facts
-  const copies: Copy[] = []
-  if (local.kind === 'data')
-    copies.push({ kind: 'local', label: 'the local data', history: local.history })
-  for (const { name, history } of runningPeers(facts)) {
-    if (history) copies.push({ kind: 'peer', label: `member ${name}`, history })
-  }
-  if (backup?.kind === 'data')
-    copies.push({ kind: 'backup', label: 'the backup', history: backup.history })
-  return copies
 }
 
 function seedFrom(facts: RecoveryFacts, chosen: Copy, reason: string): RecoveryPlan {
@@ -412,68 +446,4 @@ function seedFrom(facts: RecoveryFacts, chosen: Copy, reason: string): RecoveryP
   }
   const source = chosen.kind === 'local' ? 'local' : 'backup'
   return { action: 'seed', source, position: chosen.history.end, reason, givesUp, next: [] }
-}
-
-function choices(facts: RecoveryFacts): string[] {
-  const { command, backup } = facts
-  const lines = copiesOf(facts).map(({ kind, label }) =>
-    kind === 'peer'
-      ? `to keep the data of ${label}, stop it and run there, with its settings: metastore recover --from local`
-      : `to keep ${label}: ${command} --from ${kind}`,
-  )
-  if (backup?.snapshot)
-    lines.push(
-      `to restore the newest snapshot: ${command} --from ${shellWord(backup.snapshot.location)}`,
-    )
-  return lines.length > 0
-    ? lines
-    : ['to restore a snapshot file or another backup, name it with --from']
-}
-
-function keyFlag({ keyFile }: RecoveryFacts): string {
-  return keyFile === undefined ? '' : ` --backup-key-file ${shellWord(keyFile)}`
-}
-
-function rehearsal(facts: RecoveryFacts): string {
-  const { backup } = facts
-  const source = backup?.kind === 'data' ? `--from ${shellWord(backup.location)}` : 'FILE'
-  return `to rehearse, restore a separate copy: metastore snapshot restore ${source}${keyFlag(facts)} --data-dir rehearsal`
-}
-
-function describeEnd({ point, position }: NamedSource): string {
-  if (point.kind === 'time') return new Date(point.timeMs).toISOString()
-  return point.kind === 'revision' ? `revision ${point.revision}` : describePosition(position)
-}
-
-function recordLosses(facts: RecoveryFacts, source: SourceKind, hasRecords = false): string[] {
-  if (!copiesOf(facts).some(({ history }) => history.hasTopics)) return []
-  return [
-    hasRecords
-      ? 'the topic records since the last restored snapshot that includes records'
-      : `all topic records: the ${source} has none, so every partition starts empty`,
-  ]
-}
-
-function claimLosses({ backup, name }: RecoveryFacts): string[] {
-  const claim = backup?.claim
-  if (!claim?.isPending || claim.name === name) return []
-  return [
-    `the recovery that member ${claim.name} began. To join that instead, omit --from and --to`,
-  ]
-}
-
-function damageLosses({ local }: RecoveryFacts): string[] {
-  return local.kind === 'damaged' ? ['any writes that only the damaged local data has'] : []
-}
-
-function writesOf(label: string, { end }: History): string {
-  return `the writes that only ${label} has, up to ${describePosition(end)}`
-}
-
-function recordsOf(label: string): string {
-  return `any topic records that only ${label} has`
-}
-
-function stop(action: Inaction, reason: string, next: readonly string[] = []): RecoveryPlan {
-  return { action, reason, givesUp: [], next }
 }

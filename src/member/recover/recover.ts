@@ -1,26 +1,20 @@
 // `metastore recover`: look, decide, ask, and prepare the member's next start.
 
-import type { Point } from '../../archive/format/index.js'
-import { openTarget, type Target } from '../../archive/target/index.js'
+import { offerKey, type Point } from '../../archive/format/index.js'
+import { openTarget } from '../../archive/target/index.js'
+import { lazy } from '../../base/async/lazy.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
-import { configurationError, invariant } from '../../base/errors/errors.js'
+import { configurationError } from '../../base/errors/errors.js'
 import type { MemberConfiguration } from '../configuration/index.js'
-import { advertisedPeerUrls } from '../configuration/index.js'
-import type { MemberEnvironment } from '../environment.js'
-import { peerConnectionOptions } from '../peers/peer-connections.js'
+import { locationOf } from '../data-directory/location.js'
 import { CleanupStack } from '../startup.js'
-import {
-  type Prepared,
-  prepareJoin,
-  prepareSeed,
-  type SeedRequest,
-  type SeedSource,
-} from './actions.js'
-import { type RecoveryFacts, runningPeers, storedClusterIds } from './facts.js'
-import { lookAtBackup, lookAtPoint, lookAtSnapshot, provokeWriter } from './look-backup.js'
-import { lookAtLocal } from './look-local.js'
-import { lookAtPeers } from './look-peers.js'
-import { planRecovery, type RecoveryPlan } from './plan-recovery.js'
+import { carryOut, finishInterrupted, type Prepared } from './actions.js'
+import { ownOffer } from './copies.js'
+import type { RecoveryFacts } from './facts.js'
+import { look, type Run } from './look.js'
+import type { RecoveryPlan } from './plan.js'
+import { liveMembers, planRecovery, rejectIfRunning } from './plan-recovery.js'
+import { Register } from './register.js'
 
 export interface RecoveryRequest {
   readonly from?:
@@ -41,7 +35,7 @@ export interface RecoveryRequest {
   readonly command?: string
   /** Called before anything changes, and again if the plan has changed meanwhile. Default: yes. */
   readonly confirm?: (facts: RecoveryFacts, plan: RecoveryPlan) => Promise<boolean>
-  readonly onProgress?: SeedRequest['onProgress']
+  readonly onProgress?: Run['onProgress']
 }
 
 export interface Recovery {
@@ -52,21 +46,10 @@ export interface Recovery {
   readonly result?: Prepared
 }
 
-type Environment = Omit<MemberEnvironment, 'onFatal'>
-
-interface Run {
-  readonly configuration: MemberConfiguration
-  readonly environment: Environment
-  readonly request: RecoveryRequest
-  readonly configured: Target | undefined
-  /** What the operator has named, unless that is the local data or the configured backup's latest state. */
-  readonly source: Exclude<SeedSource, { kind: 'local' }> | undefined
-}
-
 /** @throws MetastoreError if the member could not start with this configuration, or a named source is unusable */
 export async function recover(
   configuration: MemberConfiguration,
-  environment: Environment,
+  environment: Run['environment'],
   request: RecoveryRequest = {},
 ): Promise<Recovery> {
   const { clock, disk, random, openBackupTarget = openTarget } = environment
@@ -99,80 +82,64 @@ export async function recover(
         keyFile: from.keyFile,
       }
     }
-    return await lookAndAct({ configuration, environment, request, configured, source })
+    const run: Run = {
+      configuration,
+      environment,
+      configured,
+      source,
+      command: request.command ?? 'metastore recover',
+      from: source?.kind ?? (typeof from === 'string' ? from : undefined),
+      onProgress: request.onProgress,
+      register: new Register(configured, environment),
+      openTls: lazy(async () =>
+        configuration.peerTls
+          ? environment.network.openTls(configuration, environment.logger)
+          : { clients: undefined, peers: undefined },
+      ),
+    }
+    await finishInterrupted(locationOf(configuration, disk))
+    return await lookAndAct(run, request)
   } finally {
     await cleanup.close()
   }
 }
 
-async function lookAndAct(run: Run): Promise<Recovery> {
-  const { configuration, environment, request, configured } = run
+async function lookAndAct(run: Run, { isDryRun, confirm }: RecoveryRequest): Promise<Recovery> {
+  const { configuration, environment, register } = run
   let facts = await look(run)
-  let plan = planRecovery(facts)
-  while (plan.action === 'seed' || plan.action === 'join') {
+  let confirmed: string | undefined
+  for (;;) {
+    if (!isDryRun) await updateOffer(register, facts)
+    facts = { ...facts, writeProblem: register.problem }
+    const plan = planRecovery(facts)
+    if (plan.action !== 'seed' && plan.action !== 'join') return { facts, plan, isDone: false }
+    if (summaryOf(facts, plan) === confirmed) {
+      const result = await carryOut(run, facts, plan)
+      if (result !== undefined) return { facts, plan, isDone: true, result }
+      continue
+    }
     // A member that waits without data holds its ports, but no lock. Default ports may be another's.
     if (configuration.advertiseClientUrls !== undefined)
       await environment.network.checkAddresses(configuration)
-    if (request.isDryRun || (await request.confirm?.(facts, plan)) === false) break
-    const isClosed = facts.backup?.kind === 'unreachable' || facts.backup?.kind === 'locked'
-    const isWritable = configuration.backups?.continuous && !isClosed
-    const backup = isWritable ? configured : undefined
-    const hasLiveWriter =
-      plan.action === 'seed' && backup !== undefined && (await provokeWriter(backup, environment))
-    // The question may have been open for a long time.
-    const [earlier, confirmed] = [facts, plan]
-    facts = await look(run, earlier)
-    facts = { ...facts, hasLiveWriter: hasLiveWriter || hasGrown(earlier, facts) }
-    plan = planRecovery(facts)
-    if (summaryOf(plan) !== summaryOf(confirmed) || facts.backup?.kind !== earlier.backup?.kind)
-      continue
-    const context = { configuration, environment, backup }
-    if (plan.action === 'join') {
-      const { peerUrls, clusterId } = plan
-      return {
-        facts,
-        plan,
-        isDone: true,
-        result: await prepareJoin(context, { peerUrls, clusterId }),
-      }
-    }
-    invariant(plan.action === 'seed', 'the plan is the confirmed one')
-    return {
-      facts,
-      plan,
-      isDone: true,
-      result: await prepareSeed(context, seedRequest(run, facts, plan)),
-    }
+    if (isDryRun || (await confirm?.(facts, plan)) === false) return { facts, plan, isDone: false }
+    confirmed = summaryOf(facts, plan)
+    const hasLiveWriter = plan.action === 'seed' && (await register.hasLiveWriter(facts))
+    // The question may have been open for a long time, and other machines may have made their offers.
+    const later = await look(run, { named: facts.named })
+    facts = { ...later, hasLiveWriter: hasLiveWriter || hasGrown(facts, later) }
   }
-  return { facts, plan, isDone: false }
 }
 
-async function look(run: Run, earlier?: RecoveryFacts): Promise<RecoveryFacts> {
-  const { configuration, environment, request, configured, source } = run
-  const { network, logger, signal } = environment
-  const own = {
-    name: configuration.name,
-    peerUrls: advertisedPeerUrls(configuration),
-    command: request.command ?? 'metastore recover',
-    keyFile: configuration.backups?.keyFile,
-    from: source?.kind ?? (typeof request.from === 'string' ? request.from : undefined),
-    ...(await lookAtLocal(configuration, environment)),
-  }
-  if (own.local.kind === 'running') return { ...own, peers: [] }
-  const backup = configured && (await lookAtBackup(configured, environment))
-  const named =
-    earlier?.named ??
-    (source &&
-      (await (source.kind === 'backup'
-        ? lookAtPoint(source, environment)
-        : lookAtSnapshot(source.path, source.files))))
-  const tls = configuration.peerTls
-    ? await network.openTls(configuration, logger)
-    : { clients: undefined, peers: undefined }
-  const open = (url: string) =>
-    network.openDescriber(url, () => peerConnectionOptions({ configuration, tls }))
-  const stored = { ...own, backup, named }
-  return { ...stored, peers: await lookAtPeers(configuration, stored, open, signal) }
+/** Even a run that changes nothing shows its data to the others, unless it may be a copy of a running member. */
+async function updateOffer(register: Register, facts: RecoveryFacts): Promise<void> {
+  if (rejectIfRunning(facts) !== undefined) return
+  if (facts.hasLiveWriter && liveMembers(facts).length === 0) return register.withdraw(facts)
+  const offer = ownOffer(facts)
+  const { offers = [], claim } = facts.backup ?? {}
+  const isKnown = [...offers, ...(claim?.isPending ? [claim] : [])].some(
+    (each) => offerKey(each) === offerKey(offer),
+  )
+  if (offer.history !== undefined || isKnown) await register.offer(facts, offer)
 }
 
 function hasGrown({ backup: before }: RecoveryFacts, { backup: after }: RecoveryFacts): boolean {
@@ -184,40 +151,7 @@ function hasGrown({ backup: before }: RecoveryFacts, { backup: after }: Recovery
 }
 
 /** What the operator agrees to. */
-function summaryOf(plan: RecoveryPlan): string {
-  return JSON.stringify([plan.action, plan.action === 'seed' && plan.source, plan.givesUp])
-}
-
-function seedRequest(
-  run: Run,
-  facts: RecoveryFacts,
-  plan: RecoveryPlan & { action: 'seed' },
-): SeedRequest {
-  const { request, configured: target } = run
-  const { local, backup, named } = facts
-  const peers = runningPeers(facts)
-  const copies = [local, backup, ...peers].filter((each) => each?.kind === 'data')
-  const ends = [plan.position, ...copies.flatMap(({ history }) => history?.end ?? [])]
-  const recorded = [...copies, backup, named].flatMap((each) => each?.members ?? [])
-  const isLocal = plan.source === 'local' && local.kind === 'data'
-  const latest =
-    target &&
-    backup?.kind === 'data' &&
-    ({ kind: 'backup', target, point: { kind: 'latest' }, timeline: backup.timeline } as const)
-  const source = isLocal ? ({ kind: 'local' } as const) : (run.source ?? latest)
-  invariant(typeof source === 'object', 'the chosen source was found')
-  return {
-    source,
-    clusterId: isLocal
-      ? local.history.clusterId
-      : (storedClusterIds(facts)[0] ?? peers[0]?.clusterId),
-    formerMembers: recorded,
-    position: plan.position,
-    highest: {
-      revision: Math.max(backup?.snapshot?.revision ?? 0, ...ends.map(({ revision }) => revision)),
-      term: Math.max(...ends.map(({ term }) => term)),
-    },
-    isDeliberate: facts.from !== undefined,
-    onProgress: request.onProgress,
-  }
+function summaryOf({ backup }: RecoveryFacts, plan: RecoveryPlan): string {
+  const source = plan.action === 'seed' && plan.source
+  return JSON.stringify([plan.action, source, plan.givesUp, backup?.kind])
 }

@@ -1,8 +1,10 @@
 // What the seed of a recovery does once it is the only member. Each step can be repeated.
 
+import { encodeAncestry, offerKey } from '../../archive/format/index.js'
 import { CancelSource } from '../../base/async/cancel-signal.js'
 import { pause } from '../../base/time/clock.js'
 import type { Topics } from '../../topics/controller/index.js'
+import { machineOf } from '../ancestry/offers.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import { isUnstartedSeed } from '../data-directory/recovery-record.js'
 import type { OpenedData } from '../open/open-data.js'
@@ -25,9 +27,10 @@ export async function beginSeeding(data: OpenedData): Promise<void> {
           ? advertisedPeerUrls(configuration)
           : undefined,
     }
-    const recorded = clusterWaitOf(data).untilSuccess((signal) =>
-      store.cluster.recordRecovery(change, signal),
-    )
+    const recorded = clusterWaitOf(data).untilSuccess(async (signal) => {
+      await store.cluster.recordRecovery(change, signal)
+      await store.cluster.recordAncestry(encodeAncestry(seed.ancestry ?? []), signal)
+    })
     await reportIfSlow(data.environment, 'waiting to record the recovery', recorded)
     await recovery.updateSeed(() => ({ stage: 'serving' }))
   }
@@ -50,4 +53,26 @@ export async function finishSeeding(data: OpenedData, topics: Topics): Promise<v
     return finished
   })
   await clusterWaitOf(data, configuration.waitClusterReadyTimeoutMs).untilDone(finished)
+}
+
+/** Once a member has its cluster's data, it needs no way back to its old data, and has nothing else to offer. */
+export function concludeRecovery(data: OpenedData, caughtUp: Promise<void>): void {
+  const { configuration, recovery, backupTarget, cleanup } = data
+  const closing = new AbortController()
+  const { signal } = closing
+  let removal: Promise<void> | undefined
+  const conclude = async () => {
+    signal.throwIfAborted()
+    if (recovery?.record?.kind === 'join') removal = recovery.write(undefined).catch(() => {})
+    if (backupTarget === undefined || !configuration.backups?.continuous) return
+    const key = offerKey(machineOf(configuration))
+    if ((await backupTarget.size(key, { signal })) !== undefined)
+      await backupTarget.delete(key, { signal })
+  }
+  // Both are harmless until the next start tries again.
+  caughtUp.then(conclude).catch(() => {})
+  cleanup.defer(() => {
+    closing.abort()
+    return removal
+  })
 }

@@ -32,7 +32,7 @@ interface Listening {
 export async function serveClients(
   data: OpenedData,
   backups: Backups | undefined,
-): Promise<Listening> {
+): Promise<Listening & { readonly caughtUp: Promise<void> }> {
   const { logger, prepare } = data.environment
   const { configuration, store, identity, clientPorts } = data
   const { initialAuth, waitClusterReadyTimeoutMs } = configuration
@@ -99,7 +99,7 @@ export async function serveClients(
     const fields = { quotaBytes, quotaUsedBytes, hint: spaceHint }
     logger.warn('storage quota exceeded; writes are rejected until space is freed', fields)
   }
-  return { host, topics }
+  return { host, topics, caughtUp }
 }
 
 async function listen(data: OpenedData, backups: Backups | undefined): Promise<Listening> {

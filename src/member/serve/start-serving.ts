@@ -3,7 +3,7 @@ import type { ClientListener } from '../environment.js'
 import type { OpenedData } from '../open/open-data.js'
 import { CorruptionCheck } from '../report/corruption-check.js'
 import { hasOnlyCopy, startsEmpty } from '../startup.js'
-import { beginSeeding, finishSeeding } from './seed-cluster.js'
+import { beginSeeding, concludeRecovery, finishSeeding } from './seed-cluster.js'
 import { serveClients } from './serve-clients.js'
 
 /** Serves clients, and starts the corruption checks and backups that run beside them. */
@@ -15,11 +15,12 @@ export async function startServing(data: OpenedData): Promise<ClientListener> {
   if (beforeServing && !hasOnlyCopy(data.start)) await check.checkThisMember(environment.signal)
   const backups =
     configuration.backups && backupTarget && new Backups(data, configuration.backups, backupTarget)
-  const { host, topics } = await serveClients(data, backups)
+  const { host, topics, caughtUp } = await serveClients(data, backups)
   // A member with the only copy hashed it when it opened, if it has peers, and they get theirs from it.
   if (!startsEmpty(data.start.kind) && !hasOnlyCopy(data.start)) check.checkAfterStart()
   backups?.start(topics)
   await finishSeeding(data, topics)
+  concludeRecovery(data, caughtUp)
   return host
 }
 

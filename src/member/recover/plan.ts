@@ -1,0 +1,123 @@
+// A recovery plan, and the phrases that it is made of.
+
+import { describePosition, type History, type Position } from '../../archive/format/index.js'
+import { shellWord } from '../../base/encoding/quoting.js'
+import { hasWritesOf } from '../ancestry/compare.js'
+import { copiesOf, openClaim } from './copies.js'
+import type { NamedSource, RecoveryFacts, SourceKind } from './facts.js'
+
+interface Explained {
+  readonly reason: string
+  readonly givesUp: readonly string[]
+  /** What the operator can do instead, or must do first. */
+  readonly next: readonly string[]
+}
+
+export interface SeedPlan extends Explained {
+  readonly action: 'seed'
+  readonly source: SourceKind
+  readonly position: Position
+  /** Whether an earlier run has restored the source already. */
+  readonly isRestored?: boolean
+}
+
+export interface JoinPlan extends Explained {
+  readonly action: 'join'
+  readonly peerUrls: readonly string[]
+  readonly clusterId: bigint
+  /** False while the cluster's first member has yet to serve. */
+  readonly isRunning: boolean
+}
+
+type Refusal = 'begin-elsewhere' | 'choose' | 'reject'
+/** What the member does when it is started as it is. */
+type NextStart = 'restart' | 'seed' | 'wait'
+
+export type RecoveryPlan =
+  | SeedPlan
+  | JoinPlan
+  | (Explained & { readonly action: 'nothing'; readonly start: NextStart })
+  | (Explained & { readonly action: Refusal })
+
+export function stop(action: Refusal, reason: string, next: readonly string[]): RecoveryPlan {
+  return { action, reason, givesUp: [], next }
+}
+
+export function nothing(
+  start: NextStart,
+  reason: string,
+  next: readonly string[] = [],
+): RecoveryPlan {
+  return { action: 'nothing', start, reason, givesUp: [], next }
+}
+
+/** Names the best source that needs no other machine. */
+export function fallbackCommand({ local, backup, command }: RecoveryFacts): string {
+  const isLocal =
+    local.kind === 'data' && (backup?.kind !== 'data' || hasWritesOf(local.history, backup.history))
+  return `${command} --from ${isLocal ? 'local' : backup ? 'backup' : 'FILE'}`
+}
+
+export function choices(facts: RecoveryFacts): string[] {
+  const { command, backup } = facts
+  const lines = copiesOf(facts).map(({ kind, label }) =>
+    kind === 'peer' || kind === 'offer'
+      ? `to keep the data of ${label}, stop it and run there, with its settings: metastore recover --from local`
+      : `to keep ${label}: ${command} --from ${kind}`,
+  )
+  if (backup?.snapshot)
+    lines.push(
+      `to restore the newest snapshot: ${command} --from ${shellWord(backup.snapshot.location)}`,
+    )
+  return lines.length > 0
+    ? lines
+    : ['to restore a snapshot file or another backup, name it with --from']
+}
+
+export function keyFlag({ keyFile }: RecoveryFacts): string {
+  return keyFile === undefined ? '' : ` --backup-key-file ${shellWord(keyFile)}`
+}
+
+export function rehearsal(facts: RecoveryFacts): string {
+  const { backup } = facts
+  const source = backup?.kind === 'data' ? `--from ${shellWord(backup.location)}` : 'FILE'
+  return `to rehearse, restore a separate copy: metastore snapshot restore ${source}${keyFlag(facts)} --data-dir rehearsal`
+}
+
+export function describeEnd({ point, position }: NamedSource): string {
+  if (point.kind === 'time') return new Date(point.timeMs).toISOString()
+  return point.kind === 'revision' ? `revision ${point.revision}` : describePosition(position)
+}
+
+export function recordLosses(
+  facts: RecoveryFacts,
+  source: SourceKind,
+  hasRecords = false,
+): string[] {
+  if (!copiesOf(facts).some(({ history }) => history.hasTopics)) return []
+  return [
+    hasRecords
+      ? 'the topic records since the last restored snapshot that includes records'
+      : `all topic records: the ${source} has none, so every partition starts empty`,
+  ]
+}
+
+export function claimLosses(facts: RecoveryFacts): string[] {
+  const claim = openClaim(facts)
+  if (claim === undefined || claim.name === facts.name) return []
+  return [
+    `the recovery that member ${claim.name} began. To join that instead, omit --from and --to`,
+  ]
+}
+
+export function damageLosses({ local }: RecoveryFacts): string[] {
+  return local.kind === 'damaged' ? ['any writes that only the damaged local data has'] : []
+}
+
+export function writesOf(label: string, { end }: History): string {
+  return `the writes that only ${label} has, up to ${describePosition(end)}`
+}
+
+export function recordsOf(label: string): string {
+  return `any topic records that only ${label} has`
+}

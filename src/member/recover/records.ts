@@ -1,0 +1,157 @@
+// Turns a plan into the record for the member's next start. It is pure.
+
+import {
+  type Extent,
+  type Fork,
+  type History,
+  isAt,
+  raisedRevision,
+} from '../../archive/format/index.js'
+import { ancestryAfter, covers, extentOf, namesOf } from '../ancestry/compare.js'
+import type { MemberIdentity } from '../data-directory/member-identity.js'
+import type { JoinRecord, SeedRecord } from '../data-directory/recovery-record.js'
+import { defaultRaise } from '../install/restore/restore.js'
+import { copiesOf, seedsOf, startedForks, waivesLocal } from './copies.js'
+import { type RecoveryFacts, runningPeers, storedClusterIds } from './facts.js'
+import type { JoinPlan, SeedPlan } from './plan.js'
+
+const epochMs = Date.UTC(2020, 0, 1)
+/** More than a cluster averages between two recoveries. */
+const revisionsPerMs = 10
+/** However wrong the clock is, revisions must stay far below 2^48. */
+const maxElapsedMs = 2e12
+const maxReplaced = 256
+
+export function joinRecord(
+  facts: RecoveryFacts,
+  { peerUrls, clusterId, isRunning }: JoinPlan,
+): JoinRecord {
+  const isDeliberate = waivesLocal(facts)
+  return {
+    kind: 'join',
+    isReady: true,
+    peerUrls,
+    clusterId,
+    isDeliberate,
+    awaitsSeed: !isRunning,
+    ...ownData(facts),
+  }
+}
+
+/** The record lacks its ancestry, because only a restore finds out where its source ends. */
+export function seedRecord(
+  facts: RecoveryFacts,
+  { source, position }: SeedPlan,
+  configured: MemberIdentity,
+  { id, isClaimed }: Pick<SeedRecord, 'id' | 'isClaimed'>,
+): SeedRecord {
+  const { local, backup, named, prepared, peerUrls } = facts
+  const earlier = prepared?.kind === 'seed' ? prepared : undefined
+  const peers = runningPeers(facts)
+  const own = local.kind === 'data' ? local : undefined
+  const owner = source === 'local' ? own : undefined
+  const known = [
+    ...[own, backup, ...peers, named].flatMap((each) => each?.members ?? []),
+    ...(earlier?.formerMembers ?? []),
+    ...configured.initialMembers,
+  ].filter(({ id }) => id !== 0n)
+  // A returning member believes its removal only from the ID that it expects at this address.
+  const predecessor = known.find((each) => isAt(each, peerUrls))
+  const memberId = (owner ?? earlier)?.memberId ?? predecessor?.id ?? configured.memberId
+  const others = known
+    .filter(({ id }) => id !== memberId)
+    .map(({ id, name, peerUrls }) => [`${id} ${peerUrls}`, { id, name, peerUrls }] as const)
+  return {
+    kind: 'seed',
+    id,
+    isReady: true,
+    stage: owner?.isForced ? 'forcing' : 'prepared',
+    source,
+    // A restore keeps the cluster ID, so that returning members learn of their removal.
+    clusterId:
+      owner?.history.clusterId ??
+      storedClusterIds(facts)[0] ??
+      (peers[0] ?? earlier ?? configured).clusterId,
+    memberId,
+    position,
+    highest: highestOf(facts, position),
+    isDeliberate: facts.from !== undefined,
+    isClaimed,
+    formerMembers: [...new Map(others).values()],
+    ...ownData(facts),
+  }
+}
+
+function ownData({ local, prepared }: RecoveryFacts): Pick<JoinRecord, 'own' | 'isMoved'> {
+  const isMoved = prepared?.isMoved === true
+  if (local.kind !== 'data') return { isMoved }
+  const { history, isForced, copy } = local
+  return { isMoved, own: { history, isForced, copy } }
+}
+
+/** The highest revision and term that clients may have seen. */
+function highestOf(facts: RecoveryFacts, start: SeedRecord['highest']): SeedRecord['highest'] {
+  const { prepared, backup } = facts
+  const ends = [start, ...copiesOf(facts).map(({ history }) => history.end)]
+  if (prepared?.kind === 'seed') ends.push(prepared.highest)
+  if (backup?.highest) ends.push(backup.highest)
+  const starting = seedsOf(facts).flatMap(({ isStarting, fork }) => (isStarting ? fork : []))
+  const revisions = [...ends, ...startedForks(facts), ...starting].map(({ revision }) => revision)
+  return {
+    revision: Math.max(backup?.snapshot?.revision ?? 0, ...revisions),
+    term: Math.max(...ends.map(({ term }) => term)),
+  }
+}
+
+/** What naming `source` gives up: each copy that the plan has shown, as far as it went then. */
+export function consentTo(facts: RecoveryFacts, source: History): Extent[] {
+  // Returning to a moment or a snapshot also gives up the topic records since, wherever they are.
+  const isReturn = facts.named !== undefined
+  return copiesOf(facts)
+    .filter(({ history }) => isReturn || !covers(source, history))
+    .map(({ history }) => ({
+      ...extentOf(history),
+      hasTopics: isReturn || (history.hasTopics && !source.hasTopics),
+    }))
+}
+
+/**
+ * Adds the fork, which follows everything in `facts`. A start repeats this with what it finds.
+ * @param least has the revision that the data is already at
+ */
+export function withFork(
+  facts: RecoveryFacts,
+  seed: SeedRecord,
+  source: History,
+  least: Pick<Fork, 'givenUp' | 'dateMs' | 'revision'>,
+): SeedRecord {
+  const highest = highestOf(facts, seed.highest)
+  const started = startedForks(facts)
+  const seen = [...started, ...(source.ancestry ?? []), ...seedsOf(facts).map(({ fork }) => fork)]
+  const dateMs = Math.max(Math.floor(least.dateMs), ...seen.map((each) => each.dateMs + 1))
+  const replaces = [source, ...copiesOf(facts).map(({ history }) => history)]
+    .filter(({ clusterId }) => clusterId === seed.clusterId)
+    .flatMap(namesOf)
+    .concat(started.flatMap(({ id, replaces }) => [id, ...replaces]))
+  const fork = {
+    id: seed.id,
+    dateMs,
+    revision: Math.max(
+      least.revision,
+      raisedRevision(source.end.revision, defaultRaise, highest.revision),
+      seed.isClaimed ? 0 : revisionByClock(source, dateMs),
+    ),
+    parent: extentOf(source),
+    givenUp: least.givenUp,
+    replaces: [...new Set(replaces)].slice(0, maxReplaced),
+  }
+  return { ...seed, highest, ancestry: ancestryAfter(source, fork) }
+}
+
+/** Without a backup to record them, two recoveries from one history may not know of each other. Time orders them. */
+function revisionByClock({ ancestry }: History, dateMs: number): number {
+  const since = ancestry?.at(-1) ?? { revision: 0, dateMs: epochMs }
+  return (
+    since.revision + defaultRaise + revisionsPerMs * Math.min(dateMs - since.dateMs, maxElapsedMs)
+  )
+}

@@ -1,0 +1,91 @@
+// Restores a seed's source beside the member's data, which stays in place until the restore is complete.
+
+import type { History } from '../../archive/format/index.js'
+import { invariant } from '../../base/errors/errors.js'
+import { extentAt } from '../ancestry/infer.js'
+import { locationOf } from '../data-directory/location.js'
+import type { SeedRecord } from '../data-directory/recovery-record.js'
+import { locationWithin } from '../data-directory/swap.js'
+import { defaultRaise } from '../install/restore/restore.js'
+import {
+  damagedBaseWarnings,
+  recordsTimeWarnings,
+  restoreFromArchive,
+} from '../install/restore/restore-archive.js'
+import { restoreFromFile } from '../install/restore/restore-file.js'
+import type { RecoveryFacts } from './facts.js'
+import type { RestoreSource, Run } from './look.js'
+import { historyOf } from './look-backup.js'
+
+export interface Staged {
+  /** The source, as far as it was restored. */
+  readonly history: History
+  /** The raised revision. */
+  readonly revision: number
+  readonly warnings: readonly string[]
+}
+
+export async function stageRestore(
+  run: Run,
+  facts: RecoveryFacts,
+  { id, clusterId, memberId, highest, position }: SeedRecord,
+): Promise<Staged> {
+  const { environment, onProgress = () => {} } = run
+  const { name, peerUrls } = facts
+  const { signal } = environment
+  const { dataDirectory, walDirectory, engine } = locationWithin(
+    locationOf(run.configuration, environment.disk),
+    'staged',
+  )
+  const options = {
+    configuration: { ...run.configuration, dataDirectory, walDirectory },
+    environment,
+    identity: {
+      name,
+      engine,
+      clusterId,
+      memberId,
+      initialMembers: [{ id: memberId, name, peerUrls }],
+    },
+    highest,
+    isSeed: true,
+    raisedBy: defaultRaise,
+  }
+  const source = run.source ?? latestOf(run, facts)
+  if (source.kind === 'snapshot') {
+    const { path, keyFile, files } = source
+    const onRestored = () => signal?.throwIfAborted()
+    const { revision, warnings, missingRecords } = await restoreFromFile(
+      { ...options, path, keyFile, onRestored },
+      files,
+    )
+    // A snapshot does not say which history it is from, so it counts as one of its own.
+    const history = { ...extentAt(clusterId, position), forkId: `before-${id}` }
+    return { history, revision, warnings: [...warnings, ...missingRecords] }
+  }
+  const restored = await restoreFromArchive({
+    ...options,
+    ...source,
+    relativeText: undefined,
+    signal,
+    onProgress,
+  })
+  const { index, term, revision, timeMs, plan } = restored.replayed
+  const end = { index, term, revision, timeMs }
+  const warnings = [
+    ...damagedBaseWarnings(restored),
+    ...restored.warnings,
+    ...restored.missingRecords,
+    ...recordsTimeWarnings(restored),
+  ]
+  return {
+    history: await historyOf(source.target, plan.timeline, end, signal),
+    revision: restored.revision,
+    warnings,
+  }
+}
+
+function latestOf({ configured: target }: Run, { backup }: RecoveryFacts): RestoreSource {
+  invariant(target !== undefined && backup?.kind === 'data', 'the chosen source was found')
+  return { kind: 'backup', target, point: { kind: 'latest' }, timeline: backup.timeline }
+}
