@@ -55,6 +55,13 @@ export function recoverAgainError(flags: Flags, problem: string): MetastoreError
   return startError(flags, 'data-directory-unusable', `${problem}\n${steps}`)
 }
 
+/** Adds the remedy for a member whose own files are incomplete or corrupt. */
+export function withDamageRemedy(cause: MetastoreError, flags: Flags): MetastoreError {
+  if (flags.dataDirectory === undefined) return cause
+  const remedy = `If the paths are right and their disks are mounted, replace the damaged data:\n1. Run: ${recoverCommand(flags)}\n2. Start the member.`
+  return new MetastoreError(cause.code, `${cause.message}\n${remedy}`, { cause })
+}
+
 /** For an empty member that the peer knew with its data. */
 export function replacedError(flags: Flags, id: bigint, peerId?: bigint): MetastoreError {
   const peer = peerId === undefined ? 'a peer' : `member ${toHexId(peerId)}`

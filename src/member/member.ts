@@ -5,10 +5,11 @@ import { ProblemSources } from '../base/problems/problem-sources.js'
 import type { ProgramStore, ReplicatedStore } from '../store/index.js'
 import { ClientPorts } from './client-ports.js'
 import type { MemberConfiguration } from './configuration/index.js'
+import { isDamage, isIncomplete } from './data-directory/damage.js'
 import { Markers } from './data-directory/markers.js'
 import { decideStart } from './decide/decide-start.js'
 import type { ClientListener, MemberEnvironment } from './environment.js'
-import { OutdatedStart, RecoveryChanged } from './errors.js'
+import { OutdatedStart, RecoveryChanged, withDamageRemedy } from './errors.js'
 import { installDirectory } from './install/install-directory.js'
 import { withAuditLog } from './open/open-audit-log.js'
 import { openBackupTarget } from './open/open-backup-target.js'
@@ -110,7 +111,7 @@ export class Member {
     failure: Error | undefined,
     onDecided: () => void,
   ): Promise<Member> {
-    const { environment } = context
+    const { configuration, environment } = context
     const cleanup = new CleanupStack()
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     try {
@@ -127,9 +128,14 @@ export class Member {
         const installed = await decideStart(audited, failure, {
           resume: resumeRecovery,
           install: installDirectory,
+        }).catch((error: unknown) => {
+          // Corruption at this stage is in a backup or in etcd's files.
+          throw isIncomplete(error) ? withDamageRemedy(error, configuration) : error
         })
         onDecided()
-        return openData(installed)
+        return openData(installed).catch((error: unknown) => {
+          throw isDamage(error) ? withDamageRemedy(error, configuration) : error
+        })
       })
       const host = await startServing(data)
       fatalErrors.markStarted()

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Configuration, LogPosition } from '../raft/index.js'
 import { NewestSegment } from '../wal/newest-segment.js'
-import { listSegments, replayLog, segmentsToReplay } from '../wal/recovery.js'
+import { listSegments, replayLog, requireOwner, segmentsToReplay } from '../wal/recovery.js'
 import { installedSnapshot, loadSnapshot, type StateOwner } from './bootstrap.js'
 import { latestConfiguration } from './force-new-cluster.js'
 import { maxRetainedBytes } from './log-compactor.js'
@@ -25,7 +25,7 @@ const retain = { entries: 100_000, bytes: maxRetainedBytes }
 /**
  * Reads a stopped node's log without changing it, and loads the snapshot of an in-memory state machine.
  * Returns undefined if the node has never had a log.
- * @throws MetastoreError `log-corrupt`, `data-corrupt`
+ * @throws MetastoreError `log-corrupt`, `data-corrupt`, `data-directory-unusable`
  */
 export async function readStoredLog(
   owner: StateOwner,
@@ -36,6 +36,7 @@ export async function readStoredLog(
   const { loaded } = await loadSnapshot(owner, storage)
   const { appliedIndex } = owner.stateMachine
   const segments = await listSegments(fileSystem, directory)
+  requireOwner(segments, owner, () => 'belongs to another member')
   await NewestSegment.check(fileSystem, directory, segments)
   const needed = segmentsToReplay(segments, appliedIndex, retain)
   const replay = (await replayLog(fileSystem, needed, appliedIndex, retain))?.replay

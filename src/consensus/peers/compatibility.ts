@@ -26,9 +26,17 @@ export function isFromFirstRelease({ code }: CallStatus): boolean {
   return code === statusCodes.unimplemented
 }
 
-/** Whether the status of a Describe request comes from a member whose store is not open yet. */
+/**
+ * Whether the status of a Describe request comes from a member whose store is not open yet. Every
+ * release sends this as etcd's error, whose exact text stands in for the error code trailer.
+ */
 export function isStillStarting({ message }: CallStatus): boolean {
   return message === errorCatalogue['no-leader'].message
+}
+
+/** Releases up to 0.3.0 send no error code trailer. */
+export function errorCodeOf({ errorCode, message }: CallStatus): string | undefined {
+  return errorCode ?? (message.endsWith('be replaced') ? 'member-runs' : undefined)
 }
 
 /**

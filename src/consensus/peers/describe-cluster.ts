@@ -1,13 +1,12 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
-import { excerpt } from '../../base/encoding/quoting.js'
-import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { messageOf } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import { NameResolver } from '../../net/dns/index.js'
-import { statusCodes } from '../../net/rpc/call-context.js'
+import { type CallStatus, statusCodes } from '../../net/rpc/call-context.js'
 import { type ClientCallListener, ClientConnection } from '../../net/rpc/client-connection.js'
 import { PeerCluster, PeerClusterRequest } from '../../wire/index.js'
-import { incompatiblePeer, isFromFirstRelease, isStillStarting } from './compatibility.js'
+import { DescribeError } from './describe-error.js'
 import { PeerService } from './generated/services.js'
 import { dialOptions } from './options.js'
 import { parsePeerUrl } from './peer-network.js'
@@ -52,7 +51,7 @@ export class ClusterDescriber {
   /**
    * Fetches the cluster ID and member list. If a kept connection turns out to be lost, the request
    * is repeated on a new one, so a request with side effects needs a describer of its own.
-   * @throws MetastoreError `no-leader` if the member does not respond; `configuration-invalid` if
+   * @throws DescribeError if the request fails; MetastoreError `configuration-invalid` if
    * the URL is invalid
    */
   async describe(
@@ -122,11 +121,12 @@ export class ClusterDescriber {
         signal?.removeEventListener('abort', cancel)
         this.#onLost = undefined
       }
-      const fail = (reason: string, keepsConnection = false) => {
+      const fail = (outcome: CallStatus | string) => {
         if (!isPending) return
         finish()
-        if (!keepsConnection) this.close()
-        reject(new MetastoreError('no-leader', `${excerpt(this.#url)}: ${reason}`))
+        const error = new DescribeError(this.#url, outcome)
+        if (error.failure.kind !== 'starting') this.close()
+        reject(error)
       }
       const cancel = () => fail('request canceled')
       const listener: ClientCallListener = {
@@ -137,8 +137,7 @@ export class ClusterDescriber {
         onEnd: (status) => {
           if (!isPending) return
           if (status.code !== statusCodes.ok || response === undefined) {
-            const reason = isFromFirstRelease(status) ? incompatiblePeer : status.message
-            fail(reason, isStillStarting(status))
+            fail(status)
             return
           }
           try {

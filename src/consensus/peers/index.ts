@@ -1,5 +1,5 @@
-export { incompatiblePeer } from './compatibility.js'
 export { ClusterDescriber, type DescribeLimits } from './describe-cluster.js'
+export { DescribeError, describeFailureOf } from './describe-error.js'
 export type { PeerLimits, PeerNetworkOptions, PeerUrls } from './options.js'
 export { isPeerUrl, PeerNetwork, parsePeerUrl } from './peer-network.js'
 export { backedOffMs, maxTimeoutDoublings, peerTimeouts } from './timeouts.js'

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { IncompleteDirectory } from '../../base/disk/directory-errors.js'
 import type { FileHandle, FileSystem } from '../../base/disk/file-system.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Entry, HardState, LogPosition, SnapshotMetadata } from '../raft/index.js'
@@ -52,11 +53,20 @@ export async function openLogDirectory(
 ): Promise<WalSegment[]> {
   await makeDurableDirectory(fileSystem, directory)
   const segments = await listSegments(fileSystem, directory)
+  requireOwner(segments, owner, describeMismatch)
+  return segments
+}
+
+/** @throws MetastoreError `data-directory-unusable` if a segment is from another log */
+export function requireOwner(
+  segments: readonly WalSegment[],
+  owner: LogOwner,
+  describeMismatch: (found: LogOwner) => string,
+): void {
   for (const { path, header } of segments) {
     if (header.groupId === owner.groupId && header.memberId === owner.memberId) continue
-    throw new MetastoreError('data-directory-unusable', `${path} ${describeMismatch(header)}`)
+    throw new IncompleteDirectory(`${path} ${describeMismatch(header)}`)
   }
-  return segments
 }
 
 /** The segments of a directory with their headers, oldest first; empty if there is no log. */

@@ -13,11 +13,10 @@ import {
   type DirectoryLocation,
   directoryError,
   entriesOf,
+  inUse,
   type Part,
   partsOf,
-  unusable,
 } from './location.js'
-import { inUse } from './locked-directories.js'
 import type { MemberDisk } from './member-disk.js'
 
 export type NewCopy = {
@@ -81,7 +80,7 @@ export class DataCopies {
     for (const part of this.#directories) {
       // A member whose lock folder was deleted still holds its record.
       const lock = await this.#disk.lockFile(join(part.path, recordFileName)).catch(() => null)
-      if (lock === undefined) throw unusable(part, inUse)
+      if (lock === undefined) throw inUse(part)
       await lock?.close()
     }
     const number = await this.#mark()

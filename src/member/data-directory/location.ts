@@ -1,4 +1,9 @@
 import { isAbsolute, relative, sep } from 'node:path'
+import {
+  DirectoryInUse,
+  IncompleteDirectory,
+  UnusableDirectory,
+} from '../../base/disk/directory-errors.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
@@ -111,11 +116,21 @@ function reasonOf(error: unknown): string {
 }
 
 export function unusable(place: Place, problem: string, cause?: unknown): MetastoreError {
-  const name =
-    'role' in place ? `${place.role} ${place.path}` : `data directory ${place.dataDirectory}`
-  return directoryError(`${name}: ${problem}`, cause)
+  return directoryError(`${nameOf(place)}: ${problem}`, cause)
+}
+
+export function incomplete(place: Place, problem: string): IncompleteDirectory {
+  return new IncompleteDirectory(`${nameOf(place)}: ${problem}`)
+}
+
+export function inUse(place: Place): DirectoryInUse {
+  return new DirectoryInUse(`${nameOf(place)}: is in use by another process`)
+}
+
+function nameOf(place: Place): string {
+  return 'role' in place ? `${place.role} ${place.path}` : `data directory ${place.dataDirectory}`
 }
 
 export function directoryError(message: string, cause?: unknown): MetastoreError {
-  return new MetastoreError('data-directory-unusable', message, { cause })
+  return new UnusableDirectory(message, cause)
 }

@@ -3,12 +3,10 @@ import { type FileSystem, stageFile } from '../../base/disk/file-system.js'
 import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
 import { loadingFolder, recordFileName, stagedRecordName } from './entries.js'
 import { confirmImport } from './import-record.js'
-import { type DirectoryLocation, type Part, partsOf, unusable, withReason } from './location.js'
+import { type DirectoryLocation, inUse, type Part, partsOf, withReason } from './location.js'
 import type { DiskLock } from './member-disk.js'
 import type { MemberIdentity } from './member-identity.js'
 import { encodeRecord } from './member-record.js'
-
-export const inUse = 'is in use by another process'
 
 /** The lock on a member's directories, and the changes to their records that it permits. */
 export class LockedDirectories {
@@ -31,7 +29,7 @@ export class LockedDirectories {
       for (const part of partsOf(location)) {
         await withReason(part, () => makeSyncedDirectory(locked.#files, part.path))
         const lock = await withReason(part, () => location.disk.lock(part.path))
-        if (lock === undefined) throw unusable(part, inUse)
+        if (lock === undefined) throw inUse(part)
         locked.#locks.set(part, lock)
       }
       return await work(locked)
@@ -69,7 +67,7 @@ export class LockedDirectories {
     // After a crash of the process, the record may be visible without being durable.
     await this.each(({ path }) => files.syncDirectory(path))
     await this.each(async (part, lock) => {
-      if (!(await lock.extendTo(join(part.path, recordFileName)))) throw unusable(part, inUse)
+      if (!(await lock.extendTo(join(part.path, recordFileName)))) throw inUse(part)
       await files.remove(join(part.path, loadingFolder))
     })
     await withReason(this.location, () => confirmImport(this.location))

@@ -45,17 +45,17 @@ export function encodeRecord(identity: MemberIdentity, holds: DirectoryContent):
   return `${JSON.stringify(record, undefined, 2)}\n`
 }
 
-/** Returns the directory's owner, or the reason why the directory cannot be used. */
+/** Returns the directory's owner, the reason why it cannot be used, or undefined if the record is corrupt. */
 export function readRecord(
   text: string,
   engine: MemberIdentity['engine'],
   holds: DirectoryContent,
-): MemberIdentity | string {
+): MemberIdentity | string | undefined {
   const json = parseJson(text)
   const problem = newerRecordProblem(json, recordFileName, 'memberRecord')
   if (problem !== undefined) return problem
   const parsed = v.safeParse(recordSchema, json)
-  if (!parsed.success) return `${recordFileName} is corrupt`
+  if (!parsed.success) return undefined
   const record = parsed.output
   if (record.holds !== holds) return contentProblem(record.holds, holds)
   if (record.engine !== engine) {

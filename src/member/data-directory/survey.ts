@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { IncompleteDirectory } from '../../base/disk/directory-errors.js'
 import { type FileSystem, readWholeFile } from '../../base/disk/file-system.js'
 import {
   importRecordName,
@@ -12,6 +13,7 @@ import { readImportRecord } from './import-record.js'
 import {
   type DirectoryLocation,
   entriesOf,
+  incomplete,
   type Part,
   partsOf,
   unusable,
@@ -53,6 +55,7 @@ export async function survey(
   let identity: MemberIdentity | undefined
   let unfinished: DirectoryContents['unfinished']
   let isUncommitted = false
+  let damage: IncompleteDirectory | undefined
   for (const [part, names] of listed) {
     await withReason(part, async () => {
       const left = await leftoversIn(files, part, names, isUncommitted)
@@ -64,14 +67,21 @@ export async function survey(
           throw unusable(location, `${unfinishedRestore}, with an empty --wal-dir`)
         identity = await ownerOf(location, part, rest, identity)
       } else {
-        if (identity !== undefined)
-          throw unusable(part, "does not contain this member's write-ahead log")
         await requireEmpty(files, part, rest, isImport || names.includes(importRecordName))
+        if (identity !== undefined)
+          throw incomplete(part, "does not contain this member's write-ahead log")
         if (names.includes(loadingFolder)) unfinished = 'loading'
       }
+    }).catch((error: unknown) => {
+      if (!(error instanceof IncompleteDirectory)) throw error
+      damage ??= error
+    })
+    await withReason(part, async () => {
       if (await files.exists(part.path)) await location.disk.checkWritable(part.path)
     })
   }
+  // Damage lets `recover` move the contents of both directories, so any other problem comes first.
+  if (damage !== undefined) throw damage
   return { identity, unfinished, leftovers }
 }
 
@@ -108,11 +118,20 @@ async function ownerOf(
 ): Promise<MemberIdentity> {
   const record = await readWholeFile(location.disk.fileSystem, join(part.path, recordFileName))
   const owner = readRecord(record.toString(), location.engine, part.holds)
+  if (owner === undefined) throw incomplete(part, `${recordFileName} is corrupt`)
   if (typeof owner === 'string') throw unusable(part, owner)
   const missing = part.folders.find((folder) => !names.includes(folder))
-  if (missing !== undefined) throw unusable(part, `subdirectory "${missing}" is missing`)
+  if (missing !== undefined) throw incomplete(part, `subdirectory "${missing}" is missing`)
   if (dataOwner === undefined || isSameMember(owner, dataOwner)) return owner
-  throw unusable(location, 'belongs to a different member than the log directory')
+  throw incomplete(location, 'belongs to a different member than the log directory')
+}
+
+/** One familiar name among foreign files proves nothing. */
+function hasMemberRun(names: readonly string[]): boolean {
+  return (
+    names.some(isEntry('started', 'reserve')) &&
+    (names.some(isEntry('installed')) || names.every(isEntry('started', 'reserve', 'neutral')))
+  )
 }
 
 async function requireEmpty(
@@ -131,7 +150,13 @@ async function requireEmpty(
   for (const name of names) {
     const path = join(part.path, name)
     if (await isAllowed(name, path)) continue
-    if (isShared) throw unusable(part, `has no ${recordFileName}; move ${path} away first`)
+    const hasRun = hasMemberRun(names)
+    if (isShared)
+      throw (hasRun ? incomplete : unusable)(
+        part,
+        `has no ${recordFileName}; move ${path} away first`,
+      )
+    if (hasRun) throw incomplete(part, `${recordFileName} is missing`)
     throw unusable(
       part,
       `is not empty and has no ${recordFileName}, so it is not a metastore directory`,

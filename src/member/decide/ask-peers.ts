@@ -1,11 +1,10 @@
 // The Describe requests of a member that has no identity yet, and its responses to those of others.
 
 import { WorkCounts } from '../../api/http/index.js'
-import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { clusterIdOf } from '../../base/ids.js'
 import { randomPositiveId } from '../../base/random.js'
-import { type DescribeLimits, incompatiblePeer } from '../../consensus/peers/index.js'
+import { type DescribeLimits, describeFailureOf } from '../../consensus/peers/index.js'
 import {
   PeerCluster,
   type PeerClusterMember,
@@ -17,7 +16,6 @@ import type { ClusterMember, MemberIdentity } from '../data-directory/member-ide
 import type { Describer, PeerConnections } from '../environment.js'
 import { addCommand } from '../errors.js'
 import { listenForPeers, openPeers, peerConnectionOptions } from '../peers/peer-connections.js'
-import { needsMemberAdd } from '../peers/recovered-peers.js'
 import { recoveryAdvice } from '../recover-command.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import type { PeerFacts } from './facts.js'
@@ -52,11 +50,11 @@ export async function askPeer(
       isServing: cluster.isServing,
     }
   } catch (error) {
-    const problem = messageOf(error)
-    if (problem.endsWith(errorCatalogue['no-leader'].message)) {
+    const { kind } = describeFailureOf(error)
+    if (kind === 'starting') {
       return { kind: 'silent', problem: `${url}: is still starting, or cannot reach its backup` }
     }
-    return { kind: problem.endsWith(incompatiblePeer) ? 'incompatible' : 'unreachable', problem }
+    return { kind: kind === 'incompatible' ? kind : 'unreachable', problem: messageOf(error) }
   }
 }
 
@@ -67,6 +65,8 @@ export async function requestReplacement(
 ): Promise<Start | Wait> {
   const { name, engine } = startup.configuration
   const problems: string[] = []
+  let needsMemberAdd = false
+  let hasQuorum = false
   for (const { url, members } of peers) {
     // A request that fails here may still be executed later. Tying it to the current members
     // keeps it from removing the one that a later request adds.
@@ -89,15 +89,19 @@ export async function requestReplacement(
       return { kind: 'replace', reason, identity, members: cluster.members.map(clusterMember) }
     } catch (error) {
       problems.push(messageOf(error))
+      const { kind } = describeFailureOf(error)
+      // The rejection of a member that is still listed has its own remedy.
+      needsMemberAdd ||=
+        kind === 'permission-denied' && !members.some((each) => each.name === replaces)
+      // Only a leader says so, and forcing a new cluster beside it would split the cluster.
+      hasQuorum ||= kind === 'member-runs'
     } finally {
       describer.close()
     }
   }
-  if (problems.some((problem) => problem.endsWith(needsMemberAdd))) {
+  if (needsMemberAdd) {
     return cannotJoin(problems, `run as root: ${addCommand(startup.configuration)}`)
   }
-  // Only a leader says so, and forcing a new cluster beside it would split the cluster.
-  const hasQuorum = problems.some((problem) => problem.endsWith('be replaced'))
   const hint = hasQuorum
     ? 'the cluster has a quorum; stop the old member if it is running, and wait'
     : `start the members that are down.\nIf most have lost their data, ${recoveryAdvice(startup.configuration)}`

@@ -9,7 +9,7 @@ import type { RecoveryRecord, SeedRecord } from '../data-directory/recovery-reco
 import type { ConnectedStartup } from '../startup.js'
 import { hasOpenPeerPort } from './peer-connections.js'
 
-export const needsMemberAdd =
+const needsMemberAdd =
   'authentication is enabled and peers have no certificates, so only a member that the recovery removed can join, at its known peer URL'
 
 export function describeSeed({ id, stage, position, isDeliberate }: SeedRecord): PeerRecovery {

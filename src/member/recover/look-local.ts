@@ -1,12 +1,13 @@
 import { decodeAncestry } from '../../archive/format/index.js'
-import { hasCode, messageOf } from '../../base/errors/errors.js'
+import { DirectoryInUse } from '../../base/disk/directory-errors.js'
 import { MemoryEngine } from '../../store/engine/index.js'
 import { readStoppedStore } from '../../store/index.js'
+import { readIdentities } from '../admission/identities-file.js'
 import { withAncestry } from '../ancestry/compare.js'
 import type { MemberConfiguration } from '../configuration/index.js'
+import { isDamage } from '../data-directory/damage.js'
 import { DataDirectory } from '../data-directory/data-directory.js'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
-import { inUse } from '../data-directory/locked-directories.js'
 import { Markers } from '../data-directory/markers.js'
 import { readRecoveryRecord } from '../data-directory/recovery-record.js'
 import { locationWithin } from '../data-directory/swap.js'
@@ -17,9 +18,6 @@ import { originOf } from '../peers/peer-history.js'
 import type { LocalFacts, RecoveryFacts } from './facts.js'
 
 type Environment = Pick<MemberEnvironment, 'clock' | 'disk'>
-
-/** Any other unusable directory may only have the wrong flags or permissions, so it must not be replaced. */
-const lostFiles = /: (member\.json is corrupt|subdirectory "\w+" is missing)$/
 
 /**
  * Reads the member's data. LevelDB reorganizes its files when it is opened, but no row or log entry changes.
@@ -63,10 +61,9 @@ async function readPlace(place: DirectoryLocation, environment: Environment): Pr
     clusterId = state.identity.clusterId
     return await readData(place, environment)
   } catch (error) {
-    const problem = messageOf(error)
-    if (problem.endsWith(inUse)) return { kind: 'running', location }
-    if (!hasCode(error, 'data-corrupt', 'log-corrupt') && !lostFiles.test(problem)) throw error
-    return { kind: 'damaged', location, problem, clusterId }
+    if (error instanceof DirectoryInUse) return { kind: 'running', location }
+    if (!isDamage(error)) throw error
+    return { kind: 'damaged', location, problem: error.message, clusterId }
   }
 }
 
@@ -79,6 +76,8 @@ async function readData(
   try {
     const { identity, storage, levelFolder: folder } = directory
     const { clusterId, memberId } = identity
+    // A member does not start with a corrupt file.
+    await readIdentities(storage)
     const engine =
       identity.engine === 'memory'
         ? new MemoryEngine(clock.nextTurn)

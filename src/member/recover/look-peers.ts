@@ -1,7 +1,5 @@
 import { decodeOffer, isAt } from '../../archive/format/index.js'
-import { errorCatalogue } from '../../base/errors/error-catalogue.js'
-import { messageOf } from '../../base/errors/errors.js'
-import { isPeerUrl } from '../../consensus/peers/index.js'
+import { describeFailureOf, isPeerUrl } from '../../consensus/peers/index.js'
 import type { PeerCluster } from '../../wire/index.js'
 import { extentAt } from '../ancestry/infer.js'
 import { claimedOffer } from '../ancestry/offers.js'
@@ -98,11 +96,10 @@ async function ask(
     if (cluster.seedOffer !== undefined || cluster.isEmpty) return { kind: 'empty', name, url }
     return runningPeer(name, url, cluster)
   } catch (error) {
-    const problem = messageOf(error)
-      .replace(`${url}: `, '')
-      .replace(/^.*\(caused by: (.*)\)$/, '$1')
-    if (problem.endsWith(errorCatalogue['no-leader'].message))
-      return { kind: 'starting', name, url }
+    const { kind, reason } = describeFailureOf(error)
+    if (kind === 'starting') return { kind, name, url }
+    // Shortens Node's message for display.
+    const problem = reason.replace(/^.*\(caused by: (.*)\)$/, '$1')
     return { kind: 'unreachable', name, url, problem }
   } finally {
     describer.close()

@@ -1,4 +1,5 @@
 // Must be evaluated before node:http2, which would otherwise capture fake timers.
+import { errorCodeTrailer } from './call-context.js'
 import '../../base/time/timers.js'
 import type { EventEmitter } from 'node:events'
 import {
@@ -384,7 +385,8 @@ export class ClientCall {
     const text = headers['grpc-status']
     if (text === undefined) return
     const code = /^\d{1,2}$/.test(String(text)) ? Number(text) : statusCodes.unknown
-    this.#status = { code, message: percentDecode(String(headers['grpc-message'] ?? '')) }
+    const message = percentDecode(String(headers['grpc-message'] ?? ''))
+    this.#status = { code, message, errorCode: headers[errorCodeTrailer]?.toString() }
   }
 
   #onData(bytes: Buffer): void {

@@ -1,8 +1,10 @@
-import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { errorMapping } from '../../../src/api/grpc/error-mapping.js'
+import { silentLogger } from '../../../src/base/logging/logger.js'
 import type { Random } from '../../../src/base/random.js'
 import type { Clock } from '../../../src/base/time/clock.js'
 import type { PeerMessage, PeerReceiver } from '../../../src/consensus/driver/index.js'
-import { peerTimeouts } from '../../../src/consensus/peers/index.js'
+import { DescribeError, peerTimeouts } from '../../../src/consensus/peers/index.js'
+import type { CallStatus } from '../../../src/net/rpc/call-context.js'
 import type { PeerCluster, PeerClusterRequest } from '../../../src/wire/index.js'
 import type { SimulatedProcess } from './process.js'
 
@@ -234,8 +236,8 @@ export class SimulatedNetwork {
   ): Promise<PeerCluster> {
     const { host: address, hostname: to } = new URL(url)
     return new Promise((resolve, reject) => {
-      const fail = (reason: unknown) =>
-        process.run(() => reject(new MetastoreError('no-leader', `${url}: ${reason}`)))
+      const fail = (outcome: CallStatus | string) =>
+        process.run(() => reject(new DescribeError(url, outcome)))
       const cut = () => fail('connection failed')
       process.schedule(describeTimeoutMs, () => fail('request timed out'))
       const arrive = () => {
@@ -245,7 +247,7 @@ export class SimulatedNetwork {
         host.process.run(() => {
           host.describe(request).then(
             (cluster) => back(() => process.run(() => resolve(cluster))),
-            (error: Error) => back(() => fail(error.message)),
+            (error: Error) => back(() => fail(errorMapping(silentLogger)(error))),
           )
         })
       }

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { Mutex } from '../../../base/async/mutex.js'
+import { IncompleteDirectory } from '../../../base/disk/directory-errors.js'
 import type { FileHandle, FileSystem } from '../../../base/disk/file-system.js'
 import { crc32c } from '../../../base/encoding/crc32c.js'
 import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
@@ -186,8 +187,7 @@ export class SnapshotStore {
     try {
       const { header } = reader
       if (header.groupId !== groupId || header.memberId !== memberId) {
-        const message = `${path} belongs to another member or group`
-        throw new MetastoreError('data-directory-unusable', message)
+        throw new IncompleteDirectory(`${path} belongs to another member or group`)
       }
       await restore(reader.source)
       const { index, term, configuration, fromPeer } = header

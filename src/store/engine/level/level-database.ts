@@ -1,6 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
+import { DirectoryInUse } from '../../../base/disk/directory-errors.js'
 import { openInheritingOwner } from '../../../base/disk/inherit-owner.js'
 import { classifyIoError, codeOf, systemCodeOf } from '../../../base/disk/io-errors.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
@@ -172,7 +173,7 @@ export function openFailure(folder: string, cause: unknown): MetastoreError {
     return unusable(folder, `is not accessible: ${message}`, cause)
   }
   if (codeOf(cause) === 'LEVEL_LOCKED') {
-    return unusable(folder, 'is in use by another process', cause)
+    return new DirectoryInUse(`data directory "${folder}" is in use by another process`, cause)
   }
   if (classifyIoError(cause) === 'corruption') {
     return new MetastoreError('data-corrupt', `data directory "${folder}" is damaged: ${message}`, {
