@@ -40,8 +40,9 @@ test('a damaged record is written again', async () => {
   await expectOneCluster(cluster, 'kept', ['a'])
 })
 
-test('a second seed joins the first', async () => {
+test('a seed with a named source joins another only after a second run', async () => {
   const cluster = await seeded()
+  await runRecover(cluster, 'a', `${command} --from local`)
   await recoverAndStart(cluster, 'b', command)
   const remedy = remedyIn(await errorOf(cluster, 'a'), 'a cluster is already serving')
   await recoverAndStart(cluster, 'a', remedy.command('recover'))
@@ -68,4 +69,26 @@ test("a peer's data is chosen if the backup is unreachable", async () => {
   await recoverAndStart(cluster, 'a', `${command} ${remedy.part(/member a, .*(--from local)/)}`)
   await recoverAndStart(cluster, 'b', command)
   await expectOneCluster(cluster, 'kept', ['a', 'b'])
+})
+
+test('a member whose seed is lost names its own data', async () => {
+  const cluster = await seeded(backup)
+  expect(await runRecover(cluster, 'b', command)).toMatchObject({ action: 'join' })
+  cluster.launch('b')
+  const remedy = remedyIn(await hintOf(cluster, 'b'), 'If it is lost, stop this one')
+  await cluster.stop('b')
+  await recoverAndStart(cluster, 'b', remedy.command('recover'))
+  await expectOneCluster(cluster, 'kept', ['b'])
+})
+
+test('a restored seed continues without its backup', async () => {
+  const cluster = await withoutQuorum(backup)
+  cluster.wipeDisk('a')
+  expect(await runRecover(cluster, 'a', command)).toMatchObject({ source: 'backup' })
+  cluster.bucket.readError = () => 'backup-unreachable'
+  cluster.launch('a')
+  const remedy = remedyIn(await hintOf(cluster, 'a'), 'To continue without it')
+  await cluster.stop('a')
+  await recoverAndStart(cluster, 'a', remedy.command('recover'))
+  await expectOneCluster(cluster, 'kept', ['a'])
 })

@@ -46,6 +46,10 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 remove, 1 replaceFile',
     'The recovery record holds no data.',
   ],
+  'member/data-directory/swap.ts': [
+    '1 moveEntries, 2 remove',
+    'a staged restore that has never served, and a folder whose data has moved out',
+  ],
   'member/install/restore/restore.ts': [
     '1 remove, 1 rename',
     'an empty folder of an unfinished install',

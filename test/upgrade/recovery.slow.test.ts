@@ -29,6 +29,9 @@ test('a recorded recovery can be continued', async () => {
   expect((await open(join(folder.path, 'join'))).record).toEqual({
     kind: 'join',
     isReady: true,
+    isMoved: true,
+    isDeliberate: false,
+    awaitsSeed: false,
     clusterId,
     peerUrls: ['http://localhost:2380'],
   })
@@ -38,7 +41,7 @@ test('a recorded recovery can be continued', async () => {
 })
 
 test.each([
-  ['{"formatVersion":2}', 'recovery record format 2'],
+  ['{"formatVersion":3}', 'recovery record format 3'],
   ['{', 'recovery.json is damaged'],
 ])('the recovery record %s stops the start', async (text, problem) => {
   await using folder = await temporaryFolder('upgrade')

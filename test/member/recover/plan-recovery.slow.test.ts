@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { type History, hasWritesOf } from '../../../src/member/recover/compare.js'
+import type { History } from '../../../src/archive/format/index.js'
+import { covers, hasWritesOf } from '../../../src/member/ancestry/compare.js'
 import type { RecoveryFacts } from '../../../src/member/recover/facts.js'
 import { planRecovery } from '../../../src/member/recover/plan-recovery.js'
 
@@ -19,6 +20,7 @@ const at = (index: number, term = 2, revision = index) => ({
 })
 const history = (end = at(10), more: Partial<History> = {}): History => ({
   clusterId: 7n,
+  forkId: '',
   origins: ['x'],
   memberIds: [1n, 2n, 3n],
   end,
@@ -26,6 +28,24 @@ const history = (end = at(10), more: Partial<History> = {}): History => ({
 })
 const forced = (index: number) =>
   history(at(30, 500), { memberIds: [1n], terms: [at(1), at(index, 500)] })
+
+const fork = (givenUp = []) => ({
+  id: '1',
+  dateMs: 9,
+  revision: 99,
+  parent: history(),
+  givenUp,
+  replaces: ['x'],
+})
+const recovered = (givenUp = []) =>
+  history(at(30, 3, 99), { forkId: '1', ancestry: [fork(givenUp)] })
+
+test('consent covers one history, up to one position', () => {
+  const source = recovered([history(at(20))])
+  expect(covers(source, history(at(20)))).toBe(true)
+  for (const more of [{ end: at(21) }, { forkId: '2' }, { origins: ['y'] }, { hasTopics: true }])
+    expect(covers(source, history(at(20), more))).toBe(false)
+})
 
 test.each([
   ['an earlier entry', history(at(11)), history(), true],
@@ -61,6 +81,9 @@ test.each([
   ],
   ['the log before an unknown fork', history(at(30, 500)), history(), false],
   ['another forced member', history(at(40, 501), { memberIds: [2n] }), forced(11), false],
+  ['the parent of a fork', recovered(), history(), true],
+  ['what the parent wrote after a fork', recovered(), history(at(11)), false],
+  ['a sibling at the same position', recovered(), { ...recovered(), forkId: '2' }, false],
   ['an overruled member', history(at(30, 3)), history(at(10), { isForked: true }), false],
   ['another bootstrap', history(at(30)), history(at(10), { origins: ['y'] }), false],
   ['another cluster', history(at(30)), history(at(10), { clusterId: 8n }), false],
@@ -86,11 +109,11 @@ const peer = (holds: string, history: History | undefined, more = {}) => ({
   memberId: 2n,
   ...more,
 })
-const seed = (isDeliberate: boolean) =>
-  peer('o', history(at(12, 500, 10), { memberIds: [2n] }), {
+const seed = (consent = '') =>
+  peer('o', recovered(consent ? [history(at(20))] : []), {
     isServing: true,
     members: [members[1]],
-    seeding: { position: at(isDeliberate ? 0 : 10), isDeliberate },
+    consent,
   })
 const claim = (name: string, isDeliberate = false) => ({
   id: '1',
@@ -99,6 +122,8 @@ const claim = (name: string, isDeliberate = false) => ({
   clusterId: 7n,
   position: at(10),
   isPending: true,
+  dateMs: 9,
+  term: 2,
   isDeliberate,
 })
 
@@ -126,8 +151,8 @@ const dimensions = {
       isServing: true,
       members: members.map((each) => ({ ...each, isConnected: true })),
     }),
-    seed: seed(false),
-    namedSeed: seed(true),
+    seed: seed(),
+    namedSeed: seed('on'),
   },
   backup: {
     none: undefined,
@@ -141,7 +166,10 @@ const dimensions = {
     unusable: { kind: 'unusable', holds: '?', problem: '' },
     old: own('o', history()),
     new: own('on', history(at(20))),
-    claimed: own('o', history(), { claim: claim('c') }),
+    claimed: own('o', history(), { claim: { ...claim('c'), id: '3' } }),
+    offered: own('o', history(), {
+      offers: [{ name: 'c', peerUrls: [urlOf('c')], history: history(at(20)), holds: 'on' }],
+    }),
     ownClaim: own('o', history(), { claim: claim('a', true) }),
   },
   from: {
@@ -153,9 +181,18 @@ const dimensions = {
   },
   prepared: {
     none: undefined,
-    seed: { kind: 'seed', id: '1', stage: 'prepared', isReady: true, isClaimed: true },
+    seed: {
+      kind: 'seed',
+      id: '1',
+      stage: 'prepared',
+      isReady: true,
+      isClaimed: true,
+      source: 'local',
+      highest: at(10),
+      ancestry: [fork()],
+    },
     interrupted: { kind: 'seed', id: '1', isReady: false },
-    join: { kind: 'join', peerUrls: [urlOf('b')], isReady: true },
+    join: { kind: 'join', peerUrls: [urlOf('b')], isReady: true, isMoved: true },
   },
   peerUrls: { same: [urlOf('a')], moved: [urlOf('moved')] },
   hasLiveWriter: { no: false, yes: true },
@@ -176,7 +213,7 @@ function decide(given: Case) {
     name: 'a',
     command: 'metastore recover',
     peers: [values.peer],
-    backup: values.backup && { ...values.backup, location: '/backup' },
+    backup: values.backup && { ...values.backup, location: '/backup', isContinuous: true },
     named:
       given.from === 'snapshot' ? { point: { kind: 'latest' }, position: at(0, 0, 5) } : undefined,
   }
@@ -197,6 +234,9 @@ test.each<[Case, string]>([
   [{ backup: 'ownClaim', prepared: 'seed' }, 'nothing'],
   [{ backup: 'ownClaim', prepared: 'interrupted' }, 'choose'],
   [{ backup: 'old', local: 'empty', prepared: 'join' }, 'nothing'],
+  [{ backup: 'offered', local: 'empty' }, 'join'],
+  [{ backup: 'offered', local: 'new' }, 'seed local'],
+  [{ peer: 'serving', from: 'cluster' }, 'join'],
   [{ local: 'empty' }, 'reject'],
   [{ local: 'empty', from: 'snapshot' }, 'seed snapshot'],
   [{ local: 'removed' }, 'choose'],
@@ -236,10 +276,9 @@ function brokenRules(given: Case): string[] {
   const [seeds, joins] = [plan.action === 'seed', plan.action === 'join']
   const loses =
     plan.action === 'seed'
-      ? lacks(values[plan.source]?.holds ?? '', local, peer, backup)
-      : joins && lacks(peer.isServing ? peer.holds : 'o', local)
-  const isNamed =
-    from !== undefined || (joins && (peer.seeding ?? backup?.claim)?.position.index === 0)
+      ? lacks(values[plan.source]?.holds ?? '', local, peer, backup, backup?.offers?.[0])
+      : joins && lacks(peer.isServing ? peer.holds : (backup?.offers?.[0].holds ?? 'o'), local)
+  const isNamed = from !== undefined || (joins && !lacks(peer.consent ?? '', local))
   const rules = {
     'acts beside its running self':
       (given.local === 'running' || given.peer === 'twin') && plan.action !== 'reject',

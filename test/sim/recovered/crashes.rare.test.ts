@@ -23,7 +23,7 @@ test.each(crashes)('$action survives a $how crash with the $engine engine', (cra
       await site.serve('a')
     }
     const prepare = () =>
-      action === 'join' ? site.beginJoin(name, 'a') : site.beginSeed(name, action)
+      action === 'join' ? site.begin(name, { from: 'cluster' }) : site.beginSeed(name, action)
     const end = machine.disk.changes + point
     const isDue = () => machine.disk.changes >= end
     const preparing = prepare()
@@ -31,9 +31,8 @@ test.each(crashes)('$action survives a $how crash with the $engine engine', (cra
     cluster.kill(name, how)
     let wasInterrupted = (await preparing) === undefined
     if (wasInterrupted) {
-      if (site.recordOf(name).includes('"isReady": false')) {
-        expect(await site.failureOf(name)).toContain('a recovery was interrupted')
-      }
+      const { facts } = await cluster.complete(site.begin(name, { isDryRun: true }))
+      expect(facts.local.kind, 'the old data is still a source').toBe('data')
       await cluster.complete(prepare())
     } else {
       site.launch(name)
@@ -41,8 +40,10 @@ test.each(crashes)('$action survives a $how crash with the $engine engine', (cra
       wasInterrupted = machine.member === undefined
       cluster.kill(name, how)
     }
+    await cluster.advance(3000)
     site.launch(name)
-    await site.join('a', ...site.names.filter((each) => !cluster.running.includes(each)))
+    await cluster.converged()
+    await site.join(...site.names.filter((each) => !cluster.running.includes(each)))
     await site.expectVoters()
     expect(await read(cluster, name, 'key')).toBe('old')
     expect(await site.problems()).toEqual([])

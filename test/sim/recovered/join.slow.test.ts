@@ -16,13 +16,13 @@ test('with authentication and no peer certificates, only former members join, an
   const { cluster } = site
   const store = cluster.store('a')
   await cluster.complete(enableAuth(store, { users: {} }))
-  await site.join('a', 'b', 'c')
+  await site.join('b', 'c')
   await site.expectVoters()
   const id = cluster.idOf('c')
   cluster.kill('c')
   await cluster.complete(store.cluster.removeMember({ id }))
   site.names = ['a', 'b', 'c', 'x']
-  await site.join('a', 'c', 'x')
+  await site.join('c', 'x')
   for (const name of ['c', 'x']) {
     expect((await cluster.exited(name)).message).toContain(
       `metastore member add ${name} --peer-urls=${peerUrlOf(name)}`,
@@ -36,7 +36,7 @@ test('with authentication and no peer certificates, only former members join, an
 test('a copy of a running member cannot take its place', async () => {
   const site = await seeded()
   const { cluster } = site
-  await site.join('a', 'b')
+  await site.join('b')
   await site.expectVoters(['a', 'b'])
   const added = cluster.store('a').cluster.readmitMember([peerUrlOf('b')], 0n)
   await expect(cluster.complete(added)).rejects.toMatchObject({ code: 'peer-url-exists' })
@@ -45,10 +45,10 @@ test('a copy of a running member cannot take its place', async () => {
 test('a member that loses its data before its promotion joins again', async () => {
   const site = await seeded()
   const { cluster } = site
-  await site.join('a', 'b')
+  await site.join('b')
   await cluster.until(() => cluster.machine('b').port !== undefined)
   cluster.wipeDisk('b')
-  await site.join('a', 'b')
+  await site.join('b')
   await site.expectVoters(['a', 'b'])
 })
 
@@ -56,22 +56,22 @@ test('an incomplete data directory is set aside, and a foreign one is left alone
   const site = await seeded()
   const { cluster } = site
   cluster.machine('b').disk.erase(`${dataDirectory}/member.json`)
-  await site.join('a', 'b')
+  await site.join('b')
   await site.expectVoters(['a', 'b'])
   cluster.wipeDisk('c')
   const { disk } = cluster.machine('c')
   const path = `${dataDirectory}/notes.txt`
   await cluster.complete(cluster.machine('c').runCommand(() => disk.makeDirectory(dataDirectory)))
   disk.restore(path, new Map([[path, Buffer.from('mine')]]))
-  await expect(site.join('a', 'c')).rejects.toThrow('not a metastore directory')
+  await expect(site.join('c')).rejects.toThrow('not a metastore directory')
   expect([...disk.filesUnder(dataDirectory)]).toEqual([path])
 })
 
 test('a waiting member exits if its record has changed meanwhile', async () => {
   const site = await seeded()
   const { cluster } = site
+  await site.join('b')
   cluster.partition('b')
-  await site.join('a', 'b')
   await cluster.advance(1000)
   cluster.machine('b').disk.erase(`${dataDirectory}/recovery.json`)
   cluster.heal()

@@ -23,7 +23,7 @@ test.each([
     const [seed, ...others] = site.names
     if (source === 'local') cluster.machine(seed).disk = cluster.machine('a').disk
     await site.seed(seed, source)
-    await site.join(seed, ...others)
+    await site.join(...others)
     // Longer than an ordinary start waits to join.
     if (source === 'snapshot') await cluster.advance(20_000)
     site.launch(seed)
@@ -57,7 +57,7 @@ test.each(['local', 'backup'] as const)(
     await site.seed('a', source)
     await site.serve('a')
     for (const name of ['b', 'c']) expect(await site.failureOf(name)).toContain('removed')
-    await site.join('a', 'b', 'c')
+    await site.join('b', 'c')
     await site.expectVoters()
   },
 )
@@ -65,9 +65,13 @@ test.each(['local', 'backup'] as const)(
 test('repeated restores keep every copy, and stay above all that was seen', async () => {
   const site = await Site.start(backupFlags)
   site.killAll()
-  const highest = { revision: 50e9, term: 2.1e9 }
-  const copies = [await site.seed('a', 'backup', { highest })]
-  for (let count = 0; count < 4; count++) copies.push(await site.seed('a', 'backup'))
+  await site.seed('a', 'local')
+  await site.serve('a')
+  const store = site.cluster.store('a')
+  const highest = { revision: store.header().revision, term: store.getRaftStatus().term }
+  site.killAll()
+  const copies = []
+  for (let count = 0; count < 5; count++) copies.push(await site.seed('a', 'backup'))
   for (const { setAside } of copies)
     expect(site.cluster.machine('a').disk.has(`${setAside}/member.json`)).toBe(true)
   await site.serve('a')
@@ -75,41 +79,31 @@ test('repeated restores keep every copy, and stay above all that was seen', asyn
   expect(site.cluster.store('a').getRaftStatus().term).toBeGreaterThan(highest.term)
 })
 
-test('a source that cannot be restored, or a claim that cannot be written, changes nothing', async () => {
+test('a source that cannot be restored changes nothing', async () => {
   const site = await Site.start(backupFlags)
   const { bucket } = site.cluster
   site.killAll()
-  bucket.isUnreachable = () => true
-  for (const source of ['local', 'backup', 'snapshot'] as const) {
-    await expect(site.seed('a', source)).rejects.toMatchObject({ code: 'backup-unreachable' })
-  }
-  bucket.isUnreachable = () => false
-  bucket.objects.clear()
-  await expect(site.seed('a', 'backup')).rejects.toThrow('no continuous backup')
+  for (const [key, bytes] of bucket.objects) if (key.endsWith('.db')) bytes.fill(7, 9000)
+  await expect(site.seed('a', 'backup')).rejects.toThrow(/unchanged.*--from local/)
   site.launch('a', 'b')
   await site.cluster.converged()
   expect(await read(site.cluster, 'a', 'key')).toBe('old')
 })
 
-test.each([0, 1000, 3000])('of three seeds that start %i ms apart, one serves', async (gapMs) => {
-  const site = await Site.start()
-  const { cluster } = site
-  site.killAll()
-  for (const [index, name] of site.names.entries())
-    await site.seed(name, 'local', { position: { ...site.old.position, index } })
-  for (const name of site.names) {
-    site.launch(name)
-    await cluster.advance(gapMs)
-  }
-  await cluster.advance(3000)
-  expect(cluster.running).toEqual([gapMs === 0 ? 'c' : expect.any(String)])
-  const [seed] = cluster.running
-  const others = site.names.filter((name) => name !== seed)
-  for (const name of others)
-    expect(cluster.machine(name).failure.message).toContain('metastore recover')
-  await site.join(seed, ...others)
-  await site.expectVoters()
-})
+test.each([0, 1000, 3000])(
+  'three seeds that start %i ms apart become one cluster',
+  async (gapMs) => {
+    const site = await Site.start()
+    site.killAll()
+    for (const name of site.names)
+      expect(await site.recover(name)).toMatchObject({ action: 'seed' })
+    for (const name of site.names) {
+      site.launch(name)
+      await site.cluster.advance(gapMs)
+    }
+    await site.expectVoters()
+  },
+)
 
 test('only the seed with the latest claim starts, once it has read the claim', async () => {
   const site = await Site.start(backupFlags)
@@ -161,7 +155,7 @@ test('a restored seed does not start beside its old cluster, and can join it', a
   site.launch('b', 'c')
   await site.cluster.converged()
   expect(await site.failureOf('a')).toContain('already serving')
-  await site.join('b', 'a')
+  await site.join('a')
   await site.expectVoters()
 })
 
@@ -173,7 +167,7 @@ test('a seed whose backup is down until after a restart still becomes current', 
   site.launch('a')
   await cluster.until(() => site.recordOf('a').includes('serving'))
   cluster.bucket.isUnreachable = () => true
-  await site.join('a', 'b', 'c')
+  await site.join('b', 'c')
   await site.expectVoters()
   await put(cluster, 'a', 'key', 'recovered')
   cluster.kill('a')
@@ -193,7 +187,7 @@ test('a seed starts beside a member without a quorum, and one that waits empty',
   await site.seed('a', 'backup')
   await site.serve('a')
   for (const name of ['b', 'c']) await cluster.exited(name)
-  await site.join('a', 'b', 'c')
+  await site.join('b', 'c')
   await site.expectVoters()
 })
 
@@ -207,8 +201,7 @@ test('a recovery continues after a crash in each stage', async () => {
   await site.createTopic()
   site.killAll()
   void site.beginSeed('a', 'local')
-  await crashAt('"isReady": false')
-  expect(await site.failureOf('a')).toContain('a recovery was interrupted')
+  await crashAt('prepared')
   await site.seed('a', 'local')
   site.launch('a')
   await crashAt('forcing')
@@ -217,10 +210,10 @@ test('a recovery continues after a crash in each stage', async () => {
   await cluster.converged()
   expect(await site.failureOf('a')).toContain('already serving')
   site.killAll()
-  await site.join('a', 'b', 'c')
   site.launch('a')
   await crashAt('serving')
-  site.launch('a')
+  await site.serve('a')
+  await site.join('b', 'c')
   await site.expectVoters()
   expect((await site.readTopic('a')).records).toEqual(['record'])
 })
@@ -232,8 +225,9 @@ test('of two seeds that miss each other while they decide, one serves', async ()
   for (const name of ['a', 'b']) await site.seed(name, 'local')
   cluster.partition('a')
   await site.serve('a')
+  const prepared = site.recordOf('b')
   site.launch('b')
-  await cluster.until(() => site.recordOf('b').includes('forcing'))
+  await cluster.until(() => site.recordOf('b') !== prepared)
   cluster.heal()
   await cluster.advance(settleMs)
   expect(cluster.running).toEqual(['a'])

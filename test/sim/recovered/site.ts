@@ -1,11 +1,5 @@
 import { expect } from 'vitest'
-import {
-  prepareJoin,
-  prepareSeed,
-  type RecoveryContext,
-  type SeedRequest,
-  type SeedSource,
-} from '../../../src/member/recover/actions.js'
+import { type RecoveryRequest, recover } from '../../../src/member/recover/recover.js'
 import {
   AppendRequest,
   CreateTopicRequest,
@@ -27,7 +21,7 @@ export const backupFlags = [
 export const settleMs = 7000
 const topic = 'orders'
 
-/** A cluster of a, b and c, on which the actions of `recover` run without its decision. */
+/** A cluster of a, b and c, for scripted recoveries. */
 export class Site {
   /** The members in every configuration from now on. */
   names = ['a', 'b', 'c']
@@ -35,23 +29,13 @@ export class Site {
   private constructor(
     readonly cluster: SimulatedCluster,
     readonly flags: readonly string[],
-    readonly old: Omit<SeedRequest, 'source'>,
   ) {}
 
   static async start(flags: readonly string[] = []): Promise<Site> {
     const cluster = await SimulatedCluster.start({ flags })
     await put(cluster, 'a', 'key', 'old')
     await cluster.advance(2000)
-    const store = cluster.store('a')
-    const { clusterId, revision } = store.header()
-    const { term, applied: index } = store.getRaftStatus()
-    return new Site(cluster, flags, {
-      clusterId,
-      formerMembers: await store.members(),
-      position: { index, term, revision, timeMs: 0 },
-      highest: { revision, term },
-      isDeliberate: false,
-    })
+    return new Site(cluster, flags)
   }
 
   /** The text of a member's recovery record. */
@@ -66,39 +50,32 @@ export class Site {
   }
 
   /** Resolves to undefined if the command is killed. */
-  beginSeed(name: string, kind: SeedSource['kind'], request: Partial<SeedRequest> = {}) {
+  beginSeed(name: string, kind: 'local' | 'backup' | 'snapshot') {
     const path = '/snapshot.db'
     const files = this.cluster.machine(name).disk
     if (kind === 'snapshot') {
       const [, bytes] = [...this.cluster.bucket.objects].find(([key]) => key.endsWith('.db'))
       files.restore(path, new Map([[path, bytes]]))
     }
-    return this.#run(name, (context) => {
-      const source = {
-        kind,
-        path,
-        files,
-        target: context.backup,
-        point: { kind: 'latest' },
-        timeline: undefined,
-      } as const
-      return prepareSeed(context, { ...this.old, source, ...request })
-    })
+    return this.begin(name, { from: kind === 'snapshot' ? { file: path } : kind })
   }
 
-  seed(...given: Parameters<Site['beginSeed']>) {
-    return this.cluster.complete(this.beginSeed(...given))
+  async seed(...given: Parameters<Site['beginSeed']>) {
+    const { plan, result } = await this.cluster.complete(this.beginSeed(...given))
+    expect(plan.action, plan.reason).toBe('seed')
+    return result
   }
 
-  beginJoin(name: string, seed: string) {
-    return this.#run(name, (context) =>
-      prepareJoin(context, { peerUrls: [peerUrlOf(seed)], clusterId: this.old.clusterId }),
-    )
+  async recover(name: string, request: RecoveryRequest = {}) {
+    return (await this.cluster.complete(this.begin(name, request))).plan
   }
 
   /** Prepares the members, and then starts them all at once. */
-  async join(seed: string, ...names: string[]): Promise<void> {
-    for (const name of names) await this.cluster.complete(this.beginJoin(name, seed))
+  async join(...names: string[]): Promise<void> {
+    for (const name of names) {
+      const { action, reason } = await this.recover(name, { from: 'cluster' })
+      expect(action, reason).toBe('join')
+    }
     this.launch(...names)
   }
 
@@ -169,11 +146,10 @@ export class Site {
     return [...clusterFlags(name, this.names), ...this.flags]
   }
 
-  #run<T>(name: string, action: (context: RecoveryContext) => Promise<T>) {
+  begin(name: string, request: RecoveryRequest = {}) {
     const configuration = configurationOf(this.#flagsOf(name))
-    return this.cluster.machine(name).runCommand(async (environment) => {
-      const backup = configuration.backups && (await environment.openBackupTarget(bucketUrl))
-      return action({ configuration, environment, backup })
-    })
+    return this.cluster
+      .machine(name)
+      .runCommand((environment) => recover(configuration, environment, request))
   }
 }

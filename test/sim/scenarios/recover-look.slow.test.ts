@@ -80,15 +80,11 @@ test('with a backup, recovering all three before starting any makes one cluster'
   await expectOneCluster('old')
 })
 
-test('without a backup, the later ones exit, and join after a second run', async () => {
+test('without a backup, the later seeds join the first', async () => {
   const { cluster, planOf, killAll, expectOneCluster } = await start([])
   killAll()
   for (const name of names) expect(await planOf(name)).toMatchObject({ action: 'seed' })
   await cluster.start('a')
-  for (const name of ['b', 'c']) {
-    await expect(cluster.start(name)).rejects.toThrow('metastore recover')
-    expect(await planOf(name)).toMatchObject({ action: 'join', givesUp: [] })
-  }
   await expectOneCluster('old')
 })
 

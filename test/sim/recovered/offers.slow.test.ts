@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest'
+import { put, read } from '../scenarios/requests.js'
+import { dataDirectory } from '../simulated-cluster.js'
+import { backupFlags, Site, settleMs } from './site.js'
+
+/** Every member has a write that the backup lacks. */
+async function aheadOfBackup(...flags: string[]) {
+  const site = await Site.start([...backupFlags, ...flags])
+  const { cluster } = site
+  await cluster.advance(settleMs)
+  cluster.bucket.isUnreachable = () => true
+  await put(cluster, 'a', 'key', 'unarchived')
+  await cluster.converged()
+  site.killAll()
+  await cluster.advance(1000)
+  cluster.bucket.isUnreachable = () => false
+  return site
+}
+
+test.each([0, 5000, 20_000])(
+  'a survivor whose run begins %i ms late is the source',
+  async (lateMs) => {
+    const site = await aheadOfBackup()
+    const { cluster } = site
+    for (const name of 'bc') cluster.wipeDisk(name)
+    const runs = [site.begin('b'), site.begin('c')]
+    await cluster.advance(lateMs)
+    await cluster.complete(Promise.all([...runs, site.begin('a')]))
+    site.launch('b', 'c')
+    await cluster.advance(settleMs)
+    site.launch('a')
+    await site.expectVoters()
+    expect(await read(cluster, 'b', 'key')).toBe('unarchived')
+    await cluster.advance(1000)
+    expect([...cluster.bucket.objects.keys()].filter((key) => key.endsWith('-offer'))).toEqual([])
+  },
+)
+
+test('members keep their data for a seed that never starts, and then take its place', async () => {
+  const site = await aheadOfBackup()
+  const { cluster } = site
+  for (const name of site.names) await site.recover(name)
+  expect(cluster.machine('b').disk.has(`${dataDirectory}/member.json`)).toBe(true)
+  cluster.wipeDisk('a')
+  site.launch('b', 'c')
+  expect(await site.recover('a')).toMatchObject({ action: 'join' })
+  site.launch('a')
+  await site.expectVoters()
+  expect(await read(cluster, 'a', 'key')).toBe('unarchived')
+})
+
+test.each(['--engine=memory', '--wal-dir=/wal/member'])(
+  '--from local brings back data that was set aside for a lost cluster or an unused restore (%s)',
+  async (layout) => {
+    const site = await aheadOfBackup(layout)
+    await site.seed('a', 'backup')
+    await site.seed('a', 'local')
+    await site.serve('a')
+    expect(await site.recover('b')).toMatchObject({ action: 'join', givesUp: [] })
+    site.cluster.wipeDisk('a')
+    await site.seed('b', 'local')
+    await site.serve('b')
+    expect(await read(site.cluster, 'b', 'key')).toBe('unarchived')
+  },
+)
+
+test('a named source waits for a decision on writes that turn up later', async () => {
+  const site = await aheadOfBackup()
+  const { cluster } = site
+  cluster.wipeDisk('a')
+  await site.seed('a', 'backup')
+  expect(await site.recover('b')).toMatchObject({ action: 'choose' })
+  site.launch('a')
+  await cluster.advance(settleMs)
+  expect(cluster.machine('a').port).toBeUndefined()
+  await site.join('b', 'c')
+  await site.expectVoters()
+  expect(await read(cluster, 'b', 'key')).toBe('old')
+})
+
+test('of two seeds that share only the backup, one serves', async () => {
+  const site = await aheadOfBackup()
+  const { cluster } = site
+  cluster.partition('a')
+  await cluster.complete(Promise.all([site.begin('a'), site.begin('b')]))
+  site.launch('a', 'b')
+  await cluster.advance(4 * settleMs)
+  expect(['a', 'b'].filter((name) => cluster.machine(name).port)).toHaveLength(1)
+  cluster.heal()
+  await site.expectVoters(['a', 'b'])
+})
