@@ -18,18 +18,15 @@ import {
   type Origin,
   type Position,
   type RunManifest,
-  readAncestry,
   runIdOf,
   segmentTargetBytes,
   type Tip,
-  timelineAncestryKey,
-  writeAncestry,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
 import { Lag } from './lag.js'
 import { LogReader } from './log-reader.js'
-import { recordLineage } from './record-lineage.js'
+import { hasForkedFrom, recordLineage } from './record-lineage.js'
 import { RunWriter } from './run-writer.js'
 import {
   type Bootstrap,
@@ -416,7 +413,11 @@ export class ArchiveWriter {
     // Unlike a forced start, a claim outlasts the seed's process.
     const isReplaced = isClaimed && claim.replaces.includes(found.timeline)
     const ancestry = this.#options.ancestry?.() ?? []
-    const hasForked = found.kind !== 'new' && (await this.#hasForkedFrom(found.timeline, ancestry))
+    const hasForked =
+      found.kind !== 'new' &&
+      (await this.#call(timeoutMs, (signal) =>
+        hasForkedFrom(target, found.timeline, ancestry, signal),
+      ))
     const start: StartingPoint =
       this.#mustFork || isReplaced || hasForked
         ? { kind: 'new', timeline: this.#forkedTimeline ?? timelines.next }
@@ -430,27 +431,15 @@ export class ArchiveWriter {
         restored,
         isForced: store.isForcedStart || hasForked,
         isClaimed,
+        ancestry,
         continued: found.kind === 'new' ? undefined : found.timeline,
         members: log.membership.members,
-      }
-      if (ancestry.length > 0) {
-        const key = timelineAncestryKey(start.timeline)
-        await this.#call(timeoutMs, (signal) => writeAncestry(target, key, ancestry, signal))
       }
       // It may read the whole catalogue.
       await this.#call(10 * timeoutMs, (signal) => recordLineage(this.#options, created, signal))
     }
     const isStuck = start.kind === 'continue' && start.tip.position.index === this.#unreadableIndex
     return isStuck ? { ...start, kind: 'gap' } : start
-  }
-
-  /** A timeline holds one history, so each fork begins another. */
-  async #hasForkedFrom(timeline: string, ancestry: Ancestry): Promise<boolean> {
-    if (ancestry.length === 0) return false
-    const archived = await this.#call(timeoutMs, (signal) =>
-      readAncestry(this.#options.target, timelineAncestryKey(timeline), signal),
-    )
-    return archived.at(-1)?.id !== ancestry.at(-1)?.id
   }
 
   #began(start: StartingPoint, { revision }: Position): void {

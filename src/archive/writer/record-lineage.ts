@@ -1,6 +1,7 @@
 import { hasCode } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import {
+  type Ancestry,
   type ArchivedMember,
   contests,
   hasWrites,
@@ -10,13 +11,16 @@ import {
   mayReplace,
   pendingClaim,
   type RestoredStart,
+  readAncestry,
   readCatalogue,
   readLatestMembers,
   readLineage,
   restoreLineageKey,
   type Timeline,
+  timelineAncestryKey,
   timelineLineageKey,
   unforkedId,
+  writeAncestry,
   writeLineage,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
@@ -29,6 +33,7 @@ export interface NewTimeline extends OwnTimelines {
   readonly isClaimed?: boolean
   /** The timeline whose whole history the cluster has, if any. */
   readonly continued: string | undefined
+  readonly ancestry?: Ancestry
   readonly members: readonly ArchivedMember[]
   /** Its revision is 0 unless the cluster was restored. */
   readonly restored: RestoredStart
@@ -44,7 +49,8 @@ export async function recordLineage(
   created: NewTimeline,
   signal: AbortSignal,
 ): Promise<void> {
-  const { next, existing, listed, restored, isForced } = created
+  const { next, existing, listed, restored, isForced, ancestry = [] } = created
+  if (ancestry.length > 0) await writeAncestry(target, timelineAncestryKey(next), ancestry, signal)
   const key = timelineLineageKey(next)
   const isOther = (id: string) => id !== next
   const own = existing.map(({ timeline }) => timeline).filter(isOther)
@@ -84,6 +90,18 @@ export async function recordLineage(
   const supersedes = [...new Set([...earlier, ...taken, ...(isRestore ? contested : [])])]
   const lineage = { parent, supersedes, contests: contested, startMs: dateMs() }
   await writeLineage(target, key, lineage, signal)
+}
+
+/** A timeline holds one history, so each fork begins another. */
+export async function hasForkedFrom(
+  target: Target,
+  timeline: string,
+  ancestry: Ancestry,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (ancestry.length === 0) return false
+  const archived = await readAncestry(target, timelineAncestryKey(timeline), signal)
+  return archived.at(-1)?.id !== ancestry.at(-1)?.id
 }
 
 /** The timelines whose place the operator has given to a recovered cluster, whatever it lacks of them. */
