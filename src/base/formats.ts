@@ -36,6 +36,8 @@ const storedFormats = {
   bootstrapRecord: { name: 'bootstrap record', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
   /** A row that earlier releases keep but ignore, so it does not raise `min-version`. Its absence needs no migration. */
   removedUsers: { name: 'removed users', introducedIn: { 1: '0.8.0' } },
+  /** Also a row that earlier releases keep but ignore. Its absence needs no migration. */
+  revisionGaps: { name: 'revision gaps', introducedIn: { 1: '0.9.0' } },
   snapshot: { name: 'snapshot', introducedIn: { 2: first } },
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
   /** The topic records beside a backup. It is not in a data directory. */

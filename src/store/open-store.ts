@@ -252,6 +252,7 @@ function connect(
   })
   state.onCompaction(({ revision }) => hub.compacting(revision))
   state.onRestored(() => hub.restored())
+  state.onRaised(() => hub.restored())
   const recoveredIndex = node.lastIndex
   // An operator who forces a new cluster has chosen this data over that of the old majority.
   const isChosen = () =>

@@ -77,6 +77,7 @@ export class ReplicatedState implements StateMachine {
   readonly #responses = new Hook<CommandResponse>()
   readonly #events = new Hook<ApplyOutcome>()
   readonly #restored = new Hook()
+  readonly #raised = new Hook()
   readonly #compacted = new Hook()
   readonly #compactions = new Hook<Compaction, number>()
   readonly #alarmChanges = new Hook<readonly AlarmMember[]>()
@@ -181,6 +182,11 @@ export class ReplicatedState implements StateMachine {
     this.#restored.add(restored)
   }
 
+  /** Adds a listener that is called after revisions were skipped, which emits no events. */
+  onRaised(listener: () => void): void {
+    this.#raised.add(listener)
+  }
+
   /**
    * Adds a listener that is called immediately, and whenever there may be compacted rows to
    * remove: after a compaction, a snapshot, or a read that pinned such rows.
@@ -221,6 +227,10 @@ export class ReplicatedState implements StateMachine {
 
   get durableIndex(): number {
     return this.#engine.durablePosition
+  }
+
+  get localOnlyIndex(): number | undefined {
+    return this.#state.gaps.latest?.index
   }
 
   get snapshotMetadata(): Buffer | undefined {
@@ -312,11 +322,13 @@ export class ReplicatedState implements StateMachine {
    * own write.
    */
   #finish(applied: readonly Applied[]): void {
+    const { gaps } = this.#state
     this.#state.commit()
     this.#counts?.visible()
     for (const { outcome } of applied) {
       if (outcome !== undefined && outcome.eventCount > 0) this.#events.emit(outcome)
     }
+    if (this.#state.gaps !== gaps) this.#raised.emit()
     for (const { entry, outcome } of applied) {
       if (outcome === undefined) continue
       const { response, compaction } = outcome

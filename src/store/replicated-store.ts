@@ -426,8 +426,8 @@ export class ReplicatedStore implements Store {
 
   /** Whether the store is empty, or holds only a backup that was restored without its history. */
   isNew(restoredRevision: number): boolean {
-    const { revision, compactedRevision } = this.#parts.state
-    return revision <= Math.max(1, Math.min(compactedRevision, restoredRevision))
+    const { revision, compactedRevision, gaps } = this.#parts.state.keyValues
+    return gaps.lastWritten(revision) <= Math.max(1, Math.min(compactedRevision, restoredRevision))
   }
 
   memoryStatus(): MemoryStatus {

@@ -43,6 +43,7 @@ export class LogCompactor {
   #tailIndex = 0
   #keptBytes = 0
   #appendedAtSnapshot = 0
+  #snapshotIndex: number
   #lastSnapshotBytes: number
   #nextShrinkMs = 0
   #saving: Promise<void> | undefined
@@ -52,7 +53,9 @@ export class LogCompactor {
     this.#options = options
     this.#lastSnapshotBytes = options.lastSnapshotBytes
     if (options.snapshots !== undefined) this.#reportSizes(0)
-    const { stateMachine } = options
+    const { stateMachine, raft } = options
+    this.#snapshotIndex = stateMachine.appliedIndex
+    raft.compact(this.#localOnlyIndex)
     if (stateMachine.persistence === 'in-memory') return
     stateMachine.onDurable((index) => this.#advanceDurable(index))
   }
@@ -62,6 +65,7 @@ export class LogCompactor {
     const { raft, log, retention, oldestNeededIndex } = this.#options
     const isSingle = isSingleMember(raft.configuration)
     const { index } = applied
+    raft.compact(Math.min(index, this.#localOnlyIndex))
     const compactIndex = retention.advance(index, log.appendedBytes, isSingle, oldestNeededIndex())
     if (compactIndex !== undefined || retention.tailIndex !== this.#tailIndex) this.#compactMemory()
     if (compactIndex !== undefined) this.#compactStorage()
@@ -90,6 +94,7 @@ export class LogCompactor {
   snapshotInstalled({ index }: LogPosition): void {
     const { log, snapshots, retention } = this.#options
     retention.restart(index, log.appendedBytes)
+    this.#snapshotIndex = index
     this.#appendedAtSnapshot = log.appendedBytes
     if (snapshots === undefined) return
     this.#lastSnapshotBytes = snapshots.newestBytes
@@ -108,9 +113,15 @@ export class LogCompactor {
     then()
   }
 
+  get #localOnlyIndex(): number {
+    return this.#options.stateMachine.localOnlyIndex ?? 0
+  }
+
   get #snapshotIsDue(): boolean {
     const { snapshots, snapshotThresholdBytes, log } = this.#options
     if (snapshots === undefined || this.#saving !== undefined || this.#stopped) return false
+    // After a downgrade, this member could not apply that entry again either.
+    if (this.#snapshotIndex < this.#localOnlyIndex) return true
     const newBytes = log.appendedBytes - this.#appendedAtSnapshot
     return newBytes > Math.max(snapshotThresholdBytes, this.#lastSnapshotBytes)
   }
@@ -118,6 +129,7 @@ export class LogCompactor {
   #startSnapshot(applied: LogPosition): void {
     invariant(this.#saving === undefined, 'one snapshot is written at a time')
     this.#appendedAtSnapshot = this.#options.log.appendedBytes
+    this.#snapshotIndex = applied.index
     const capture = this.#options.stateMachine.capture()
     invariant(capture.index === applied.index, 'a snapshot is labelled with the index of its state')
     const { configuration } = this.#options.raft

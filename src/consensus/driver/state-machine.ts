@@ -30,6 +30,8 @@ export interface StateMachine {
   readonly appliedIndex: number
   /** The last durably applied index. Later log entries must be retained. */
   readonly durableIndex: number
+  /** An applied entry that other members may not understand. One that lacks it gets a snapshot. */
+  readonly localOnlyIndex?: number | undefined
   /** Calls `listener` whenever {@link durableIndex} changes. Only one listener is supported. */
   onDurable(listener: (index: number) => void): void
   /**

@@ -30,6 +30,7 @@ export async function beginSeeding(data: OpenedData): Promise<void> {
     const recorded = clusterWaitOf(data).untilSuccess(async (signal) => {
       await store.cluster.recordRecovery(change, signal)
       await store.cluster.recordAncestry(encodeAncestry(seed.ancestry ?? []), signal)
+      await store.cluster.raiseRevision(seed.ancestry?.at(-1)?.revision ?? 0, signal)
     })
     await reportIfSlow(data.environment, 'waiting to record the recovery', recorded)
     await recovery.updateSeed(() => ({ stage: 'serving' }))

@@ -125,7 +125,7 @@ export class HistoryList {
         window = Math.ceil((isResumable ? last - slice.first + 1 : window) / 8)
         continue
       }
-      last = this.#add(slice)
+      last = this.#parts.state.keyValues.gaps.lastWritten(this.#add(slice))
       if (slice.stoppedAt > 0) return this.#response(slice.first, slice.stoppedAt)
       window = Math.min(2 * window, maxWindow)
       await this.#parts.nextTurn()
@@ -167,8 +167,8 @@ export class HistoryList {
     const { caller, signal } = this.#options
     if (signal?.aborted) throw readCanceledError(signal.reason)
     this.#seen += this.#paging.lookupCost
-    const { compactedRevision } = state.keyValues
-    const revision = Math.max(last, compactedRevision)
+    const { compactedRevision, gaps } = state.keyValues
+    const revision = gaps.ceiling(Math.max(last, compactedRevision))
     const changedAt = state.keyValues.lastChange(key, revision)
     const revisions = new Map<number, Revision>()
     if (changedAt < first || changedAt > last) return { first, revisions, stoppedAt: 0 }

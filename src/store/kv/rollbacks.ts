@@ -15,6 +15,7 @@ import {
   planRollback,
   type RollbackPlan,
   readDiff,
+  requireUnskipped,
 } from '../mvcc/index.js'
 import type { CallerOptions } from '../store.js'
 import type { ReadBudget } from './read-budget.js'
@@ -62,6 +63,7 @@ export async function rollback(
   const keys = keysOf(request.key, request.rangeEnd)
   await node.readIndex(options)
   state.keyValues.auth.require(caller, { access: 'write', keys })
+  requireUnskipped(request.ifUnchangedSince, state.keyValues)
   const { growthBytes, command } = await reads.run(async (share) => {
     const { revision } = state
     const plan = await state.keyValues.compare(planRollback, request, share)

@@ -9,7 +9,7 @@ import { type MemberOffset, offsetWindowMs } from '../../base/time/member-offset
 import { CompactionRequest, type CompactionResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { followLeadership, type LeaderDuties } from '../membership/leadership.js'
-import { Sweeper } from '../mvcc/index.js'
+import { type RevisionGaps, Sweeper } from '../mvcc/index.js'
 import type { CallerOptions, CallOptions } from '../store.js'
 import type { SpaceReclaims } from './space-reclaims.js'
 import { StoredRetention, type StoredTimes } from './stored-retention.js'
@@ -159,7 +159,7 @@ export class Compactions {
     if (autoCompaction === undefined) return () => {}
     const compactor = new AutoCompactor({
       clock,
-      schedule: scheduleOf(autoCompaction, storedTimesOf(this.#parts)),
+      schedule: scheduleOf(autoCompaction, storedTimesOf(this.#parts), () => state.keyValues.gaps),
       revision: () => state.revision,
       compactedRevision: () => state.compactedRevision,
       compact: async (revision) => {
@@ -339,10 +339,14 @@ const longestIntervalMs = 3_600_000
 const looksPerInterval = 10
 const revisionCheckMs = 300_000
 
-export function scheduleOf(retention: CompactionRetention, times: StoredTimes): CompactionSchedule {
+export function scheduleOf(
+  retention: CompactionRetention,
+  times: StoredTimes,
+  gaps: () => RevisionGaps,
+): CompactionSchedule {
   return retention.mode === 'periodic'
     ? new PeriodicSchedule(retention.periodMs, new StoredRetention(times))
-    : revisionSchedule(retention.revisions)
+    : revisionSchedule(retention.revisions, gaps)
 }
 
 /**
@@ -385,11 +389,14 @@ class PeriodicSchedule implements CompactionSchedule {
 }
 
 /** Retains the last `kept` revisions. */
-function revisionSchedule(kept: number): CompactionSchedule {
+function revisionSchedule(kept: number, gaps: () => RevisionGaps): CompactionSchedule {
   return {
     checkMs: revisionCheckMs,
     anchor: () => {},
-    look: (_nowMs, revision) => (revision > kept ? revision - kept : undefined),
+    look: (_nowMs, revision) => {
+      const target = gaps().before(revision, kept)
+      return target > 0 ? target : undefined
+    },
     done: () => {},
   }
 }

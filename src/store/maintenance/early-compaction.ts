@@ -52,7 +52,11 @@ export class EarlyCompactor {
   constructor(parts: EarlyCompactorParts) {
     this.#parts = parts
     this.#times = storedTimesOf(parts)
-    this.#floor = scheduleOf({ mode: 'periodic', periodMs: leastHistoryMs }, this.#times)
+    this.#floor = scheduleOf(
+      { mode: 'periodic', periodMs: leastHistoryMs },
+      this.#times,
+      () => parts.state.keyValues.gaps,
+    )
     this.#floor.anchor(parts.clock.nowMs(), parts.state.revision)
     // A snapshot brings the record and much history at once, which must cause no warning.
     parts.state.onMembers(() => this.#readSetting())

@@ -200,6 +200,13 @@ export class ClusterService implements Cluster {
     )
   }
 
+  /** Skips to `revision` if that is higher. Only for a member that is alone and archives nothing yet. */
+  async raiseRevision(revision: number, signal: CancelSignal): Promise<void> {
+    // An entry without effect would leave no gap, and so be sent to other members.
+    if (revision <= this.#header().revision) return
+    await this.#parts.proposer.propose({ raiseRevision: { revision } }, { ...asProgram, signal })
+  }
+
   isRecoveredBy(id: string): boolean {
     return this.members.isRemoved(BigInt(`0x${id}`))
   }

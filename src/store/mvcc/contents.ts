@@ -12,6 +12,7 @@ import { OpenReads } from './reads/open-reads.js'
 import { readAllInfo } from './revision-info/captured-info.js'
 import { RestoredInfo } from './revision-info/restored-info.js'
 import type { UncertainTimes } from './revision-info/uncertain-times.js'
+import { isMarkerKey, RevisionGaps } from './rows/revision-gaps.js'
 import { readRows } from './rows/row-reader.js'
 import {
   changeRow,
@@ -24,6 +25,7 @@ import {
   type Meta,
   mainOf,
   metaRow,
+  revisionGapsRow,
   rowsWithPrefix,
   subOf,
   tombstoneOf,
@@ -225,12 +227,17 @@ async function* restoredRows(
     return stage.take()
   }
   const prefix = new RestoredPrefix()
+  const { compactedRevision } = contents
+  let gaps = new RevisionGaps()
   // An empty store is at revision 1.
   let revision = 1
   for await (const changes of contents.changes()) {
     for (const { main, sub, isDeletion, keyValue, isStored } of changes) {
-      revision = main
       const { key } = keyValue
+      if (isMarkerKey(key) && main > compactedRevision) {
+        gaps = gaps.with({ last: revision, next: main, index: 0 })
+      }
+      revision = main
       const stored = isDeletion ? tombstoneOf(key) : keyValue
       const { encoded, createRevision, version, lease, valueBytes } = stored
       if (!isStored) stage.set(changeRow(main, sub), encoded)
@@ -253,7 +260,7 @@ async function* restoredRows(
   const { attached } = new KeyIndex()
   new AuthTable(() => attached).restore(stage, contents.auth)
   prefix.finish(stage, contents.prefixOwner)
-  const { compactedRevision } = contents
+  if (gaps.latest !== undefined) stage.set(revisionGapsRow, gaps.encode())
   // etcd may have removed the last change, if that was a deletion.
   revision = Math.max(revision, compactedRevision)
   await infos.finish(stage, revision)

@@ -1,6 +1,6 @@
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { isOlder } from '../../base/version.js'
-import type { Command } from '../../wire/index.js'
+import { type Command, RevisionKind } from '../../wire/index.js'
 import type { AuthTable } from './auth/auth-table.js'
 import { rejectionOf, requestOf, specOf } from './commands/command-rules.js'
 import type { CommandContext, CommandResult } from './commands/command-spec.js'
@@ -9,6 +9,7 @@ import type { PrefixReservation } from './prefix-reservation.js'
 import { Rejection } from './rejection.js'
 import { historyVersion, type Release, requireVersion } from './release.js'
 import type { InfoTable } from './revision-info/info-table.js'
+import type { RevisionGaps } from './rows/revision-gaps.js'
 import { requiredVersionRow } from './rows/rows.js'
 import { runSteps, type Steps } from './steps.js'
 import type { AppliedMeta } from './stored-state.js'
@@ -30,15 +31,26 @@ export class EntryApplier {
   readonly #parts: EntryApplierParts
   #staged: AppliedMeta
   #requiredVersion: string
+  #gaps: RevisionGaps
 
-  constructor(parts: EntryApplierParts, applied: AppliedMeta, requiredVersion: string) {
+  constructor(
+    parts: EntryApplierParts,
+    applied: AppliedMeta,
+    requiredVersion: string,
+    gaps: RevisionGaps,
+  ) {
     this.#parts = parts
     this.#staged = applied
     this.#requiredVersion = requiredVersion
+    this.#gaps = gaps
   }
 
   get staged(): AppliedMeta {
     return this.#staged
+  }
+
+  get gaps(): RevisionGaps {
+    return this.#gaps
   }
 
   get requiredVersion(): string {
@@ -131,10 +143,13 @@ export class EntryApplier {
     term: number,
     { index, write, readable, quota: before }: CommandContext,
     command: Command,
-    { response, compactedRevision, quota = before }: CommandResult,
+    { response, compactedRevision, gaps, quota = before }: CommandResult,
   ): ApplyOutcome {
-    const { revision } = write
-    if (revision > readable.revision) {
+    const revision = gaps?.latest?.next ?? write.revision
+    if (gaps !== undefined) {
+      this.#gaps = gaps
+      this.#parts.infos.add(revision, 1, RevisionKind.UNKNOWN, undefined)
+    } else if (revision > readable.revision) {
       const kind = specOf(command).revision?.kind(command)
       invariant(kind !== undefined, 'a command created a revision that its row does not declare')
       this.#parts.infos.add(revision, write.eventCount, kind, command.stamp)

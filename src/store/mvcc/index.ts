@@ -19,7 +19,7 @@ export { keepOnlyChanges } from './keep-in-place.js'
 export { type KeyRange, KeySet, keysOf, singleKey } from './key-set.js'
 export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'
 export type { PrefixOwner } from './prefix-reservation.js'
-export { readDiff } from './reads/differences.js'
+export { readDiff, requireUnskipped } from './reads/differences.js'
 export { deletionEvent, isLeasedChange } from './reads/history.js'
 export type { PinnedHistory } from './reads/pinned-history.js'
 export type { Children } from './reads/prefix-children.js'
@@ -49,6 +49,7 @@ export type {
   RevisionTimes,
   UncertainTime,
 } from './revision-info/revision-times.js'
+export type { RevisionGaps } from './rows/revision-gaps.js'
 export { snapshotMetadataRow } from './rows/rows.js'
 export type { IndexFolder } from './saved-index.js'
 export { encodeRows, type ReceivedState } from './snapshot.js'

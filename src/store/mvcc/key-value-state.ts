@@ -39,6 +39,7 @@ import {
 import type { Release } from './release.js'
 import { InfoTable } from './revision-info/info-table.js'
 import type { RevisionTimes } from './revision-info/revision-times.js'
+import type { RevisionGaps } from './rows/revision-gaps.js'
 import { RowCache } from './rows/row-cache.js'
 import {
   alarmPrefix,
@@ -120,7 +121,7 @@ export class KeyValueState implements History, SweepTarget {
   #savedIndex!: SavedIndex
   #reservation!: PrefixReservation
   #applier!: EntryApplier
-  #committed!: AppliedMeta
+  #committed!: AppliedMeta & { readonly gaps: RevisionGaps }
   /** Leases and alarms at the last commit, for backups. {@link leases} and {@link alarms} include uncommitted changes. */
   #committedTables!: { readonly leaseCount: number; readonly alarms: readonly Alarm[] }
 
@@ -161,7 +162,16 @@ export class KeyValueState implements History, SweepTarget {
    * Call in the same tick as the received rows replace the engine's. In-flight reads keep their
    * original index and rows.
    */
-  install({ index, applied, requiredVersion, leases, alarms, auth, info }: ReceivedState): void {
+  install({
+    index,
+    applied,
+    requiredVersion,
+    leases,
+    alarms,
+    auth,
+    info,
+    gaps,
+  }: ReceivedState): void {
     this.#infos = new InfoTable(this.#engine, info)
     this.#index = index
     this.#cache = new RowCache(this.#rowCacheBytes, index.records)
@@ -191,9 +201,9 @@ export class KeyValueState implements History, SweepTarget {
       release: this.#release,
       onRequiredVersion: this.#onRequiredVersion,
     }
-    this.#applier = new EntryApplier(parts, applied, requiredVersion)
+    this.#applier = new EntryApplier(parts, applied, requiredVersion, gaps)
     this.#onRequiredVersion?.(requiredVersion)
-    this.#committed = applied
+    this.#committed = { ...applied, gaps }
     this.#committedTables = { leaseCount: leases.length, alarms }
     this.alarms.replace(alarms)
     this.leases.replace(leases)
@@ -206,6 +216,10 @@ export class KeyValueState implements History, SweepTarget {
 
   get compactedRevision(): number {
     return this.#committed.compactedRevision
+  }
+
+  get gaps(): RevisionGaps {
+    return this.#committed.gaps
   }
 
   /** Keys that are not deleted. */
@@ -263,7 +277,7 @@ export class KeyValueState implements History, SweepTarget {
 
   /** Publishes all staged changes atomically. */
   commit(): void {
-    const { staged } = this.#applier
+    const { staged, gaps } = this.#applier
     if (staged.appliedIndex === this.#committed.appliedIndex) return
     this.#infos.commit(this.#stage)
     this.#stage.set(metaRow, encodeMeta(staged, this.#infos.rowFormat))
@@ -273,7 +287,7 @@ export class KeyValueState implements History, SweepTarget {
       else this.#stage.delete(quotaRow)
     }
     this.#stage.commit(staged.appliedIndex)
-    this.#committed = staged
+    this.#committed = { ...staged, gaps }
     this.#reservation.committed()
     this.#committedTables = { leaseCount: this.leases.size, alarms: this.alarms.all }
   }

@@ -5,6 +5,7 @@ import type { KeyIndex } from './key-index/key-index.js'
 import { firstVersion, type Release, requireVersion } from './release.js'
 import { readStoredInfo, type StoredInfo } from './revision-info/info-table.js'
 import { readChanges } from './rows/change-sequence.js'
+import { RevisionGaps } from './rows/revision-gaps.js'
 import { readRows, readTable } from './rows/row-reader.js'
 import {
   alarmPrefix,
@@ -35,6 +36,7 @@ export interface StoredState {
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
   readonly info: StoredInfo
+  readonly gaps: RevisionGaps
 }
 
 /** @throws MetastoreError `program-too-old`, `data-directory-unusable`, `data-corrupt` */
@@ -58,6 +60,7 @@ export async function readStoredState(
       alarms: await readTable(view, alarmPrefix, ({ value }) => Alarm.decode(value)),
       auth: await readAuth(view),
       info: readStoredInfo(view, meta.revision),
+      gaps: RevisionGaps.read(view),
     }
   } finally {
     view.close()

@@ -4,6 +4,7 @@ import type { MemberVersions } from '../membership/members.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type Disk, storageErrorOf } from './disk-space.js'
 import { flagReservedPrefix } from './reserved-prefix.js'
+import { skippedReadOf } from './skipped-revisions.js'
 
 export interface ProposalCheckParts extends Disk {
   readonly versions: Pick<MemberVersions, 'rejectionOf'>
@@ -24,5 +25,5 @@ export function checkProposal(
   if (storageError !== undefined) return storageError
   // The flag raises the required version, so it comes before the version check.
   flagReservedPrefix(parts.state.keyValues, command)
-  return parts.versions.rejectionOf(command)
+  return parts.versions.rejectionOf(command) ?? skippedReadOf(parts.state.keyValues.gaps, command)
 }

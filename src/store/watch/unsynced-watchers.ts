@@ -123,7 +123,11 @@ export class UnsyncedWatchers {
   /** Returns the number of events read and watchers visited. */
   async #serve(step: Step): Promise<number> {
     const revision = step.cohort.rank
-    if (revision < this.#options.history.compactedRevision) return this.#endCompacted(step)
+    const { compactedRevision, gaps } = this.#options.history
+    // Resuming from the first revision of a gap is safe: the client has seen none that was lost.
+    if (revision < compactedRevision || (gaps.skips(revision) && gaps.skips(revision - 1))) {
+      return this.#endCompacted(step, gaps.ceiling(Math.max(revision, compactedRevision)))
+    }
     const cached = [this.#lowestChunk, this.#turnChunk].find((each) => each?.serves(step.cohort))
     const chunk = cached ?? (await this.#load(step))
     if (chunk === undefined) return 0
@@ -261,15 +265,15 @@ export class UnsyncedWatchers {
     return watcher.knownChange < nextRevision
   }
 
-  /** Cancels watchers whose next revision is compacted. As in etcd, the header revision is 0. */
-  #endCompacted({ cohort }: Step): number {
-    const { budget, history, header } = this.#options
+  /** Cancels watchers whose next revision is gone. As in etcd, the header revision is 0. */
+  #endCompacted({ cohort }: Step, compactRevision: number): number {
+    const { budget, header } = this.#options
     let visits = 0
     for (const watcher of cohort.members) {
       this.#queue.delete(watcher)
       watcher.state = 'ended'
       budget.spend(0)
-      watcher.stream.send(compactedResponse(header(0), watcher.id, history.compactedRevision))
+      watcher.stream.send(compactedResponse(header(0), watcher.id, compactRevision))
       if (++visits === visitsPerStep) break
     }
     return visits

@@ -140,8 +140,8 @@ export class WatchHub {
   }
 
   /**
-   * Call after installing a snapshot. Its revisions were never published, so all watchers catch up
-   * from history.
+   * Call after installing a snapshot or raising the revision. The new revisions were never
+   * published, so all watchers catch up from history.
    */
   restored(): void {
     const { revision } = this.#options.history

@@ -1617,6 +1617,94 @@ function writeStopCorruptMemberResponse(message: StopCorruptMemberResponse, writ
   }
 }
 
+export interface RaiseRevision {
+  revision: number
+}
+
+export const RaiseRevision: MessageCodec<RaiseRevision> = {
+  name: 'metastore.v1.RaiseRevision',
+  create: (init = {}) => ({
+    revision: init.revision ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeRaiseRevision(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readRaiseRevision(new Reader(bytes)),
+  read: readRaiseRevision,
+  write: writeRaiseRevision,
+}
+
+function readRaiseRevision(reader: Reader): RaiseRevision {
+  let revision = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        revision = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    revision,
+  }
+}
+
+function writeRaiseRevision(message: RaiseRevision, writer: Writer): void {
+  if (message.revision !== 0) writer.int64(8, message.revision)
+}
+
+export interface RaiseRevisionResponse {
+  header: ResponseHeader | undefined
+}
+
+export const RaiseRevisionResponse: MessageCodec<RaiseRevisionResponse> = {
+  name: 'metastore.v1.RaiseRevisionResponse',
+  create: (init = {}) => ({
+    header: init.header,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeRaiseRevisionResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readRaiseRevisionResponse(new Reader(bytes)),
+  read: readRaiseRevisionResponse,
+  write: writeRaiseRevisionResponse,
+}
+
+function readRaiseRevisionResponse(reader: Reader): RaiseRevisionResponse {
+  let header: ResponseHeader | undefined
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(header)
+        header = ResponseHeader.read(reader)
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    header,
+  }
+}
+
+function writeRaiseRevisionResponse(message: RaiseRevisionResponse, writer: Writer): void {
+  if (message.header !== undefined) {
+    const mark = writer.mark()
+    ResponseHeader.write(message.header, writer)
+    writer.message(10, mark)
+  }
+}
+
 export interface Command {
   header: CommandHeader | undefined
   put: PutRequest | undefined
@@ -1638,6 +1726,7 @@ export interface Command {
   rollback?: RollbackRequest | undefined
   rollbackSettings?: RollbackRequest | undefined
   rollbackWithOffsets?: RollbackRequest | undefined
+  raiseRevision?: RaiseRevision | undefined
   stamp?: Stamp | undefined
 }
 
@@ -1667,6 +1756,7 @@ export const Command: CommandCodec = {
     rollback: init.rollback,
     rollbackSettings: init.rollbackSettings,
     rollbackWithOffsets: init.rollbackWithOffsets,
+    raiseRevision: init.raiseRevision,
     stamp: init.stamp,
   }),
   encode: (message: Command) => {
@@ -1700,6 +1790,7 @@ function readCommand(reader: Reader): Command {
   let rollback: RollbackRequest | undefined
   let rollbackSettings: RollbackRequest | undefined
   let rollbackWithOffsets: RollbackRequest | undefined
+  let raiseRevision: RaiseRevision | undefined
   let stamp: Stamp | undefined
   while (reader.more()) {
     const tag = reader.tag()
@@ -1733,6 +1824,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1758,6 +1850,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1783,6 +1876,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1808,6 +1902,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1833,6 +1928,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1858,6 +1954,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1883,6 +1980,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1908,6 +2006,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1933,6 +2032,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1958,6 +2058,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -1983,6 +2084,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2008,6 +2110,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2033,6 +2136,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2058,6 +2162,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2083,6 +2188,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2108,6 +2214,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2133,6 +2240,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2158,6 +2266,7 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2183,6 +2292,33 @@ function readCommand(reader: Reader): Command {
         stopCorruptMember = undefined
         rollback = undefined
         rollbackSettings = undefined
+        raiseRevision = undefined
+        reader.leave(outer)
+        break
+      }
+      case 178: {
+        const outer = reader.enter()
+        reader.once(raiseRevision)
+        raiseRevision = readRaiseRevision(reader)
+        put = undefined
+        deleteRange = undefined
+        txn = undefined
+        compaction = undefined
+        leaseGrant = undefined
+        leaseRevoke = undefined
+        leaseCheckpoint = undefined
+        publishMember = undefined
+        setClusterVersion = undefined
+        alarm = undefined
+        setDowngrade = undefined
+        setQuota = undefined
+        changeAuth = undefined
+        grantToken = undefined
+        changeMembers = undefined
+        stopCorruptMember = undefined
+        rollback = undefined
+        rollbackSettings = undefined
+        rollbackWithOffsets = undefined
         reader.leave(outer)
         break
       }
@@ -2218,11 +2354,17 @@ function readCommand(reader: Reader): Command {
     rollback,
     rollbackSettings,
     rollbackWithOffsets,
+    raiseRevision,
     stamp,
   }
 }
 
 function writeCommand(message: Command, writer: Writer): void {
+  if (message.raiseRevision !== undefined) {
+    const mark = writer.mark()
+    writeRaiseRevision(message.raiseRevision, writer)
+    writer.message(178, mark)
+  }
   if (message.rollbackWithOffsets !== undefined) {
     const mark = writer.mark()
     RollbackRequest.write(message.rollbackWithOffsets, writer)

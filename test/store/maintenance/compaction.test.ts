@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { AutoCompactor, scheduleOf } from '../../../src/store/maintenance/compaction.js'
+import { RevisionGaps } from '../../../src/store/mvcc/rows/revision-gaps.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { backgroundErrorLogger } from '../../support/listening-logger.js'
 
@@ -13,7 +14,11 @@ function compactorThat(compact: (revision: number) => Promise<void>) {
   const at = { revision: 100, compacted: 0 }
   const compactor = new AutoCompactor({
     clock,
-    schedule: scheduleOf({ mode: 'revision', revisions: 10 }, unknownTimes),
+    schedule: scheduleOf(
+      { mode: 'revision', revisions: 10 },
+      unknownTimes,
+      () => new RevisionGaps(),
+    ),
     revision: () => at.revision,
     compactedRevision: () => at.compacted,
     compact,

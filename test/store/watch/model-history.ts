@@ -5,6 +5,7 @@ import type {
   HistoryReadOptions,
   RevisionEvents,
 } from '../../../src/store/mvcc/reads/history.js'
+import { RevisionGaps } from '../../../src/store/mvcc/rows/revision-gaps.js'
 import { Event, EventType, KeyValue } from '../../../src/wire/index.js'
 
 export type Change = { readonly put: string; readonly value: string } | { readonly delete: string }
@@ -17,6 +18,7 @@ interface ModelRead extends HistoryReadOptions {
 /** A simple in-memory history for watch tests. */
 export class ModelHistory implements History {
   revision = 1
+  gaps = new RevisionGaps()
   compactedRevision = -1
   readonly reads: ModelRead[] = []
   readonly batches: RevisionEvents[] = []

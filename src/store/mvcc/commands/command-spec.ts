@@ -2,6 +2,7 @@ import type { ChangeAuth, Command, ResponseHeader, SetQuota } from '../../../wir
 import type { LeasePermission, RequiredPermission } from '../auth/required-permissions.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { Readable } from '../reads/range.js'
+import type { RevisionGaps } from '../rows/revision-gaps.js'
 import type { Steps } from '../steps.js'
 import type { AlarmTable } from '../tables/alarm-table.js'
 import type { LeaseTable } from '../tables/lease-table.js'
@@ -96,6 +97,8 @@ export interface CommandResult {
   readonly response: CommandResponse
   /** Set if the command was a compaction. */
   readonly compactedRevision?: number
+  /** Set if the command raised the revision, to the end of the latest gap. */
+  readonly gaps?: RevisionGaps
   /** Only if the command set it. */
   readonly quota?: SetQuota
 }

@@ -1,3 +1,4 @@
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { isOlder } from '../../../base/version.js'
 import {
   Alarm,
@@ -26,6 +27,8 @@ import {
   PublishMemberResponse,
   type PutRequest,
   PutResponse,
+  type RaiseRevision,
+  RaiseRevisionResponse,
   ResponseHeader,
   type RollbackRequest,
   RollbackResponse,
@@ -42,8 +45,17 @@ import {
 import { rememberRemovedUser } from '../auth/removed-users.js'
 import { Rejection } from '../rejection.js'
 import { clusterVersion, namedGrantsVersion } from '../release.js'
-import { clusterVersionRow, downgradeRow, leaseRow } from '../rows/rows.js'
+import { RevisionGaps } from '../rows/revision-gaps.js'
+import {
+  changeRow,
+  clusterVersionRow,
+  downgradeRow,
+  leaseRow,
+  revisionGapsRow,
+  tombstoneOf,
+} from '../rows/rows.js'
 import type { Steps } from '../steps.js'
+import { indexChange } from '../stored-state.js'
 import { encodeLease } from '../tables/lease-table.js'
 import { recordAttributes, recordMembership } from '../tables/member-record.js'
 import { planRollback, requireUnchanged, type SkipRule } from '../writes/rollback-plan.js'
@@ -224,6 +236,23 @@ export function applyGrantToken(
   const token = `${tokenPrefix}.${context.index}`
   context.auth.grantToken(user, token)
   return { response: GrantTokenResponse.create({ header: header(context), token }) }
+}
+
+export function applyRaiseRevision(
+  context: CommandContext,
+  { revision }: RaiseRevision,
+): CommandResult {
+  const { stage, write, index } = context
+  const last = write.revision
+  if (revision <= last)
+    return { response: RaiseRevisionResponse.create({ header: header(context) }) }
+  const marker = { key: changeRow(revision, 0), value: tombstoneOf(emptyBuffer).encoded }
+  stage.set(marker.key, marker.value)
+  indexChange(write.index, marker)
+  const gaps = RevisionGaps.read(stage).with({ last, next: revision, index })
+  stage.set(revisionGapsRow, gaps.encode())
+  const response = RaiseRevisionResponse.create({ header: ResponseHeader.create({ revision }) })
+  return { response, gaps }
 }
 
 export function applyCompaction(

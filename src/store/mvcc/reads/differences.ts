@@ -167,6 +167,14 @@ export function requireReadable(revision: number, readable: Readable): void {
     const detail = `revision ${revision} is before the oldest available revision, ${readable.compactedRevision}`
     throw new Rejection('compacted', `${errorCatalogue.compacted.message}: ${detail}`)
   }
+  requireUnskipped(revision, readable)
+}
+
+/** @throws Rejection `compacted` */
+export function requireUnskipped(revision: number, { gaps }: Readable): void {
+  if (!gaps?.skips(revision)) return
+  const detail = `a recovery skipped revision ${revision}: the history continues from ${gaps.lastWritten(revision)} at ${gaps.ceiling(revision)}`
+  throw new Rejection('compacted', `${errorCatalogue.compacted.message}: ${detail}`)
 }
 
 /**

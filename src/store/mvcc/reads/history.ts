@@ -2,6 +2,7 @@ import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { Event, EventType, KeyValue } from '../../../wire/index.js'
 import type { KeySet } from '../key-set.js'
+import type { RevisionGaps } from '../rows/revision-gaps.js'
 import { isTombstone } from '../rows/rows.js'
 import type { CommittedReader } from './committed-reader.js'
 import { isLeased } from './differences.js'
@@ -41,6 +42,7 @@ export interface History {
   readonly revision: number
   /** -1 if never compacted. */
   readonly compactedRevision: number
+  readonly gaps: RevisionGaps
   /**
    * Reads the events from `fromRevision` to `toRevision` inclusive, which must not exceed the
    * current revision. Returns as many whole revisions as `maxRows` and `maxBytes` allow, and at

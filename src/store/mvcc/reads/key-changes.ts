@@ -3,6 +3,7 @@ import { corruptionIn } from '../../engine/engine.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { KeySet } from '../key-set.js'
 import { type ChangeRange, readChanges } from '../rows/change-sequence.js'
+import { isMarkerKey } from '../rows/revision-gaps.js'
 import { changeRow, isTombstone, mainOf, subOf } from '../rows/rows.js'
 import { lostRowsError } from '../rows/scan-errors.js'
 import { ChangeSearch, countCandidates, type FoundChange } from './change-search.js'
@@ -64,6 +65,7 @@ async function* scanWhileCheaper(
     const changes: Change[] = []
     for (const { key, value } of rows) {
       const keyValue = KeyValue.fromEncoded(value)
+      if (isMarkerKey(keyValue.key)) continue
       const main = mainOf(key)
       const sub = subOf(key)
       const isWanted =
@@ -73,8 +75,10 @@ async function* scanWhileCheaper(
       changes.push({ main, sub, keyValue, isWanted })
     }
     yield changes
+    const last = changes.at(-1)
+    if (last === undefined) continue
     if (keys === undefined || waste < Math.max(minWaste, keys.ranges.length)) continue
-    const { main, sub } = changes.at(-1) as Change
+    const { main, sub } = last
     candidates ??= await countCandidates(reader, keys, main)
     if (waste >= keys.ranges.length + candidates / candidatesPerCost) {
       return { ...range, fromRevision: main, fromSub: sub + 1 }

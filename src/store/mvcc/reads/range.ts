@@ -8,6 +8,7 @@ import {
 } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
 import { Rejection } from '../rejection.js'
+import type { RevisionGaps } from '../rows/revision-gaps.js'
 import { runSteps, type Steps } from '../steps.js'
 import type { CommittedReader } from './committed-reader.js'
 import {
@@ -35,6 +36,8 @@ export interface RangeResult {
 export interface Readable {
   readonly revision: number
   readonly compactedRevision: number
+  /** Absent during apply, whose outcome must be the same in releases that know no gaps. */
+  readonly gaps?: RevisionGaps | undefined
 }
 
 /** Estimated per-key memory overhead in a response. */
@@ -150,7 +153,8 @@ function* readNames(
 export function checkedRevision(asked: number, readable: Readable): number {
   if (asked > readable.revision) throw new Rejection('future-revision')
   const revision = asked <= 0 ? readable.revision : asked
-  if (revision < readable.compactedRevision) throw new Rejection('compacted')
+  if (revision < readable.compactedRevision || readable.gaps?.skips(revision))
+    throw new Rejection('compacted')
   return revision
 }
 
@@ -251,13 +255,13 @@ export class RangePieces {
    */
   constructor(
     reader: CommittedReader,
-    { revision, compactedRevision }: Readable,
+    { revision, compactedRevision, gaps }: Readable,
     request: RangeRequest,
     from?: RangePosition,
   ) {
     this.revision = from?.storeRevision ?? revision
     this.#reader = reader
-    this.#readable = { revision: this.revision, compactedRevision }
+    this.#readable = { revision: this.revision, compactedRevision, gaps }
     this.#request = request
     this.#revision = checkedRevision(request.revision, this.#readable)
     this.#taken = from?.taken ?? 0

@@ -11,6 +11,7 @@ import { corruptionIn, type Engine } from '../../engine/engine.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { Readable } from '../reads/range.js'
 import {
+  firstChangeRevision,
   infoBlockPrefix,
   infoBlockRow,
   infoSummaryRow,
@@ -263,13 +264,15 @@ export class InfoTable {
     return entry && infoOf(this.#rows, entry)
   }
 
-  revisionTimes({ revision, compactedRevision }: Readable): RevisionTimes {
+  revisionTimes({ revision, compactedRevision, gaps }: Readable): RevisionTimes {
+    // A gap restarts the contiguous entries, but the revisions before it keep their times.
+    const first = gaps?.skips(this.#firstRevision - 1) ? firstChangeRevision : this.#firstRevision
     return new RevisionTimes({
-      firstRevision: this.isRecording ? this.#firstRevision : revision + 1,
+      firstRevision: this.isRecording ? first : revision + 1,
       compactedRevision,
       revision,
       uncertain: this.#uncertain,
-      recordedTime: (each) => this.#find(each)?.timeMs ?? 0,
+      recordedTime: (each) => this.#find(gaps?.ceiling(each) ?? each)?.timeMs ?? 0,
     })
   }
 

@@ -2,12 +2,10 @@ import type { ByteString } from '../../../base/encoding/bytes.js'
 import type { EngineView, Row, ScanPriority } from '../../engine/engine.js'
 import type { RecentRevisions } from '../key-index/recent-revisions.js'
 import { requireRecordedChanges } from '../revision-info/lost-rows.js'
+import { RevisionGaps } from './revision-gaps.js'
 import { readRows } from './row-reader.js'
-import { changeRow, changeRows, mainOf, subOf } from './rows.js'
+import { changeRow, changeRows, firstChangeRevision, mainOf, subOf } from './rows.js'
 import { lostRowsError, skippedRowsError } from './scan-errors.js'
-
-/** An empty store is at revision 1, which has no changes. */
-const firstChangeRevision = 2
 
 export interface ChangeRange {
   readonly fromRevision: number
@@ -46,12 +44,14 @@ export async function* readChanges(
 }
 
 /**
- * Detects gaps between changes. Revisions and sub-revisions are contiguous, but no row marks the
- * end of its revision. A lookup confirms that: unlike a scan, it fails on an unreadable table.
+ * Detects missing changes. Apart from recorded gaps, revisions and sub-revisions are contiguous,
+ * but no row marks the end of its revision.
+ * A lookup confirms that: unlike a scan, it fails on an unreadable table.
  */
 export class ChangeSequence {
   readonly #view: EngineView
   readonly #range: ChangeRange
+  readonly #gaps: RevisionGaps
   /** The change that comes next, unless its revision has ended. */
   #main: number
   #sub = 0
@@ -62,7 +62,9 @@ export class ChangeSequence {
   constructor(view: EngineView, range: ChangeRange) {
     this.#view = view
     this.#range = range
-    this.#main = Math.max(range.fromRevision, range.compactedRevision, firstChangeRevision)
+    this.#gaps = RevisionGaps.read(view)
+    const first = Math.max(range.fromRevision, range.compactedRevision, firstChangeRevision)
+    this.#main = this.#gaps.ceiling(first)
     if (this.#main === range.fromRevision) this.#sub = range.fromSub ?? 0
   }
 
@@ -96,8 +98,9 @@ export class ChangeSequence {
     if (isIncomplete && current > this.#range.compactedRevision) {
       this.#incompleteRevision ??= current
     }
-    if (main === current || (main === current + 1 && sub === 0)) return
-    this.#passed.push(changeRow(current + 1, 0))
-    this.#incompleteRevision ??= current + 1
+    const next = this.#gaps.ceiling(current + 1)
+    if (main < next || (main === next && sub === 0)) return
+    this.#passed.push(changeRow(next, 0))
+    this.#incompleteRevision ??= next
   }
 }

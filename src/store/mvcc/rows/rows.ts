@@ -34,6 +34,7 @@ import { KeyValue } from '../../../wire/index.js'
  *     t<name>            a role
  *     u<name>            a user
  *     v                  the cluster's version
+ *     w                  the revisions that recoveries have skipped; see `revision-gaps.ts`
  *     x<member8>         a removed member, whose ID is never reused
  */
 export const alarmPrefix = 'a'
@@ -52,10 +53,14 @@ export const removedUsersRow = 'q'
 export const requiredVersionRow = 'r'
 export const quotaRow = 's'
 export const clusterVersionRow = 'v'
+export const revisionGapsRow = 'w'
 export const downgradeRow = 'd'
 export const authRow = 'e'
 export const rolePrefix = 't'
 export const userPrefix = 'u'
+
+/** An empty store is at revision 1, which has no changes. */
+export const firstChangeRevision = 2
 
 /**
  * The row key for revision `main`, sub-revision `sub`: the prefix followed by two

@@ -10,6 +10,7 @@ import {
   quotaRow,
   removedUsersRow,
   requiredVersionRow,
+  revisionGapsRow,
 } from './rows.js'
 import { skippedRowsError } from './scan-errors.js'
 
@@ -26,6 +27,7 @@ const singleRows = [
   requiredVersionRow,
   quotaRow,
   clusterVersionRow,
+  revisionGapsRow,
 ]
 
 /** Checks that a scan of all rows has returned those with fixed names. @throws MetastoreError `disk-failed` */

@@ -105,7 +105,8 @@ function check(context: TxnContext, decision: Decision, deleted: KeySet): void {
 function checkRange(readable: Readable, { revision }: RangeRequest): void {
   if (revision === 0) return
   if (revision > readable.revision) throw new Rejection('future-revision')
-  if (revision < readable.compactedRevision) throw new Rejection('compacted')
+  if (revision < readable.compactedRevision || readable.gaps?.skips(revision))
+    throw new Rejection('compacted')
 }
 
 function* run(context: TxnContext, decision: Decision, outermost: boolean): Steps<TxnResponse> {

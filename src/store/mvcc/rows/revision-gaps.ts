@@ -1,0 +1,99 @@
+// The revisions that recoveries have skipped. The row holds the format (1 byte), then each gap's
+// `last`, `next` and `index` (8-byte floats, little-endian), oldest first.
+
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
+import type { Engine } from '../../engine/engine.js'
+import { revisionGapsRow } from './rows.js'
+
+const format = currentFormat('revisionGaps')
+const gapBytes = 3 * 8
+
+/** The revisions between `last` and `next`, exclusive. The keys are the same at both ends. */
+export interface RevisionGap {
+  readonly last: number
+  /** Its only change is a marker: see {@link isMarkerKey}. */
+  readonly next: number
+  /** The log entry that raised the revision, or 0 if the gap comes from a backup. */
+  readonly index: number
+}
+
+/** As in etcd, a change of the empty key carries a raised revision into snapshots. */
+export function isMarkerKey(key: Uint8Array): boolean {
+  return key.length === 0
+}
+
+export class RevisionGaps {
+  readonly #gaps: readonly RevisionGap[]
+
+  constructor(gaps: readonly RevisionGap[] = []) {
+    this.#gaps = gaps
+  }
+
+  /** @throws MetastoreError `program-too-old`, `data-corrupt` */
+  static read(rows: Pick<Engine, 'get'>): RevisionGaps {
+    const row = rows.get(revisionGapsRow)
+    if (row === undefined) return new RevisionGaps()
+    const found = row[0] ?? 0
+    if (found > format) {
+      const problem = newerFormatProblem('the stored state', 'revisionGaps', found)
+      throw new MetastoreError('program-too-old', problem)
+    }
+    if (found !== format || row.length % gapBytes !== 1) {
+      throw new MetastoreError('data-corrupt', 'stored data is damaged: malformed revision gaps')
+    }
+    const gaps: RevisionGap[] = []
+    for (let at = 1; at < row.length; at += gapBytes) {
+      const field = (position: number) => row.readDoubleLE(at + 8 * position)
+      gaps.push({ last: field(0), next: field(1), index: field(2) })
+    }
+    return new RevisionGaps(gaps)
+  }
+
+  encode(): Buffer {
+    const row = Buffer.alloc(1 + gapBytes * this.#gaps.length)
+    let at = row.writeUInt8(format)
+    for (const { last, next, index } of this.#gaps) {
+      for (const field of [last, next, index]) at = row.writeDoubleLE(field, at)
+    }
+    return row
+  }
+
+  get latest(): RevisionGap | undefined {
+    return this.#gaps.at(-1)
+  }
+
+  with(gap: RevisionGap): RevisionGaps {
+    return new RevisionGaps([...this.#gaps, gap])
+  }
+
+  skips(revision: number): boolean {
+    return this.#around(revision) !== undefined
+  }
+
+  /** The first revision from `revision` on that was not skipped. */
+  ceiling(revision: number): number {
+    return this.#around(revision)?.next ?? revision
+  }
+
+  /** The last revision up to `revision` that was neither skipped nor the end of a gap. */
+  lastWritten(revision: number): number {
+    return this.#gaps.reduceRight(
+      (found, { last, next }) => (last < found && found <= next ? last : found),
+      revision,
+    )
+  }
+
+  /** Goes back `count` revisions, not counting skipped ones. */
+  before(revision: number, count: number): number {
+    return this.#gaps.reduceRight(
+      (found, { last, next }) =>
+        found < next && next <= revision ? found - (next - last - 1) : found,
+      revision - count,
+    )
+  }
+
+  #around(revision: number): RevisionGap | undefined {
+    return this.#gaps.find(({ last, next }) => last < revision && revision < next)
+  }
+}

@@ -1,0 +1,18 @@
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Command, TxnRequest } from '../../wire/index.js'
+import type { RevisionGaps } from '../mvcc/index.js'
+
+/**
+ * Rejects a transaction that reads at a skipped revision, in either branch. Apply cannot do so:
+ * releases before 0.9.0 know no gaps, and all members must reach the same outcome.
+ */
+export function skippedReadOf(gaps: RevisionGaps, { txn }: Command): MetastoreError | undefined {
+  const isRejected = txn !== undefined && gaps.latest !== undefined && readsSkipped(gaps, txn)
+  return isRejected ? new MetastoreError('compacted') : undefined
+}
+
+function readsSkipped(gaps: RevisionGaps, { success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some(({ requestRange, requestTxn }) =>
+    requestTxn ? readsSkipped(gaps, requestTxn) : gaps.skips(requestRange?.revision ?? 0),
+  )
+}
