@@ -69,7 +69,7 @@ const storedFormats = {
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */
   etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /**
-   * The empty files `forced-ID` and `overruled-ID` (1), `removed-ID` (2) and `added-later-ID` (3).
+   * The empty files `forced-ID` and `overruled-ID` (1), `removed-ID` (2), `added-later-ID` and `superseded-ID` (3).
    * The name is the whole format. Earlier releases ignore them beside data, and their absence needs
    * no migration.
    */

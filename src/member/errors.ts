@@ -101,6 +101,13 @@ export function removedError(
   return new MetastoreError(code, message)
 }
 
+export function supersededError(flags: Flags, identity: MemberIdentity): MetastoreError {
+  if (flags.dataDirectory === undefined) return removedError(flags, identity)
+  const problem = `a recovery has replaced member ${toHexId(identity.memberId)}, and other members have continued without it. Its data is kept`
+  const message = `${errorCatalogue['member-removed'].message}: ${problem}.\n${keepTheirs(flags)}\n${keepOwn(flags)}`
+  return new MetastoreError('member-removed', message)
+}
+
 export function entriesLostError({ memberId, name }: MemberIdentity): MetastoreError {
   const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; move its data directory and any --wal-dir away, and start it with --replace ${shellWord(name)}`
   return new MetastoreError('data-lost', message)
@@ -137,11 +144,20 @@ export function withManualRestore(cause: MetastoreError, flags: Flags): Metastor
 }
 
 function chooseData(flags: Flags): string {
+  return `${keepOwn(flags)}\n${keepTheirs(flags)}`
+}
+
+function keepOwn(flags: Flags): string {
   return [
     "To keep this member's data and lose theirs:",
     '1. Stop all members.',
     `2. On this machine, run: ${recoverCommand(flags)} --from local`,
     rejoinSteps.replaceAll('`', ''),
+  ].join('\n')
+}
+
+function keepTheirs(flags: Flags): string {
+  return [
     "To keep theirs and lose this member's:",
     `1. On this machine, run: ${recoverCommand(flags)} --from cluster`,
     '2. Start the member.',

@@ -180,6 +180,7 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
     const readWal = (index: number) => node.readPayloadsAfter(index)
     const appliedLog = maxBytes === undefined ? undefined : new AppliedLog({ maxBytes, readWal })
     if (appliedLog !== undefined) state.recordIn(appliedLog)
+    let logEndBeforeForce: ReplicatedStoreParts['logEndBeforeForce']
     let forceOutcome: ForceOutcome | undefined
     const node: RaftNode = await RaftNode.open({
       ...options.node,
@@ -189,8 +190,9 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
               removalOf: encodeRemoval,
               dateMs: options.wallClocks.ownMs(),
               keepsOthers: options.keepsOtherMembers === true,
-              onOutcome: (outcome) => {
+              onOutcome: (outcome, logEnd) => {
                 forceOutcome = outcome
+                logEndBeforeForce = logEnd
               },
             }
           : undefined,
@@ -203,7 +205,12 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       logger: options.logger,
     })
     const isForcedStart = forceOutcome === 'removed' || forceOutcome === 'alone'
-    return connect(options, state, node, { appliedLog, forceOutcome, isForcedStart })
+    return connect(options, state, node, {
+      appliedLog,
+      forceOutcome,
+      logEndBeforeForce,
+      isForcedStart,
+    })
   } catch (error) {
     await engine.close()
     throw error
@@ -224,7 +231,10 @@ function connect(
   options: OpenStoreOptions,
   state: ReplicatedState,
   node: RaftNode,
-  startup: Pick<ReplicatedStoreParts, 'appliedLog' | 'forceOutcome' | 'isForcedStart'>,
+  startup: Pick<
+    ReplicatedStoreParts,
+    'appliedLog' | 'forceOutcome' | 'logEndBeforeForce' | 'isForcedStart'
+  >,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
   const { headers, members, budget, clock, nextTurn, logger } = context

@@ -107,6 +107,7 @@ export interface ReplicatedStoreParts
   readonly indexSaver: IndexSaver | undefined
   readonly appliedLog: AppliedLog | undefined
   readonly forceOutcome: ForceOutcome | undefined
+  readonly logEndBeforeForce: RecordedHistory['logEnd'] | undefined
   readonly isForcedStart: boolean
   readonly publisher: SelfPublisher
   readonly memoryGuard: MemoryGuard
@@ -361,6 +362,7 @@ export class ReplicatedStore implements Store {
       revision: state.revision,
       lastWriteMs: state.keyValues.lastTimeMs,
       logEnd: { index: node.lastIndex, term: node.lastTerm },
+      logEndBeforeForce: this.#parts.logEndBeforeForce,
     }
   }
 

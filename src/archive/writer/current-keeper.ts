@@ -32,10 +32,22 @@ export class CurrentKeeper {
   readonly #target: Target
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #clusterId: string
+  readonly #confirm: (() => Promise<void>) | undefined
   #last: Verdict | undefined
+  #heldSinceMs = Number.POSITIVE_INFINITY
+  #contestedMs = Number.NEGATIVE_INFINITY
 
-  /** `clusterId` is the one by which the caller would choose a timeline that no record names. */
-  constructor(target: Target, clock: Pick<Clock, 'nowMs'>, clusterId = '') {
+  /**
+   * @param clusterId the one by which the caller would choose a timeline that no record names
+   * @param confirm is called at any sign of another cluster, and rejects if that has replaced the caller's
+   */
+  constructor(
+    target: Target,
+    clock: Pick<Clock, 'nowMs'>,
+    clusterId = '',
+    confirm?: () => Promise<void>,
+  ) {
+    this.#confirm = confirm
     this.#clusterId = clusterId
     this.#target = target
     this.#clock = clock
@@ -46,6 +58,11 @@ export class CurrentKeeper {
     return this.#last?.hasParent === true
   }
 
+  /** Whether the timeline of the last check has been current for so long that no running cluster will take it back. */
+  get isUndisputed(): boolean {
+    return (this.#last?.atMs ?? 0) - this.#heldSinceMs >= maxAbsenceMs
+  }
+
   /** Makes the caller's timeline current if it may. Otherwise, returns those that are in its way. */
   async check(timeline: string, signal?: AbortSignal): Promise<readonly Timeline[]> {
     const record = await readCurrent(this.#target, signal)
@@ -53,6 +70,11 @@ export class CurrentKeeper {
     const last = this.#last?.timeline === timeline ? this.#last : undefined
     const isUnchanged = record !== undefined && record.timeline === last?.record.timeline
     const isHeld = record?.timeline === timeline
+    if (!isHeld || !last) this.#heldSinceMs = Number.POSITIVE_INFINITY
+    else this.#heldSinceMs = Math.min(this.#heldSinceMs, atMs)
+    // A recovery contests the record when it is prepared, and moves it only once it has a base.
+    if (record?.isContested) this.#contestedMs = atMs
+    if (!isHeld || atMs - this.#contestedMs < verdictMs) await this.#confirm?.()
     if (isHeld && !record.isContested)
       this.#last = { timeline, record, hasParent: this.hasParent, rivals: [], atMs }
     else if (isHeld || !last || !isUnchanged || atMs - last.atMs >= verdictMs) {

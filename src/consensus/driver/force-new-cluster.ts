@@ -29,7 +29,7 @@ export interface ForceNewClusterOptions {
   readonly removalOf: (id: MemberId) => Uint8Array
   /** Only reports whether the member is alone. */
   readonly keepsOthers?: boolean
-  readonly onOutcome?: (outcome: ForceOutcome) => void
+  readonly onOutcome?: (outcome: ForceOutcome, logEnd: Pick<Entry, 'index' | 'term'>) => void
 }
 
 /**
@@ -50,7 +50,7 @@ export async function forceNewCluster(
     if (isMember(before, memberId)) return last.index === 0 ? 'no-data' : 'removed'
     return isMember(recovered.configuration, memberId) ? 'kept' : 'no-data'
   })()
-  onOutcome?.(outcome)
+  onOutcome?.(outcome, { index: last.index, term: last.term })
   if (outcome !== 'removed') return recovered
   const encoder = new ProposalEncoder(memberId, 0)
   const changes = changesToSoleVoter(before, memberId, (id) =>

@@ -10,6 +10,7 @@ import { identityFromFlags } from '../decide/facts.js'
 import type { OpenedData } from '../open/open-data.js'
 import { withOwnCommand } from '../recover-command.js'
 import { startsEmpty } from '../startup.js'
+import { writerPublication } from './publish-recovery.js'
 
 const standbyPollMs = 500
 
@@ -38,7 +39,8 @@ export function keepTimelineCurrent(
     data.start.kind === 'create'
       ? undefined
       : toHexId(identityFromFlags(data.configuration).clusterId)
-  const keeper = new CurrentKeeper(target, clock, clusterId)
+  const keeper = new CurrentKeeper(target, clock, clusterId, () => data.fence.checkBackup(signal))
+  const publishRecovery = writerPublication(data, target, signal)
   let judged: readonly Timeline[] = []
   let rival: Rival | undefined
   data.problems.register(() => (rival ? [describe(data, location, rival)] : []))
@@ -58,6 +60,7 @@ export function keepTimelineCurrent(
         if (rival && rival.timeline.id !== reported) log(data, location, rival)
       }
       judged = found
+      if (origin && keeper.isUndisputed) await publishRecovery()
       isFailing = false
     },
     onError: (error) => {

@@ -19,7 +19,7 @@ export const recoveryRecordName = 'recovery.json'
 export const etcdFolderName = 'member'
 /** etcd 3.4 to 3.7 take this entry for a v2 proxy's folder, and exit if it is a file. */
 export const etcdGuardName = 'proxy'
-/** Omits `removed-ID`, which is set aside with the data that it describes. */
+/** Omits `removed-ID` and `superseded-ID`, which are set aside with the data that they describe. */
 const markerPattern = /^(added-later|data-lost|joining|outvoted|forced|overruled)-[0-9a-f]+$/
 
 const entries = {

@@ -12,6 +12,7 @@ import { entriesOf } from './location.js'
  * - `forced`: the last start had `--force-new-cluster`.
  * - `overruled`: the data has committed writes that a majority has lost.
  * - `removed`: the member has learned of its removal, which its log may not show.
+ * - `superseded`: accompanies `removed` if a recovery has replaced the member's whole cluster.
  */
 export type MarkerKind =
   | 'added-later'
@@ -21,6 +22,7 @@ export type MarkerKind =
   | 'forced'
   | 'overruled'
   | 'removed'
+  | 'superseded'
 
 /** Names an `added-later` marker. The member has no ID yet, and its address may still change. */
 export function laterMemberId(name: string): bigint {

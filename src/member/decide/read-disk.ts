@@ -10,6 +10,7 @@ import {
   recordedMismatchError,
   removedError,
   startError,
+  supersededError,
   withSpentForce,
 } from '../errors.js'
 import { type EtcdSource, migrationAdvice, openEtcdSource } from '../etcd/etcd-source.js'
@@ -88,8 +89,9 @@ export async function readDisk(
       const mismatch = await findMarker(startup, 'outvoted', identity.memberId)
       const forced = await findMarker(startup, 'forced', identity.memberId)
       const own = { identity, wasForced: forced !== undefined }
+      const isSuperseded = await markers.has('superseded', identity.memberId)
       const cause = (await markers.has('removed', identity.memberId))
-        ? removedError(configuration, identity)
+        ? (isSuperseded ? supersededError : removedError)(configuration, identity)
         : mismatch && recordedMismatchError(configuration, mismatch)
       if (!cause) return { disk: { kind: 'data', ...own } }
       const error = forced && configuration.forceNewCluster ? withSpentForce(cause, forced) : cause

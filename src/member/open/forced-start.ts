@@ -26,7 +26,7 @@ export async function concludeForce(
   const lacksData = isEmpty
     ? start.kind === 'force' && initialMembers.some(({ id }) => id !== memberId)
     : store.forceOutcome === 'no-data' && !store.wasRemoved(memberId)
-  if (store.isForcedStart) await markers.clear('removed')
+  if (store.isForcedStart) await markers.clear('removed', 'superseded')
   else if (await markers.has('removed', memberId)) throw removedError(configuration, identity)
   if (lacksData) throw noDataError(startup, await isFromEtcd(startup))
   if (start.kind !== 'restart') await markers.clear('overruled')

@@ -10,6 +10,7 @@ import { listProblems } from '../decide/list-problems.js'
 import { directoryOf } from '../decide/read-disk.js'
 import { reviewWhileEmpty } from '../decide/review.js'
 import { removedError } from '../errors.js'
+import { Fence } from '../fence/fence.js'
 import { openSpace } from '../install/open-space.js'
 import { migrateData } from '../migrations/index.js'
 import { LostWrites } from '../peers/lost-writes.js'
@@ -27,6 +28,7 @@ import { type MemberStoreOptions, openMemberStore } from './open-store.js'
 export interface OpenedData extends MemberStoreOptions {
   readonly store: ReplicatedStore
   readonly statuses: ProcessStatuses
+  readonly fence: Fence
 }
 
 /** Opens the member's peer connections and store. */
@@ -47,6 +49,7 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
     await startup.confirmSeed(peers.listen)
     await startup.recovery?.updateSeed(() => ({ stage: 'forcing' }))
   }
+  const fence = new Fence(startup, peers, rejections)
   problems.register(() => peers.problems)
   problems.register(() => tlsProblems(startup, peers.members))
   const lostWrites = await LostWrites.open(startup, peers)
@@ -84,7 +87,7 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   reviewWhileEmpty(startup, peers)
-  return { ...storeOptions, store, statuses }
+  return { ...storeOptions, store, statuses, fence }
 }
 
 /** Plans again only when the members have changed, because that is costly. */

@@ -1,6 +1,6 @@
 import type { DataExtent } from '../admission/identity-gate.js'
 import type { MarkerKind } from '../data-directory/markers.js'
-import { mismatchError, removedError, replacedError } from '../errors.js'
+import { mismatchError, removedError, replacedError, supersededError } from '../errors.js'
 import type { IdentifiedStartup } from '../startup.js'
 
 /** Stops a member that its peers reject, unless it has left them with `--force-new-cluster`. */
@@ -31,6 +31,12 @@ export class PeerRejections {
     this.#stop(removedError(configuration, identity), 'removed')
   }
 
+  /** Applies after a forced start too, because the recovery came later. */
+  onSuperseded(): void {
+    const { configuration, identity } = this.#startup
+    this.#stop(supersededError(configuration, identity), 'removed', 'superseded')
+  }
+
   onReplaced(peerId: bigint): void {
     const { configuration, identity } = this.#startup
     this.#report(replacedError(configuration, identity.memberId, peerId), 'data-lost')
@@ -55,14 +61,17 @@ export class PeerRejections {
     if (!this.#hasLeft) this.#stop(error, marker)
   }
 
-  #stop(error: Error, marker: MarkerKind | undefined): void {
+  #stop(error: Error, marker: MarkerKind | undefined, reason?: MarkerKind): void {
     const { environment, fatalErrors, markers, identity } = this.#startup
     if (marker !== undefined) {
-      this.#recording ??= markers.write(marker, identity.memberId).catch((cause: unknown) => {
-        environment.logger.warn('failed to record that the peers have rejected this member', {
-          error: cause,
+      this.#recording ??= markers
+        .write(marker, identity.memberId)
+        .then(() => reason && markers.write(reason, identity.memberId))
+        .catch((cause: unknown) => {
+          environment.logger.warn('failed to record that the peers have rejected this member', {
+            error: cause,
+          })
         })
-      })
     }
     fatalErrors.report(error)
   }

@@ -2,7 +2,7 @@ import { abortable } from '../../base/async/cancel-signal.js'
 import { asProgram, program } from '../../base/caller.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { enableAuth, type SetupStore } from '../../store/index.js'
-import type { ClusterWait } from './cluster-wait.js'
+import type { ClusterWait } from '../cluster-wait.js'
 
 /**
  * The auth revision starts at 1. Adding root and granting its role raise it to 3, and enabling

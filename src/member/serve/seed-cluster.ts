@@ -5,11 +5,11 @@ import { CancelSource } from '../../base/async/cancel-signal.js'
 import { pause } from '../../base/time/clock.js'
 import type { Topics } from '../../topics/controller/index.js'
 import { machineOf } from '../ancestry/offers.js'
+import { clusterWaitOf } from '../cluster-wait.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import { isUnstartedSeed } from '../data-directory/recovery-record.js'
 import type { OpenedData } from '../open/open-data.js'
 import { reportIfSlow } from '../start-waits.js'
-import { clusterWaitOf } from './cluster-wait.js'
 
 const claimPollMs = 20
 

@@ -1,4 +1,5 @@
 import { Backups } from '../backup/backups.js'
+import { publishAsSeed } from '../backup/publish-recovery.js'
 import type { ClientListener } from '../environment.js'
 import type { OpenedData } from '../open/open-data.js'
 import { CorruptionCheck } from '../report/corruption-check.js'
@@ -10,6 +11,7 @@ import { serveClients } from './serve-clients.js'
 export async function startServing(data: OpenedData): Promise<ClientListener> {
   const { configuration, environment, backupTarget } = data
   await beginSeeding(data)
+  await Promise.all([publishAsSeed(data), data.fence.guard(data.store)])
   const check = startCorruptionCheck(data)
   const { beforeServing } = configuration.corruptionChecks
   if (beforeServing && !hasOnlyCopy(data.start)) await check.checkThisMember(environment.signal)

@@ -18,6 +18,8 @@ export interface BootstrapRecord {
 export interface RecordedHistory {
   readonly bootstrap: BootstrapRecord | undefined
   readonly ancestry: string
+  /** Undefined unless the store was opened with `forceNewCluster`. */
+  readonly logEndBeforeForce?: RecordedHistory['logEnd'] | undefined
   /** The data directory of each member that has published one. */
   readonly directories: ReadonlyMap<bigint, bigint>
   readonly revision: number

@@ -117,7 +117,7 @@ export function timelineAncestryKey(timeline: string): string {
   return `${archiveFolder}/${timeline}-ancestry`
 }
 
-/** Holds the ancestry of the latest recovery that has begun to serve. */
+/** Holds the forks of the latest recoveries that have begun to serve. */
 export function recoveredKey(clusterId: bigint): string {
   return `${archiveFolder}/${toHexId(clusterId)}-recovered`
 }

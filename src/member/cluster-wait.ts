@@ -1,9 +1,9 @@
-import { abortable } from '../../base/async/cancel-signal.js'
-import { program } from '../../base/caller.js'
-import { hasCode } from '../../base/errors/errors.js'
-import { type Clock, pause } from '../../base/time/clock.js'
-import type { Store } from '../../store/index.js'
-import type { Startup } from '../startup.js'
+import { abortable } from '../base/async/cancel-signal.js'
+import { program } from '../base/caller.js'
+import { hasCode } from '../base/errors/errors.js'
+import { type Clock, pause } from '../base/time/clock.js'
+import type { Store } from '../store/index.js'
+import type { Startup } from './startup.js'
 
 export interface ClusterWaitOptions {
   readonly clock: Clock
