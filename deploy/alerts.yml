@@ -77,6 +77,20 @@ groups:
         annotations:
           summary: One more failure stops the cluster
           description: Bring back the members that are down before you stop another. Grow a cluster of two to three with `metastore member add NAME --peer-urls URLS` and `metastore member promote NAME`.
+      - alert: MetastoreRecoveryIncomplete
+        expr: max by (job, namespace) (metastore_problem{problem="recovery-incomplete"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: recovery-incomplete
+        annotations:
+          summary: Members have not returned since a recovery
+          description: |-
+            On the machine of each missing member, or its replacement:
+            1. Stop the member.
+            2. Run: `metastore recover --config-file FILE`
+            3. Start the member.
+            To keep a smaller cluster instead, run `metastore member remove NAME` for each.
       - alert: MetastorePeerLinkDown
         expr: max by (job, namespace) (metastore_problem{problem="peer-link-down"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
         for: 15m
@@ -177,6 +191,26 @@ groups:
             1. Stop the member that has the writes.
             2. On its machine, run: `metastore recover --config-file FILE --from cluster`
             3. Start it.
+      - alert: MetastoreWritesStranded
+        expr: max by (job, namespace) (metastore_problem{problem="writes-stranded"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: writes-stranded
+        annotations:
+          summary: Former members have writes that the recovered cluster lacks
+          description: |-
+            To keep their writes and lose all that this cluster has taken since its recovery:
+            1. Stop all members.
+            2. On the former member with the highest revision, run: `metastore recover --config-file FILE --from local`
+            3. Start that member.
+            4. On each other machine, run: `metastore recover --config-file FILE --from cluster`
+            5. Start those members.
+            To keep this cluster and give their writes up, on each of those machines:
+            1. Stop the member.
+            2. Run: `metastore recover --config-file FILE --from cluster`
+            3. Start the member.
+            For one that will not return at that address, run `metastore member remove ID`.
       - alert: MetastoreDataCorrupt
         expr: max by (job, namespace) (metastore_problem{problem="data-corrupt"} == 1)
         for: 1m

@@ -1,7 +1,9 @@
 import type { TargetFiles } from '../archive/target/index.js'
 import { backupFiles } from '../archive/writer/index.js'
+import { abortable } from '../base/async/cancel-signal.js'
 import { hasCode } from '../base/errors/errors.js'
 import { ProblemSources } from '../base/problems/problem-sources.js'
+import { withDeadline } from '../base/time/clock.js'
 import type { ProgramStore, ReplicatedStore } from '../store/index.js'
 import { ClientPorts } from './client-ports.js'
 import type { MemberConfiguration } from './configuration/index.js'
@@ -15,6 +17,7 @@ import { withAuditLog } from './open/open-audit-log.js'
 import { openBackupTarget } from './open/open-backup-target.js'
 import { type OpenedData, openData } from './open/open-data.js'
 import type { PeerHost } from './peers/peer-host.js'
+import { reportStrandedWrites } from './recover/last-report.js'
 import { resumeRecovery } from './recover/resume.js'
 import { programStoreOf } from './serve/serve-clients.js'
 import { startServing } from './serve/start-serving.js'
@@ -24,6 +27,14 @@ import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
 export function mayRejoinAfter(error: unknown, { autoReplace }: MemberConfiguration): boolean {
   const isLost = hasCode(error, 'data-lost', 'data-corrupt', 'log-corrupt')
   return isLost && (autoReplace || error instanceof OutdatedStart)
+}
+
+const lastReportTimeoutMs = 30_000
+
+/** A removed member's report is the last step of its shutdown, and can take longer than `serve` waits. */
+function untilReported(member: Member, { clock, signal }: MemberEnvironment): Promise<void> {
+  const deadline = { clock, signal, timeoutMs: lastReportTimeoutMs }
+  return withDeadline(deadline, (source) => abortable(member.close(), source)).catch(() => {})
 }
 
 /** A cluster member, including its listeners and storage. */
@@ -86,14 +97,16 @@ export class Member {
     while (true) {
       // A rejection is final, and so is a second failure in a row.
       let mayRetry = false
+      let member: Member | undefined
       try {
-        const member = await Member.#attempt(context, targetFiles, failure, () => {
+        member = await Member.#attempt(context, targetFiles, failure, () => {
           mayRetry = failure === undefined
         })
         mayRetry = true
         return await serve(member)
       } catch (error) {
         if (error instanceof RecoveryChanged) continue
+        if (member && hasCode(error, 'member-removed')) await untilReported(member, given)
         if (!mayRejoinAfter(error, configuration) || !mayRetry || given.signal?.aborted) throw error
         logger.warn('local data is lost or corrupt; rejoining as a new member', { error })
         failure = error as Error
@@ -114,6 +127,7 @@ export class Member {
     const { configuration, environment } = context
     const cleanup = new CleanupStack()
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
+    let startError: unknown
     try {
       const backupTarget = await openBackupTarget({ ...context, cleanup }, targetFiles)
       const startup = {
@@ -124,6 +138,13 @@ export class Member {
         backupTarget,
         problems: new ProblemSources(),
       }
+      let peers: PeerHost | undefined
+      cleanup.defer(async () => {
+        if (!hasCode(fatalErrors.first ?? startError, 'member-removed')) return
+        await reportStrandedWrites(startup, peers?.members ?? []).catch((error: unknown) => {
+          environment.logger.warn('failed to compare the local data with the cluster', { error })
+        })
+      })
       const data = await withAuditLog(startup, async (audited) => {
         const installed = await decideStart(audited, failure, {
           resume: resumeRecovery,
@@ -137,10 +158,12 @@ export class Member {
           throw isDamage(error) ? withDamageRemedy(error, configuration) : error
         })
       })
+      peers = data.peers
       const host = await startServing(data)
       fatalErrors.markStarted()
       return new Member(data, host)
     } catch (error) {
+      startError = error
       await cleanup.close().catch((closeError: unknown) => {
         environment.logger.error('failed to shut down cleanly', { error: closeError })
       })

@@ -43,6 +43,8 @@ export {
 export { applyRetention } from './cleanup/retention.js'
 export {
   type Ancestry,
+  type AwaitedMember,
+  type AwaitedMembers,
   decodeAncestry,
   type Extent,
   encodeAncestry,

@@ -26,7 +26,7 @@ import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
 import { Lag } from './lag.js'
 import { LogReader } from './log-reader.js'
-import { hasForkedFrom, recordLineage } from './record-lineage.js'
+import { hasForkedFrom, recordLineage, updateAncestry } from './record-lineage.js'
 import { RunWriter } from './run-writer.js'
 import {
   type Bootstrap,
@@ -297,6 +297,11 @@ export class ArchiveWriter {
     }
     const waitMs = this.#untilSegment(tenure.run.position.index)
     if (waitMs === 0) await this.#writeSegment(tenure)
+    const ancestry = this.#role === 'writer' ? this.#options.ancestry?.() : undefined
+    if (ancestry?.length) {
+      const { target } = this.#options
+      await this.#call(timeoutMs, (signal) => updateAncestry(target, tenure, ancestry, signal))
+    }
     // Finding that the log has moved on says nothing about the target.
     if (this.#tenure !== undefined) this.#succeeded()
     return waitMs
@@ -380,6 +385,7 @@ export class ArchiveWriter {
     this.#mustFork = false
     this.#began(start, after)
     const tenure: Tenure = {
+      timeline,
       run,
       hasBase: tip?.hasBase === true,
       isNew: start.kind === 'new',

@@ -4,6 +4,7 @@ import {
   type Ancestry,
   type ArchivedMember,
   contests,
+  encodeAncestry,
   hasWrites,
   isAt,
   latestTimelines,
@@ -25,6 +26,7 @@ import {
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import type { OwnTimelines } from './starting-point.js'
+import type { Tenure } from './writer-state.js'
 
 export interface NewTimeline extends OwnTimelines {
   /** Whether it begins with `--force-new-cluster`. */
@@ -102,6 +104,19 @@ export async function hasForkedFrom(
   if (ancestry.length === 0) return false
   const archived = await readAncestry(target, timelineAncestryKey(timeline), signal)
   return archived.at(-1)?.id !== ancestry.at(-1)?.id
+}
+
+/** The last fork changes as members return, and tells a later recovery which are still awaited. */
+export async function updateAncestry(
+  target: Target,
+  tenure: Tenure,
+  ancestry: Ancestry,
+  signal: AbortSignal,
+): Promise<void> {
+  const text = encodeAncestry(ancestry)
+  if (text === tenure.ancestryText) return
+  await writeAncestry(target, timelineAncestryKey(tenure.timeline), ancestry, signal)
+  tenure.ancestryText = text
 }
 
 /** The timelines whose place the operator has given to a recovered cluster, whatever it lacks of them. */

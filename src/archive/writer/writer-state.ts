@@ -3,6 +3,7 @@ import type { RunWriter } from './run-writer.js'
 
 /** One uninterrupted stretch of writing. */
 export interface Tenure {
+  readonly timeline: string
   readonly run: RunWriter
   /** Whether the period has a base, without which its segments cannot be restored. */
   hasBase: boolean
@@ -10,6 +11,8 @@ export interface Tenure {
   isNew: boolean
   /** Where the archive ended during a pause in writes, until it has been checked for other writers. */
   pausedIndex?: number | undefined
+  /** The ancestry that this writer has last stored. */
+  ancestryText?: string
   runCheckAtMs: number
   baseCheckAtMs: number
 }

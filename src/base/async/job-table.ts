@@ -39,6 +39,9 @@ export const jobTable = {
   'auto-compaction': { everyMs: '--auto-compaction-retention', firstMs: 0 },
   'early compaction': { everyMs: 1000, firstMs: 0 },
   'promoting a learner': { everyMs: 500, onLeaderOnly: true },
+  'noting the members that return after a recovery': { everyMs: 1000, onLeaderOnly: true },
+  // Reads the backup only after a recovery, and less often once that is complete.
+  'reading the offers of awaited members': { everyMs: 5000, onLeaderOnly: true },
   // Gives a restarted member time to catch up and accept reconnecting clients.
   'comparing hashes after a start': { everyMs: never, firstMs: 5000 },
   'comparing the hashes of a compaction': {

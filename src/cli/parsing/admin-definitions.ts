@@ -37,7 +37,8 @@ const member = {
     {
       name: 'remove',
       summary: 'Remove a member permanently',
-      details: 'Fails if too few of the other voters respond to form a quorum.',
+      details:
+        'Fails if too few of the other voters respond to form a quorum. Also accepts a former member that `status` names after a recovery.',
       operands: [existingMember],
       flags: [flag('--force', 'Leave the quorum check to the server'), ...changeFlags],
     },

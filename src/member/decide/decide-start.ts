@@ -202,7 +202,7 @@ async function withInitialMembers({
   }
 }
 
-async function openTls({ configuration, environment }: Startup): Promise<MemberTls> {
+export async function openTls({ configuration, environment }: Startup): Promise<MemberTls> {
   if (configuration.clientTls === undefined && configuration.peerTls === undefined) {
     return { clients: undefined, peers: undefined }
   }

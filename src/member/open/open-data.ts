@@ -18,6 +18,7 @@ import { PeerHost } from '../peers/peer-host.js'
 import { PeerRejections } from '../peers/peer-rejections.js'
 import { diskProblems, storeProblems, syncProblems } from '../report/local-problems.js'
 import { ProcessStatuses } from '../report/process-statuses.js'
+import { RecoveryProgress } from '../report/recovery-progress.js'
 import { tlsProblems } from '../report/tls-status.js'
 import type { IdentifiedStartup, Startup } from '../startup.js'
 import { startsEmpty } from '../startup.js'
@@ -83,7 +84,9 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   await directory?.minVersion.settled()
   const activity = new ActivityLog(clock)
   cleanup.defer(async () => activity.close())
-  const statuses = new ProcessStatuses({ ...storeOptions, store, activity })
+  const progress = new RecoveryProgress(startup, store, peers)
+  problems.register(() => progress.problems)
+  const statuses = new ProcessStatuses({ ...storeOptions, store, activity, progress })
   await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   reviewWhileEmpty(startup, peers)

@@ -1,4 +1,5 @@
 import type { MemberActivities, MemberStatuses } from '../../api/grpc/index.js'
+import { decodeOffer, type Offer } from '../../archive/format/index.js'
 import { lazy } from '../../base/async/lazy.js'
 import { asProgram } from '../../base/caller.js'
 import { toHexId } from '../../base/ids.js'
@@ -46,6 +47,8 @@ export class PeerHost {
   readonly requests: PeerRequests
   /** Whether the latest start decision was to create a cluster. */
   mayCreate: boolean
+  /** Receives the offer of a member that a recovery has left behind. */
+  onReport: ((offer: Offer) => Promise<void>) | undefined
   readonly #identityGate: IdentityGate
   readonly #network: PeerConnections
   readonly #members: KnownMembers
@@ -171,6 +174,8 @@ export class PeerHost {
     }
     // An empty directory looks like any other until it has been opened.
     if (!this.directory.isOpen) return undefined
+    const reported = request.strandedOffer && decodeOffer(request.strandedOffer)
+    if (reported) await this.onReport?.(reported)
     const cluster = await this.#members.describe(request, (id) => this.requests.hasRun(id))
     const { history: store, recorded } = this.#members
     const history =

@@ -16,6 +16,7 @@ export type SourceKind = 'local' | 'backup' | 'snapshot'
 export interface RecoveryFacts {
   readonly name: string
   readonly peerUrls: readonly string[]
+  readonly initialCluster?: readonly Pick<ArchivedMember, 'name' | 'peerUrls'>[]
   /** This member's `metastore recover` command, for the next steps. */
   readonly command: string
   /** The key file of the configured backup, for the next steps. */

@@ -44,6 +44,7 @@ export async function look(run: Run, known: Known = {}): Promise<RecoveryFacts> 
   const { configuration, environment, command, from, source, isStarting = false } = run
   const own = {
     ...machineOf(configuration),
+    initialCluster: configuration.initialCluster,
     command,
     from,
     isStarting,

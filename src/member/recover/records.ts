@@ -13,6 +13,7 @@ import type { JoinRecord, SeedRecord } from '../data-directory/recovery-record.j
 import { defaultRaise } from '../install/restore/restore.js'
 import { copiesOf, seedsOf, startedForks, waivesLocal } from './copies.js'
 import { type RecoveryFacts, runningPeers, storedClusterIds } from './facts.js'
+import { awaitedBy } from './former-voters.js'
 import type { JoinPlan, SeedPlan } from './plan.js'
 
 const epochMs = Date.UTC(2020, 0, 1)
@@ -144,6 +145,7 @@ export function withFork(
     parent: extentOf(source),
     givenUp: least.givenUp,
     replaces: [...new Set(replaces)].slice(0, maxReplaced),
+    awaited: awaitedBy(facts, seed.id),
   }
   return { ...seed, highest, ancestry: ancestryAfter(source, fork) }
 }

@@ -26,6 +26,7 @@ import {
 } from '../../wire/index.js'
 import type { PeerHost } from '../peers/peer-host.js'
 import type { ConnectedStartup } from '../startup.js'
+import type { RecoveryProgress } from './recovery-progress.js'
 import { certificateStatuses } from './tls-status.js'
 
 export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
@@ -40,6 +41,7 @@ export interface ProcessStatusesOptions
   readonly peers: PeerHost
   readonly store: ReplicatedStore
   readonly activity: ActivityLog
+  readonly progress: RecoveryProgress
 }
 
 /**
@@ -68,7 +70,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
   }
 
   own(): MemberStatus {
-    const { environment, store, tls, peers, problems } = this.#options
+    const { environment, store, tls, peers, problems, progress } = this.#options
     const memberId = store.getRaftStatus().nodeId
     const findings = problems.current()
     const descriptions = unhealthyKinds.flatMap((kind) =>
@@ -78,6 +80,11 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
     )
     const peerIds = peers.members.map(({ id }) => id).filter((id) => id !== memberId)
     const backups = this.backups()
+    const awaited = progress.awaited.map(({ id, name, peerUrls }) => ({
+      memberId: id,
+      name,
+      peerUrls: [...peerUrls],
+    }))
     return MemberStatus.create({
       memberId,
       status: statusOf(store, versions),
@@ -88,6 +95,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
       version: environment.tuning?.release?.version ?? metastoreVersion,
       historySeconds: store.historySeconds,
       hasMemoryAlarm: store.memoryStatus().alarms > 0,
+      recovery: awaited.length > 0 ? { awaited } : undefined,
       links: { down: peerIds.filter((id) => !peers.isConnected(id)).map(toHexId) },
     })
   }

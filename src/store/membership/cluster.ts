@@ -31,7 +31,7 @@ import {
 import type { StoreContext } from '../context.js'
 import { internalHeader } from '../proposal-rules/headers.js'
 import type { CallerOptions, Cluster } from '../store.js'
-import { ancestryCommand } from './ancestry-record.js'
+import { ancestryCommand, recordedAncestry } from './ancestry-record.js'
 import { followLeadership } from './leadership.js'
 import {
   type ClusterCondition,
@@ -62,7 +62,7 @@ const responsePollMs = 10
 export interface ClusterServiceParts
   extends Pick<
     StoreContext,
-    'node' | 'headers' | 'proposer' | 'members' | 'clock' | 'random' | 'logger'
+    'engine' | 'node' | 'headers' | 'proposer' | 'members' | 'clock' | 'random' | 'logger'
   > {
   readonly electionTimeoutMs: number
   readonly limits: MemberLimits
@@ -86,6 +86,10 @@ interface Recovery {
 /** Moves data off a running member. Throws to reject the member's removal. */
 type Drain = (id: bigint, signal: CancelSignal) => Promise<void>
 
+/** Returns the new text of the ancestry, or the same text to leave it. */
+type Amendment = (ancestry: string, members: readonly MemberInfo[]) => string
+type RemovalAmendment = (...given: [...Parameters<Amendment>, removedId: bigint]) => string
+
 /** One log entry: the Raft configuration change and the matching member record updates. */
 interface PlannedChange {
   readonly raft: readonly MemberChange[]
@@ -107,6 +111,7 @@ export class ClusterService implements Cluster {
   /** Serializes membership changes. */
   readonly #changes = new Mutex()
   #drain: Drain | undefined
+  #removalAmendment: RemovalAmendment = (ancestry) => ancestry
   /** One for each pending request to remove this member. */
   readonly #ownRemovals = new Set<CancelSource>()
 
@@ -205,6 +210,40 @@ export class ClusterService implements Cluster {
     // An entry without effect would leave no gap, and so be sent to other members.
     if (revision <= this.#header().revision) return
     await this.#parts.proposer.propose({ raiseRevision: { revision } }, { ...asProgram, signal })
+  }
+
+  /**
+   * Rewrites the ancestry. Only the leader does, between membership changes, so no amendment undoes another.
+   * @throws MetastoreError `not-leader`
+   */
+  async amendAncestry(amend: Amendment, signal: CancelSignal): Promise<void> {
+    const amended = this.#changes.run(async () => {
+      const { node } = this.#parts
+      const { state, term } = node.status()
+      if (state !== 'leader') throw new MetastoreError('not-leader')
+      await node.readIndex({ signal })
+      await this.#amend(amend, term, signal)
+    })
+    await abortable(amended, signal)
+  }
+
+  /**
+   * Sets how the leader amends the ancestry before a removal. For an ID that is no member's, an amendment
+   * completes the request: that is how an operator confirms something that a recovery has left open.
+   */
+  amendAtRemoval(amend: RemovalAmendment): void {
+    this.#removalAmendment = amend
+  }
+
+  /** Returns whether the ancestry has changed. */
+  async #amend(amend: Amendment, onlyInTerm: number, signal: CancelSignal): Promise<boolean> {
+    const { engine, members, proposer } = this.#parts
+    const recorded = recordedAncestry(engine)
+    const amended = amend(recorded, members.list())
+    if (amended === recorded) return false
+    const publishMember = ancestryCommand(amended)
+    await proposer.propose({ publishMember }, { ...asProgram, signal, onlyInTerm })
+    return true
   }
 
   isRecoveredBy(id: string): boolean {
@@ -336,6 +375,12 @@ export class ClusterService implements Cluster {
     // After this, all changes made by earlier leaders have been applied.
     await node.readIndex({ signal })
     const { term, nodeId } = node.status()
+    if (request.remove !== undefined) {
+      const { id } = request.remove
+      const amend: Amendment = (...given) => this.#removalAmendment(...given, id)
+      const isAmended = await this.#amend(amend, term, signal)
+      if (isAmended && this.members.list().every((each) => each.id !== id)) return
+    }
     await this.#waitForFollowers(signal)
     const plan = () => {
       const now = node.status()

@@ -278,6 +278,7 @@ export interface MemberStatus {
   hasMemoryAlarm?: boolean | undefined
   links?: PeerLinks | undefined
   historySeconds?: number | undefined
+  recovery: RecoveryStatus | undefined
 }
 
 export const MemberStatus: MessageCodec<MemberStatus> = {
@@ -293,6 +294,7 @@ export const MemberStatus: MessageCodec<MemberStatus> = {
     hasMemoryAlarm: init.hasMemoryAlarm,
     links: init.links,
     historySeconds: init.historySeconds,
+    recovery: init.recovery,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -315,6 +317,7 @@ function readMemberStatus(reader: Reader): MemberStatus {
   let hasMemoryAlarm: boolean | undefined
   let links: PeerLinks | undefined
   let historySeconds: number | undefined
+  let recovery: RecoveryStatus | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -371,6 +374,13 @@ function readMemberStatus(reader: Reader): MemberStatus {
       case 80:
         historySeconds = reader.int64()
         break
+      case 90: {
+        const outer = reader.enter()
+        reader.once(recovery)
+        recovery = readRecoveryStatus(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -386,10 +396,16 @@ function readMemberStatus(reader: Reader): MemberStatus {
     hasMemoryAlarm,
     links,
     historySeconds,
+    recovery,
   }
 }
 
 function writeMemberStatus(message: MemberStatus, writer: Writer): void {
+  if (message.recovery !== undefined) {
+    const mark = writer.mark()
+    writeRecoveryStatus(message.recovery, writer)
+    writer.message(90, mark)
+  }
   if (message.historySeconds !== undefined) writer.int64(80, message.historySeconds)
   if (message.links !== undefined) {
     const mark = writer.mark()
@@ -423,6 +439,111 @@ function writeMemberStatus(message: MemberStatus, writer: Writer): void {
     StatusResponse.write(message.status, writer)
     writer.message(18, mark)
   }
+  if (message.memberId !== 0n) writer.id(8, message.memberId)
+}
+
+export interface RecoveryStatus {
+  awaited: readonly FormerMember[]
+}
+
+export const RecoveryStatus: MessageCodec<RecoveryStatus> = {
+  name: 'metastore.v1.RecoveryStatus',
+  create: (init = {}) => ({
+    awaited: init.awaited ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeRecoveryStatus(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readRecoveryStatus(new Reader(bytes)),
+  read: readRecoveryStatus,
+  write: writeRecoveryStatus,
+}
+
+function readRecoveryStatus(reader: Reader): RecoveryStatus {
+  const awaited: FormerMember[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        awaited.push(readFormerMember(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    awaited,
+  }
+}
+
+function writeRecoveryStatus(message: RecoveryStatus, writer: Writer): void {
+  for (let index = message.awaited.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeFormerMember(message.awaited[index] as FormerMember, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface FormerMember {
+  memberId: bigint
+  name: string
+  peerUrls: readonly string[]
+}
+
+export const FormerMember: MessageCodec<FormerMember> = {
+  name: 'metastore.v1.FormerMember',
+  create: (init = {}) => ({
+    memberId: init.memberId ?? 0n,
+    name: init.name ?? '',
+    peerUrls: init.peerUrls ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeFormerMember(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readFormerMember(new Reader(bytes)),
+  read: readFormerMember,
+  write: writeFormerMember,
+}
+
+function readFormerMember(reader: Reader): FormerMember {
+  let memberId = 0n
+  let name = ''
+  const peerUrls: string[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        memberId = reader.unsignedId()
+        break
+      case 18:
+        name = reader.string()
+        break
+      case 26:
+        peerUrls.push(reader.string())
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    memberId,
+    name,
+    peerUrls,
+  }
+}
+
+function writeFormerMember(message: FormerMember, writer: Writer): void {
+  for (let index = message.peerUrls.length - 1; index >= 0; index--) {
+    writer.string(26, message.peerUrls[index] as string)
+  }
+  if (message.name !== '') writer.string(18, message.name)
   if (message.memberId !== 0n) writer.id(8, message.memberId)
 }
 

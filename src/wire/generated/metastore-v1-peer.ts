@@ -64,6 +64,7 @@ export interface PeerClusterRequest {
   wantsSeedOffer?: boolean | undefined
   mayBeRemoved?: boolean | undefined
   wantsRecoveryOffer: boolean | undefined
+  strandedOffer: string | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -80,6 +81,7 @@ export const PeerClusterRequest: PeerClusterRequestCodec = {
     wantsSeedOffer: init.wantsSeedOffer,
     mayBeRemoved: init.mayBeRemoved,
     wantsRecoveryOffer: init.wantsRecoveryOffer,
+    strandedOffer: init.strandedOffer,
   }),
   encode: (message: PeerClusterRequest) => {
     const writer = messageWriter.begin()
@@ -100,6 +102,7 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
   let wantsSeedOffer: boolean | undefined
   let mayBeRemoved: boolean | undefined
   let wantsRecoveryOffer: boolean | undefined
+  let strandedOffer: string | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -127,6 +130,9 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
       case 64:
         wantsRecoveryOffer = reader.bool()
         break
+      case 74:
+        strandedOffer = reader.string()
+        break
       default:
         reader.skip(tag)
     }
@@ -140,10 +146,12 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
     wantsSeedOffer,
     mayBeRemoved,
     wantsRecoveryOffer,
+    strandedOffer,
   }
 }
 
 function writePeerClusterRequest(message: PeerClusterRequest, writer: Writer): void {
+  if (message.strandedOffer !== undefined) writer.string(74, message.strandedOffer)
   if (message.wantsRecoveryOffer !== undefined) writer.bool(64, message.wantsRecoveryOffer)
   if (message.mayBeRemoved !== undefined) writer.bool(56, message.mayBeRemoved)
   if (message.wantsSeedOffer !== undefined) writer.bool(48, message.wantsSeedOffer)

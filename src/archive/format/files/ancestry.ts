@@ -50,6 +50,28 @@ export interface Fork {
   readonly givenUp: readonly Extent[]
   /** The origins and forks whose members must stop serving. */
   readonly replaces: readonly string[]
+  /** The only part that changes once the history has begun. */
+  readonly awaited?: AwaitedMembers | undefined
+}
+
+/** The voters that a cluster had before its recovery. */
+export interface AwaitedMembers {
+  /** How many voters complete the recovery, or 0 once it is complete. */
+  readonly voters: number
+  readonly members: readonly AwaitedMember[]
+}
+
+export interface AwaitedMember {
+  /** Names it in a removal. It is not the former ID, which a restored seed may have taken. */
+  readonly id: bigint
+  readonly name: string
+  readonly peerUrls: readonly string[]
+  /** The voter that has taken its name or address. */
+  readonly successorId?: bigint | undefined
+  /** Set once its address belongs to the cluster again, or the operator has given it up. */
+  readonly isClosed?: boolean | undefined
+  /** Where its data ends, if it has reported writes that the recovered cluster lacks. */
+  readonly strandedRevision?: number | undefined
 }
 
 /** Oldest first. */
@@ -80,6 +102,15 @@ const extent = v.object({
   hasTopics: v.optional(v.boolean()),
 })
 
+const awaitedMember = v.object({
+  id: idSchema,
+  name: v.string(),
+  peerUrls: v.array(v.string()),
+  successorId: v.optional(idSchema),
+  isClosed: v.optional(v.boolean()),
+  strandedRevision: v.optional(countSchema),
+})
+
 export const forkSchema: v.GenericSchema<unknown, Fork> = v.object({
   id: v.string(),
   dateMs: v.number(),
@@ -87,6 +118,7 @@ export const forkSchema: v.GenericSchema<unknown, Fork> = v.object({
   parent: extent,
   givenUp: v.array(extent),
   replaces: v.array(v.string()),
+  awaited: v.optional(v.object({ voters: countSchema, members: v.array(awaitedMember) })),
 })
 
 export const historySchema: v.GenericSchema<unknown, History> = v.object({

@@ -1,4 +1,4 @@
-import { recoverySteps } from '../recovery-steps.js'
+import { anyRecoverCommand, recoverySteps } from '../recovery-steps.js'
 import type { ProblemKind } from './kind.js'
 
 export const availabilityKinds = {
@@ -31,6 +31,18 @@ export const availabilityKinds = {
     title: 'One more failure stops the cluster',
     remedy:
       'Bring back the members that are down before you stop another. Grow a cluster of two to three with `metastore member add NAME --peer-urls URLS` and `metastore member promote NAME`.',
+  },
+  'recovery-incomplete': {
+    severity: 'warning',
+    scope: 'cluster',
+    title: 'Members have not returned since a recovery',
+    remedy: [
+      'On the machine of each missing member, or its replacement:',
+      '1. Stop the member.',
+      `2. Run: \`${anyRecoverCommand}\``,
+      '3. Start the member.',
+      'To keep a smaller cluster instead, run `metastore member remove NAME` for each.',
+    ].join('\n'),
   },
   'peer-link-down': {
     severity: 'warning',

@@ -38,6 +38,22 @@ export const dataKinds = {
       '3. Start it.',
     ].join('\n'),
   },
+  'writes-stranded': {
+    severity: 'critical',
+    scope: 'cluster',
+    title: 'Former members have writes that the recovered cluster lacks',
+    remedy: [
+      'To keep their writes and lose all that this cluster has taken since its recovery:',
+      '1. Stop all members.',
+      '2. On the former member with the highest revision, run: `metastore recover --config-file FILE --from local`',
+      rejoinSteps,
+      'To keep this cluster and give their writes up, on each of those machines:',
+      '1. Stop the member.',
+      '2. Run: `metastore recover --config-file FILE --from cluster`',
+      '3. Start the member.',
+      'For one that will not return at that address, run `metastore member remove ID`.',
+    ].join('\n'),
+  },
   'data-corrupt': {
     severity: 'critical',
     scope: 'cluster',

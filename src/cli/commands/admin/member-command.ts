@@ -5,8 +5,8 @@ import { toHexId } from '../../../base/ids.js'
 import { redactUrl } from '../../../base/network/redact-url.js'
 import { pause, systemClock } from '../../../base/time/clock.js'
 import { type RemoteStore, readStatus } from '../../../client/index.js'
-import { ClusterService } from '../../../wire/generated/services.js'
-import type { Member } from '../../../wire/index.js'
+import { AdminService, ClusterService } from '../../../wire/generated/services.js'
+import { Member } from '../../../wire/index.js'
 import { printPreview } from '../../output/dry-run.js'
 import { formatTable, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
@@ -145,10 +145,14 @@ export function removeMember(
 ): Promise<void> {
   return withStore(command, process, async (store) => {
     const members = await readMembers(store)
-    const member = selectMember(members, command.operands[0] ?? '')
+    const [wanted = ''] = command.operands
+    const awaited = members.some((each) => matches(each, wanted)) ? [] : await readAwaited(store)
+    const member = selectMember([...members, ...awaited], wanted)
+    const isAwaited = awaited.includes(member)
     const voters = members.filter((each) => !each.isLearner && each !== member)
     if (voters.length === 0) throw new Error(`${describe(member)} is the only voter`)
-    if (!member.isLearner && !command.flags.force) await requireQuorum(store, member, voters)
+    if (!member.isLearner && !isAwaited && !command.flags.force)
+      await requireQuorum(store, member, voters)
     const fields = jsonOf(member)
     if (command.flags['dry-run']) {
       return printPreview({ action: `remove ${describe(member)}`, fields }, command, process)
@@ -156,7 +160,7 @@ export function removeMember(
     const remove = () => store.call(ClusterService.memberRemove, { id: member.id })
     await whenSettled(remove).catch(async (error: unknown) => {
       // A member that removes itself can stop before it responds.
-      if (!isUnavailable(error) || !(await wasRemoved(store, member))) throw error
+      if (isAwaited || !isUnavailable(error) || !(await wasRemoved(store, member))) throw error
     })
     if (!member.isLearner && voters.length < 3) {
       printProblem(process.stderr, 'warning: with fewer than 3 voters, no member may fail')
@@ -203,6 +207,21 @@ function wasRemoved(store: RemoteStore, member: Member): Promise<boolean> {
 async function readMembers(store: RemoteStore): Promise<readonly Member[]> {
   const request = { linearizable: true }
   return (await store.call(ClusterService.memberList, request, { repeatable: true })).members
+}
+
+/** The former members that a recovery still waits for. */
+async function readAwaited(store: RemoteStore): Promise<Member[]> {
+  try {
+    const { members } = await store.call(AdminService.getClusterStatus, {}, { repeatable: true })
+    const leader = members.find(({ memberId, status }) => status?.leader === memberId)
+    return (
+      leader?.recovery?.awaited.map((each) => Member.create({ ...each, id: each.memberId })) ?? []
+    )
+  } catch (error) {
+    // etcd lacks the method.
+    if (hasCode(error, 'unimplemented')) return []
+    throw error
+  }
 }
 
 /** etcdctl prints IDs without leading zeros. */
