@@ -18,6 +18,9 @@ Runs are deterministic: the same seed gives the same run.
   --planted     inject each planted bug and report how many seeds it takes to find it,
                 up to --seeds N (default 200)
   --plant TEXT  inject only bugs whose names contain TEXT
+  --recovery    run faults and \`recover\` in any order instead; ignores --twice
+  --shrink      with --recovery, reduce each failure to the steps that it needs
+  --steps TEXT  with --recovery, run these steps, such as '3 backup: blackout, recover a local'
   --topics      append to a topic instead, during moves, crashes, full disks and file damage;
                 takes only --seeds, --seed, --twice, --trace and --plant
   --volumes     lose any number of volumes instead, and start the members in any order;
@@ -45,6 +48,9 @@ const { values } = parseArgs({
     topics: { type: 'boolean', default: false },
     volumes: { type: 'boolean', default: false },
     drill: { type: 'boolean', default: false },
+    recovery: { type: 'boolean', default: false },
+    shrink: { type: 'boolean', default: false },
+    steps: { type: 'string' },
     ageing: { type: 'boolean', default: false },
     'topic-changes': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -63,10 +69,10 @@ else await findPlantedBugs()
 
 async function simulate(): Promise<void> {
   const { first, count } = wantedSeeds()
-  const { twice, trace, plant } = values
+  const { twice, trace, plant, steps, shrink } = values
   const members = values.members === undefined ? undefined : wholeNumber('members', values.members)
   const minutes = values.minutes === undefined ? Infinity : wholeNumber('minutes', values.minutes)
-  const simulation = { mode, members, twice, trace, plant }
+  const simulation = { mode, members, twice, trace, plant, steps, shrink }
   const summary = new Summary(simulation)
   process.stderr.write(`starting at seed ${first}, on Node ${process.version}\n`)
   await runSeeds(seedsFrom(first, count, minutes * 60_000), {

@@ -2,12 +2,15 @@ import { messageOf } from '../../src/base/errors/errors.js'
 import { TopicsRun } from '../topics/controller/topics-run.js'
 import { runAgeingSeed } from './ageing/ageing.js'
 import { runDrillSeed } from './drill/drill.js'
+import { runRecoverySeed } from './recovery/explore.js'
 import { runSeed } from './run/run-seed.js'
 import type { Outcome, Simulation } from './run/simulation.js'
 import { volumeBugs } from './volumes/planted-bugs.js'
 import { runVolumeSeed } from './volumes/volume-run.js'
 
-const { mode, members, twice, trace, plant }: Simulation = JSON.parse(process.argv[2])
+const { mode, members, twice, trace, plant, steps, shrink }: Simulation = JSON.parse(
+  process.argv[2],
+)
 const note = (line: string) => trace && process.stdout.write(`${line}\n`)
 
 for (const { name, inject } of volumeBugs) if (plant && name.includes(plant)) inject()
@@ -28,6 +31,9 @@ async function run(seed: number): Promise<Outcome> {
       if (!trace) Error.stackTraceLimit = 0
       await runDrillSeed(seed, {}, note)
       return {}
+    case 'recovery':
+      if (!trace) Error.stackTraceLimit = 0
+      return runRecoverySeed(seed, { members, steps, shrink, note })
     case 'topic-changes':
       await new TopicsRun(seed).play()
       return {}

@@ -1,6 +1,6 @@
 import type { RunCounts } from './cluster-run.js'
 
-export const modes = ['volumes', 'drill', 'ageing', 'topic-changes'] as const
+export const modes = ['volumes', 'drill', 'recovery', 'ageing', 'topic-changes'] as const
 
 /** What `npm run sim` does with each seed. The fields are named after its flags. */
 export interface Simulation {
@@ -8,6 +8,8 @@ export interface Simulation {
   readonly mode?: (typeof modes)[number]
   readonly members?: number
   readonly plant?: string
+  readonly steps?: string
+  readonly shrink?: boolean
   readonly twice?: boolean
   readonly trace?: boolean
 }
@@ -15,15 +17,21 @@ export interface Simulation {
 export interface Outcome {
   /** Undefined if the seed passed. */
   readonly failure?: string
+  /** The kinds of violation, which the summary counts. */
+  readonly kinds?: readonly string[]
   readonly counts?: RunCounts
 }
 
-export function replayCommand({ mode, members, plant, twice }: Simulation, seed: number): string {
+export function replayCommand(
+  { mode, members, plant, steps, twice }: Simulation,
+  seed: number,
+): string {
   const flags = [
     mode && `--${mode}`,
     `--seed ${seed}`,
     members && `--members ${members}`,
     plant && `--plant='${plant.replaceAll("'", "'\\''")}'`,
+    steps && `--steps '${steps}'`,
     twice && '--twice',
   ]
   return `npm run sim -- ${flags.filter(Boolean).join(' ')}`

@@ -10,11 +10,13 @@ export class Summary {
   private readonly beganMs = Date.now()
   private reportedMs = Date.now()
   private readonly sums = new Map<keyof RunCounts, number>()
+  private readonly kinds = new Map<string, number>()
 
   constructor(private readonly simulation: Simulation) {}
 
-  add(seed: number, { failure, counts }: Outcome): void {
+  add(seed: number, { failure, counts, kinds = [] }: Outcome): void {
     this.done++
+    for (const kind of kinds) this.kinds.set(kind, (this.kinds.get(kind) ?? 0) + 1)
     for (const [name, figure] of Object.entries(counts ?? {}) as [keyof RunCounts, number][]) {
       this.sums.set(name, (this.sums.get(name) ?? 0) + figure)
     }
@@ -35,6 +37,7 @@ export class Summary {
       `${this.done} seeds, ${this.failed.length} failed; ${seconds.toFixed(0)} s, ${perMinute} runs per minute\n`,
     )
     if (this.sums.size > 0) this.printCounts()
+    for (const [kind, seeds] of [...this.kinds].sort()) process.stdout.write(`${kind}: ${seeds}\n`)
     // CI shows the end of the output, and a failure may be an hour old.
     for (const seed of this.failed) this.printReplay(seed)
   }

@@ -46,6 +46,16 @@ export class MachineDisk extends SimulatedDisk {
     return new Map([...this.engines].filter(([folder]) => folder !== levelFolder))
   }
 
+  /** Fills an empty disk with a snapshot of this one, and returns it. */
+  copyTo(disk: MachineDisk): MachineDisk {
+    disk.restore('', this.copy(''))
+    for (const { rows, position, sizeBytes } of this.created) {
+      const state = { rows: new Map(rows), position, sizeBytes }
+      disk.created.push(Object.assign(new EngineDisk(), state))
+    }
+    return disk
+  }
+
   /** Creates the engine on first use. */
   async openEngine(folder: string): Promise<EngineDisk> {
     if (!this.engines.has(folder)) {

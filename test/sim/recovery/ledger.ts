@@ -1,0 +1,133 @@
+// All that the oracle knows: what clients were told, what each disk held, and what the operator agreed to.
+
+import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { CommandResult, Site } from './site.js'
+
+/** The life of one cluster, from a start on empty disks or a recovery. */
+export interface Era {
+  readonly beganMs: number
+  /** Undefined if empty members began it without an operator. */
+  readonly recovery?: {
+    /** The writes that its first member could have found, by where they were. */
+    readonly findable: ReadonlyMap<string, readonly string[]>
+    /** The writes of the source that the operator named. */
+    readonly promised: readonly string[] | undefined
+    /** The backup's losses so far, if the recovery could write to it. */
+    readonly published: number | undefined
+  }
+  /** The eras whose writes it began with, oldest first. Set at its first write. */
+  ancestors?: Era[]
+}
+
+export interface Write {
+  readonly revision: number
+  readonly atMs: number
+  readonly era: Era
+}
+
+export interface DiskRecord {
+  /** The acknowledged writes that its member last served. */
+  readonly keys: readonly string[]
+  era?: Era
+  readonly id?: bigint
+  readonly voters?: readonly bigint[]
+  isOld?: boolean
+  /** Whether the operator has chosen the cluster's data over these keys. */
+  isWaived?: boolean
+  /** Set once `recover` may have changed the disk. */
+  prepared?: { promised?: readonly string[]; hadBackup: boolean }
+  /** The backup's losses when `recover` ran here, and could write to it. */
+  offered?: number
+}
+
+/** Members that have just acknowledged a write each, and serve each other's. */
+export interface Group {
+  readonly names: readonly string[]
+  readonly keys: readonly string[]
+  readonly written: readonly string[]
+  readonly era: Era
+  readonly isNew: boolean
+}
+
+/** A member may act on what it found this long ago. */
+const noticeMs = 1000
+
+export class Ledger {
+  readonly writes = new Map<string, Write>()
+  readonly disks = new Map<string, DiskRecord>()
+  readonly eras: Era[] = []
+  readonly givenUp = new Set<string>()
+  /** When a prepared member was last running, and so may have begun a recovery. */
+  recoveringMs = -1
+  readonly #everOffered = new Set<string>()
+  readonly #site: Site
+
+  constructor(site: Site) {
+    this.#site = site
+    for (const name of site.names) this.forget(name)
+    site.onOpen = (name) => this.#opened(name)
+  }
+
+  forget(name: string): void {
+    this.disks.set(name, { keys: [] })
+  }
+
+  /** Those of `keys` that were acknowledged, and that the group lacks without consent. */
+  dropped(keys: readonly string[], group: Group): string[] {
+    return keys.filter(
+      (key) => this.writes.has(key) && !group.keys.includes(key) && !this.givenUp.has(key),
+    )
+  }
+
+  recordRun(name: string, { from, to }: RecoveryRequest, { plan, isDone }: CommandResult): void {
+    const site = this.#site
+    const disk = this.disks.get(name)
+    const hadBackup = site.has('backup') && site.backup.access === 'working'
+    if (hadBackup) for (const key of disk.keys) this.#everOffered.add(key)
+    if (hadBackup && plan && plan.action !== 'reject') disk.offered = site.backup.losses
+    // A run that failed or was killed may have taken effect.
+    if (plan && !isDone) return
+    disk.prepared = { hadBackup: hadBackup && isDone === true }
+    if (from === 'cluster') disk.isWaived = true
+    if (from === 'cluster' || (!from && !to)) return
+    const last = to?.kind === 'revision' ? to.revision : Infinity
+    const source = (from === 'local' ? disk.keys : site.backup.held).filter(
+      (key) => this.writes.get(key)?.revision <= last,
+    )
+    const isKnown = from === 'local' ? !disk.isWaived : hadBackup
+    if (isDone && isKnown) disk.prepared.promised = source
+    const seen = site.names
+      .filter((each) => each === name || (site.reaches(name, each) && site.machine(each).process))
+      .flatMap((each) => this.disks.get(each).keys)
+    const shown = to ? this.writes.keys() : [...seen, ...this.#everOffered, ...site.backup.everHeld]
+    for (const key of shown) if (!isKnown || !source.includes(key)) this.givenUp.add(key)
+  }
+
+  /** A prepared member that opens as the only voter has begun a cluster. */
+  async #opened(name: string): Promise<void> {
+    const site = this.#site
+    const { backup, nowMs } = site
+    const disk = this.disks.get(name)
+    if (
+      !disk.prepared ||
+      `${await site.voters(name)}` !== `${site.store(name)?.getRaftStatus().nodeId}`
+    )
+      return
+    const isSteady = nowMs - site.changedMs > noticeMs
+    const isReadable = isSteady && backup.access !== 'unreachable'
+    const findable = new Map<string, readonly string[]>()
+    if (isReadable) findable.set('the backup', backup.held)
+    for (const [other, { keys, offered, isWaived }] of this.disks) {
+      const isUp = site.store(other) && nowMs - site.launches.get(other).atMs > noticeMs
+      const isReachable = isSteady && isUp && site.reaches(name, other)
+      if (!isWaived && (isReachable || (isReadable && offered === backup.losses)))
+        findable.set(other, keys)
+    }
+    const { promised, hadBackup } = disk.prepared
+    const published =
+      hadBackup && isSteady && backup.access === 'working' ? backup.losses : undefined
+    disk.era = { beganMs: nowMs, recovery: { findable, promised, published } }
+    disk.prepared = undefined
+    this.eras.push(disk.era)
+  }
+}

@@ -1,0 +1,144 @@
+import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { Oracle } from './oracle.js'
+import type { CommandResult, Site } from './site.js'
+
+const maxRounds = 6
+
+/** Runs `recover --yes`, and does what the manual, the plans, the members and the status say. */
+export class Operator {
+  constructor(
+    private readonly site: Site,
+    private readonly oracle: Oracle,
+  ) {}
+
+  /** Runs on all the machines at once. With `starts`, each starts as soon as its run succeeds. */
+  async recover(
+    names: readonly string[],
+    request: RecoveryRequest,
+    { starts = true, meanwhile = async () => {} } = {},
+  ): Promise<CommandResult[]> {
+    const { site, oracle } = this
+    await site.stop(names)
+    await site.backup.audit()
+    const runs = names.map(async (name) => {
+      const result = await site.recoverOn(site.machine(name), site.flagsOf(name), request)
+      site.note(`  recover ${name} ${JSON.stringify(request)}: ${printed(result).join(' | ')}`)
+      oracle.ledger.recordRun(name, request, result)
+      if (starts && succeeded(result)) site.launch(name)
+      return result
+    })
+    await meanwhile()
+    const results = await site.complete(Promise.all(runs))
+    for (const [at, name] of names.entries()) await oracle.checkRun(name, request, results[at])
+    return results
+  }
+
+  /** Once the faults have stopped, this must end in one healthy cluster. */
+  async finish(): Promise<void> {
+    const { site, oracle } = this
+    const hasData = (name: string) => oracle.ledger.disks.get(name).keys.length > 0
+    await site.backup.audit()
+    if (!site.names.some(hasData) && site.backup.held.length === 0) return
+    let obstacle: string | undefined
+    for (let round = 0; round < maxRounds; round++) {
+      for (const name of site.names) site.launch(name)
+      await this.#look(round === 0 ? 4000 : 12_000)
+      const order = site.names.toSorted((x, y) => Number(hasData(y)) - Number(hasData(x)))
+      for (const name of order) {
+        if (oracle.serving.includes(name) && !(await site.isMisplaced(name))) continue
+        // A hint names a source for the case that waiting does not help.
+        const isStuck = round > 1 && oracle.serving.length === 0
+        await this.#follow(name, (isStuck && requestIn(site.adviceOf(name))) || {})
+      }
+      obstacle = await this.#checkStatus()
+      if (obstacle === undefined) return
+      site.note(`  ${obstacle}`)
+    }
+    oracle.report(6, 'the printed steps never end', obstacle)
+  }
+
+  async #look(limitMs: number, names?: readonly string[]): Promise<void> {
+    await this.site.settle(limitMs, names)
+    await this.oracle.observe()
+  }
+
+  async #follow(name: string, request: RecoveryRequest, depth = 0): Promise<void> {
+    const [result] = await this.recover([name], request)
+    if (succeeded(result)) return this.#look(5000, [name])
+    if (depth === 2) return
+    const lines = result.plan?.next ?? printed(result)
+    const first = /on the machine of member (\w): stop it/.exec(lines[0] ?? '')?.[1]
+    if (first !== undefined) {
+      await this.#follow(first, {}, depth + 1)
+      return this.#follow(name, request, depth + 1)
+    }
+    const line = lines.find((each) => requestIn(each))
+    if (line === undefined) return
+    if (line.includes('stop every member')) await this.site.stop(this.site.names)
+    const there = /member (\w), stop it and run there/.exec(line)?.[1]
+    await this.#follow(there ?? name, requestIn(line), depth + 1)
+  }
+
+  /** Returns what is still wrong, after applying its remedy. */
+  async #checkStatus(): Promise<string | undefined> {
+    const { site, oracle } = this
+    const [group, rival] = oracle.groups
+    if (rival) return this.#keep(group.names).then(() => 'there are separate clusters')
+    const absent = site.names.filter((name) => !oracle.serving.includes(name))
+    if (absent.length > 0) return `${absent} do not serve: ${site.adviceOf(absent[0])}`
+    // A gap is reported for an hour, and nothing repairs the files that a fault destroyed.
+    const lasting = ['backup-gap', ...(site.backup.losses > 0 ? ['backup-unrestorable'] : [])]
+    let hasPassed = false
+    for (let waitMs = 1200; ; waitMs *= 2) {
+      const findings = (await site.findings('a'))?.filter(({ id }) => !lasting.includes(id))
+      if (findings === undefined) return 'the status fails'
+      if (findings.length === 0 && (await this.#isBackedUp(group.keys))) return undefined
+      hasPassed ||= findings.length === 0
+      const obstacle =
+        findings.map(({ id, detail }) => `${id} (${detail})`).join(', ') ||
+        'the status passes, but the backup lacks writes'
+      const needsChoice = findings.some(({ remedy }) => remedy.includes('--from local'))
+      if (hasPassed && needsChoice && group.era.recovery)
+        oracle.report(5, 'the status passes, and then asks for another recovery', obstacle)
+      if (waitMs > 4000 && needsChoice) return this.#keep(group.names).then(() => obstacle)
+      // The next round starts them with the current list.
+      if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))
+        return site.stop(site.names).then(() => obstacle)
+      if (waitMs > 32_000) return obstacle
+      await site.wait(waitMs)
+    }
+  }
+
+  /** The manual's "Choose between two histories". */
+  async #keep(names: readonly string[]): Promise<void> {
+    const { site } = this
+    const leader =
+      names.find((name) => site.store(name)?.getRaftStatus().state === 'leader') ?? names[0]
+    const others = site.names.filter((name) => name !== leader)
+    await site.stop([...others, leader])
+    await this.#follow(leader, { from: 'local' })
+    for (const name of others) await this.#follow(name, { from: 'cluster' })
+  }
+
+  async #isBackedUp(keys: readonly string[]): Promise<boolean> {
+    const { backup } = this.site
+    if (!this.site.has('backup') || backup.losses > 0) return true
+    await backup.audit()
+    return keys.every((key) => backup.held.includes(key))
+  }
+}
+
+function succeeded({ isDone, plan }: CommandResult): boolean {
+  return isDone || plan?.action === 'nothing'
+}
+
+function printed({ plan, error }: CommandResult): string[] {
+  if (plan === undefined) return error?.message.split('\n') ?? ['killed']
+  const action = plan.action === 'seed' ? `seed from ${plan.source}` : plan.action
+  return [action, plan.reason, ...plan.givesUp.map((loss) => `gives up ${loss}`), ...plan.next]
+}
+
+function requestIn(text: string): RecoveryRequest | undefined {
+  const from = /metastore recover.* --from (local|backup|cluster)\b/.exec(text)?.[1]
+  return from === undefined ? undefined : { from: from as 'local' | 'backup' | 'cluster' }
+}

@@ -1,0 +1,130 @@
+import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import { writtenRange } from './backup.js'
+import { type Group, Ledger } from './ledger.js'
+import { type Evidence, rules } from './rules.js'
+import type { CommandResult, Site } from './site.js'
+
+const requestMs = 500
+/** How long a running member may take to notice a change. */
+const graceMs = 40_000
+
+/** Acts as the clients, keeps the ledger, and applies the rules. */
+export class Oracle {
+  readonly ledger: Ledger
+  /** The first instance of each kind of violation. The run continues, so that none hides another. */
+  readonly violations = new Map<string, string>()
+  groups: Group[] = []
+  readonly #site: Site
+  #written = 0
+
+  constructor(site: Site) {
+    this.#site = site
+    this.ledger = new Ledger(site)
+  }
+
+  get serving(): string[] {
+    return this.groups.flatMap(({ names }) => names)
+  }
+
+  report(rule: number, kind: string, detail: string): void {
+    const title = `rule ${rule}, ${kind}`
+    if (this.violations.has(title)) return
+    this.violations.set(title, detail)
+    this.#site.note(`  VIOLATION of ${title}: ${detail}`)
+  }
+
+  async checkRun(name: string, request: RecoveryRequest, result: CommandResult): Promise<void> {
+    for (const rule of rules)
+      await rule.afterRun?.(this.#evidence(rule.number), { name, request, ...result })
+  }
+
+  /** Writes and reads through every member. */
+  async observe(): Promise<void> {
+    const site = this.#site
+    for (const endMs = site.nowMs + graceMs; ; await site.wait(2500)) {
+      let isSuspect = false
+      this.groups = await this.#probe()
+      for (const rule of rules) {
+        const evidence = this.#evidence(rule.number)
+        await rule.afterStep?.(evidence, (kind, detail) => {
+          if (site.nowMs > endMs) evidence.report(kind, detail)
+          isSuspect ||= !this.violations.has(`rule ${rule.number}, ${kind}`)
+        })
+      }
+      for (const { names, keys, era } of this.groups) {
+        for (const name of names) {
+          const id = site.store(name)?.getRaftStatus().nodeId
+          this.ledger.disks.set(name, { keys, era, id, voters: await site.voters(name) })
+        }
+      }
+      if (!isSuspect) return
+    }
+  }
+
+  #evidence(rule: number): Evidence {
+    const { ledger, groups } = this
+    return { site: this.#site, ledger, groups, report: this.report.bind(this, rule) }
+  }
+
+  async #probe(): Promise<Group[]> {
+    const site = this.#site
+    const { writes, disks, eras } = this.ledger
+    if (site.names.some((name) => disks.get(name).prepared && site.machine(name).process))
+      this.ledger.recoveringMs = site.nowMs
+    const led = site.names.filter((name) => site.hasLeader(name))
+    const puts = await this.#onEach(led, async (name) => {
+      const key = `k${this.#written++}`
+      const { header } = await site.store(name).put({ key: Buffer.from(key) })
+      return { key, revision: header.revision }
+    })
+    const views = await this.#onEach(puts.keys(), async (name) => {
+      const { kvs } = await site.store(name).range(writtenRange)
+      return kvs.map(({ key }) => String(key))
+    })
+    const groups: Group[] = []
+    for (const [name, keys] of views) {
+      if (groups.some(({ names }) => names.includes(name))) continue
+      const shares = (one: string, other: string) => views.get(one).includes(puts.get(other).key)
+      const names = [...views.keys()]
+        .filter((each) => shares(name, each) || shares(each, name))
+        .sort()
+      const acknowledged = (each: string) => `${views.get(each).filter((key) => writes.has(key))}`
+      if (new Set(names.map(acknowledged)).size > 1)
+        this.report(1, 'members of one cluster serve different data', `${names}`)
+      const leader = names.find((each) => site.store(each)?.getRaftStatus().state === 'leader')
+      const held = names.map((each) => disks.get(each).era)
+      const sources = eras.filter((each) => keys.some((key) => writes.get(key)?.era === each))
+      const isContinued = (each: Group['era']) =>
+        each.ancestors ? each === sources.at(-1) : each === disks.get(leader ?? name).era
+      const era = eras.findLast((each) => held.includes(each) && isContinued(each)) ?? {
+        beganMs: site.nowMs,
+      }
+      if (!eras.includes(era)) eras.push(era)
+      const isNew = era.ancestors === undefined
+      era.ancestors ??= sources
+      const written = names.map((each) => puts.get(each))
+      for (const { key, revision } of written) writes.set(key, { revision, era, atMs: site.nowMs })
+      groups.push({ names, keys, era, isNew, written: written.map(({ key }) => key) })
+      const list = written.map(({ key, revision }) => `${key}@${revision}`)
+      site.note(`    ${names} serve ${keys.length} keys in era ${eras.indexOf(era)}: ${list}`)
+    }
+    for (const name of site.names) {
+      const { process, failure } = site.machine(name)
+      if (views.has(name) || !(process || failure)) continue
+      const advice = site.adviceOf(name).replaceAll('\n', ' ')
+      const { state, nodeId } = site.store(name)?.getRaftStatus() ?? {}
+      const voters = await site.voters(name)
+      const role =
+        state && `is a ${voters.includes(nodeId) ? state : 'learner'}, ${voters.length} vote`
+      site.note(`    ${name} ${role ?? (process ? 'waits' : 'exited')}: ${advice}`)
+    }
+    return groups
+  }
+
+  async #onEach<T>(names: Iterable<string>, request: (name: string) => Promise<T>) {
+    const results = new Map<string, T>()
+    const requests = [...names].map(async (name) => results.set(name, await request(name)))
+    await this.#site.attempt(Promise.allSettled(requests), requestMs)
+    return new Map(results)
+  }
+}

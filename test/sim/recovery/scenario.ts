@@ -1,0 +1,79 @@
+// What a seed does, as text that can be edited and replayed: `3 backup auto: blackout, recover a local`.
+
+import { seededRandom } from '../../support/seeded-random.js'
+import { type Feature, features, namesOf, type Setup } from './site.js'
+import { steps } from './steps.js'
+
+export interface Scenario extends Setup {
+  readonly steps: readonly string[]
+}
+
+export function drawScenario(seed: number, members?: number): Scenario {
+  const { below } = seededRandom(seed)
+  const pick = <T>(items: readonly T[]): T => items[below(items.length)]
+  const size = members ?? pick([1, 1, 3, 3, 3, 3, 3, 5])
+  const chosen: Feature[] = below(3) > 0 ? ['backup'] : []
+  // Encryption in JavaScript is slow.
+  if (chosen.length > 0 && below(25) === 0) chosen.push('keys')
+  if (below(3) > 0) chosen.push('auto')
+  if (below(3) === 0) chosen.push('wal')
+  const names = namesOf(size)
+  const one = () => pick(names)
+  const some = () => names.filter(() => below(2) === 0).join('') || one()
+  const named = chosen.includes('backup') ? ['backup', 'to'] : []
+  const source = () => pick(['any', 'any', 'any', 'any', 'local', 'local', 'cluster', ...named])
+  const operands = { one, some, source, count: () => 1 + below(pick([10, 40, 120])) }
+  const pool = Object.entries(steps).flatMap(([name, { weight, needs }]) =>
+    needs && !chosen.includes(needs) ? [] : Array<string>(weight).fill(name),
+  )
+  const draw = (name: string) =>
+    [name, ...steps[name].takes.map((kind) => operands[kind]())].join(' ')
+  const any = (count: number) => Array.from({ length: count }, () => draw(pick(pool)))
+  // Most steps are harmless while a quorum runs, and every source is right while all are equal.
+  const incident = () => [
+    ...(below(2) === 0 ? [`${pick(['kill', 'partition'])} ${one()}`] : []),
+    draw(pick(['blackout', 'blackout', 'blackout', 'kill', 'wipe'])),
+    ...any(below(3)),
+    draw(pick(['recover', 'recover', 'race', 'prepare', 'interrupt'])),
+    ...any(1 + below(4)),
+  ]
+  const drawn = [...any(below(3)), ...incident(), ...(below(3) === 0 ? incident() : [])]
+  return { size, features: chosen, steps: drawn }
+}
+
+export function formatScenario({ size, features, steps }: Scenario): string {
+  return `${[size, ...features].join(' ')}: ${steps.join(', ')}`
+}
+
+export function parseScenario(text: string): Scenario {
+  const [setup, list = ''] = text.split(':')
+  const [size, ...chosen] = setup.trim().split(' ') as [string, ...Feature[]]
+  if (!/^[1-5]$/.test(size) || chosen.some((each) => !features.includes(each)))
+    throw new Error(`invalid setup "${setup}": give 1 to 5, then any of ${features.join(', ')}`)
+  const machine = `[${namesOf(Number(size)).join('')}]`
+  const source = '(any|local|cluster|backup|to)'
+  const patterns = { one: machine, some: `${machine}+`, source, count: '\\d+' }
+  const given = list.split(',').flatMap((step) => step.trim() || [])
+  for (const step of given) {
+    const [name] = step.split(' ')
+    if (!Object.hasOwn(steps, name))
+      throw new Error(`unknown step "${name}": use ${Object.keys(steps).join(', ')}`)
+    const pattern = [name, ...steps[name].takes.map((kind) => patterns[kind])].join(' ')
+    if (!new RegExp(`^${pattern}$`).test(step))
+      throw new Error(`invalid step "${step}": it must match ${pattern}`)
+  }
+  return { size: Number(size), features: chosen, steps: given }
+}
+
+/** Removes steps until each one is needed for the failure. */
+export async function shrink(
+  scenario: Scenario,
+  fails: (scenario: Scenario) => Promise<boolean>,
+): Promise<Scenario> {
+  let least = scenario
+  for (let at = scenario.steps.length - 1; at >= 0; at--) {
+    const fewer = { ...least, steps: least.steps.toSpliced(at, 1) }
+    if (await fails(fewer)) least = fewer
+  }
+  return least === scenario ? least : shrink(least, fails)
+}

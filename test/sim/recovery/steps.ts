@@ -1,0 +1,169 @@
+// Everything that can happen. Each step must be possible in any state, so that a list can shrink.
+
+import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import { bucketUrl } from '../world/bucket.js'
+import { clusterFlags, type SimulatedMachine } from '../world/machine.js'
+import type { MachineDisk } from '../world/machine-disk.js'
+import { keyFile } from './backup.js'
+import type { DiskRecord } from './ledger.js'
+import type { Operator } from './operator.js'
+import type { Oracle } from './oracle.js'
+import type { Feature, Site } from './site.js'
+
+export interface Stage {
+  readonly site: Site
+  readonly oracle: Oracle
+  readonly operator: Operator
+  /** What `save` has copied, for `old-disk`. */
+  readonly images: Map<string, { disk: MachineDisk; record: DiskRecord }>
+}
+
+interface Step {
+  readonly weight: number
+  /** One member (`a`), some members (`ac`), a source, or a number. */
+  readonly takes: readonly ('one' | 'some' | 'source' | 'count')[]
+  readonly run: (stage: Stage, ...operands: string[]) => unknown
+  readonly needs?: Feature
+}
+
+function step(weight: number, takes: Step['takes'], run: Step['run'], needs?: Feature): Step {
+  return { weight, takes, run, needs }
+}
+
+export const steps: Record<string, Step> = {
+  start: step(14, ['some'], ({ site }, names) => {
+    for (const name of names) site.launch(name)
+  }),
+  kill: step(3, ['some'], ({ site }, names) => {
+    for (const name of names) site.machine(name).kill()
+  }),
+  blackout: step(3, [], ({ site }) => {
+    for (const name of site.names) site.machine(name).kill('power')
+  }),
+  wait: step(2, [], ({ site }) => site.wait(6000)),
+  partition: step(3, ['some'], ({ site }, names) => site.partition([...names])),
+  heal: step(2, [], ({ site }) => site.partition([])),
+  move: step(2, ['some'], ({ site }, names) => {
+    for (const name of names) site.move(name)
+  }),
+
+  wipe: step(4, ['some'], ({ site, oracle }, names) => {
+    for (const name of names) {
+      site.machine(name).wipeDisk()
+      oracle.ledger.forget(name)
+    }
+  }),
+  save: step(1, [], ({ site, oracle, images }) => {
+    site.backup.save()
+    for (const [name, record] of oracle.ledger.disks)
+      images.set(name, { disk: site.copyOf(site.machine(name).disk), record: { ...record } })
+  }),
+  'old-disk': step(2, ['one'], ({ site, oracle, images }, name) => {
+    const { disk, record } = images.get(name)
+    site.machine(name).kill()
+    site.machine(name).disk = site.copyOf(disk)
+    oracle.ledger.disks.set(name, { ...record, isOld: true, offered: undefined })
+  }),
+  damage: step(2, ['one'], (stage, name) => {
+    const disk = spoil(stage, name)
+    for (const path of disk.filesUnder('').filter((each) => each.endsWith('.log'))) {
+      disk.file(path).write(Buffer.alloc(64, 0xff), 30)
+      disk.file(path).sync()
+    }
+  }),
+  'lose-wal': step(4, ['one'], (stage, name) => spoil(stage, name).erase('/wal'), 'wal'),
+  fill: step(2, ['one'], ({ site }, name) => {
+    const { disk } = site.machine(name)
+    disk.capacityBytes = disk.usedBytes
+  }),
+
+  'backup-down': step(2, [], ({ site }) => site.setBackupAccess('unreachable'), 'backup'),
+  'backup-read-only': step(2, [], ({ site }) => site.setBackupAccess('read-only'), 'backup'),
+  'backup-up': step(2, [], ({ site }) => site.setBackupAccess('working'), 'backup'),
+  'backup-old': step(1, [], ({ site }) => site.backup.revert(), 'backup'),
+  'backup-damage': step(1, ['count'], ({ site }, at) => site.backup.damage(Number(at)), 'backup'),
+  'change-key': step(20, ['some'], changeKey, 'keys'),
+
+  recover: step(8, ['one', 'source'], (stage, name, source) =>
+    stage.operator.recover([name], requestFor(stage, source)),
+  ),
+  prepare: step(4, ['some', 'source'], (stage, names, source) =>
+    stage.operator.recover([...names], requestFor(stage, source), { starts: false }),
+  ),
+  race: step(2, [], ({ site, operator }) => operator.recover(site.names, {})),
+  interrupt: step(2, ['one', 'source', 'count'], (stage, name, source, count) =>
+    stage.operator.recover([name], requestFor(stage, source), {
+      starts: false,
+      meanwhile: () => killAfter(stage.site, name, Number(count)),
+    }),
+  ),
+  'interrupt-start': step(2, ['one', 'count'], async ({ site, oracle }, name, count) => {
+    site.launch(name)
+    await killAfter(site, name, Number(count))
+    if (oracle.ledger.disks.get(name).prepared) oracle.ledger.recoveringMs = site.nowMs
+  }),
+
+  rehearse: step(1, [], rehearse, 'backup'),
+  clone: step(1, ['one'], ({ site }, name) =>
+    runTrial(site, site.addMachine('trial', site.machine(name).disk), { from: 'local' }),
+  ),
+  'boot-copy': step(1, ['one'], async ({ site, oracle }, name) => {
+    // Nothing distinguishes a copy that restores or recovers the cluster from the member itself.
+    const { keys, prepared } = oracle.ledger.disks.get(name)
+    if (prepared || keys.length === 0) return
+    const copy = site.addMachine('trial', site.machine(name).disk)
+    copy.start(site.flagsOf(name))
+    await site.wait(3000)
+    copy.kill()
+  }),
+}
+
+function requestFor({ site, oracle }: Stage, source: string): RecoveryRequest {
+  if (source === 'any') return {}
+  if (source !== 'to') return { from: source as 'local' | 'backup' | 'cluster' }
+  const revisions = site.backup.held.map((key) => oracle.ledger.writes.get(key)?.revision ?? 0)
+  // The archive's first snapshot has one write per member.
+  const revision = Math.max(site.names.length + 2, ...revisions) - 1
+  return { to: { kind: 'revision', revision } }
+}
+
+/** Returns a disk whose writes no longer count as surviving. */
+function spoil({ site, oracle }: Stage, name: string): MachineDisk {
+  const { disks } = oracle.ledger
+  const { prepared } = disks.get(name)
+  site.machine(name).kill()
+  disks.set(name, { keys: [], prepared: prepared && { hadBackup: prepared.hadBackup } })
+  return site.machine(name).disk
+}
+
+/** The other members get the file at their next start. */
+function changeKey({ site }: Stage, names: string): void {
+  site.backup.keys.reverse()
+  for (const name of names) site.backup.giveKeys(site.machine(name).disk)
+}
+
+/** Counts changes to the disk and the backup, since a kill between two reads leaves the same state. */
+async function killAfter(site: Site, name: string, count: number): Promise<void> {
+  const machine = site.machine(name)
+  const changes = () => machine.disk.changes + site.backup.changes
+  const last = changes() + count
+  await site.wait(20_000, () => !machine.process || !!machine.member || changes() >= last)
+  machine.kill(count % 2 === 0 ? 'power' : 'process')
+}
+
+function rehearse({ site }: Stage): Promise<void> {
+  const from = { url: bucketUrl, keyFile: site.has('keys') ? keyFile : undefined }
+  return runTrial(site, site.addMachine('trial'), { from })
+}
+
+/** Recovers a separate cluster of one member, which must not affect production. */
+async function runTrial(site: Site, trial: SimulatedMachine, request: RecoveryRequest) {
+  const flags = [...clusterFlags(trial.name, [trial.name]), ...site.commonFlags]
+  const { isDone, plan, error } = await site.complete(site.recoverOn(trial, flags, request))
+  if (isDone) trial.start(flags)
+  await site.wait(5000, () => !trial.process || !!trial.member)
+  site.note(
+    `  the trial ${trial.member ? 'serves' : `fails: ${trial.failure ?? error ?? plan.reason}`}`,
+  )
+  trial.kill()
+}
