@@ -45,8 +45,8 @@ export async function* readChanges(
 
 /**
  * Detects missing changes. Apart from recorded gaps, revisions and sub-revisions are contiguous,
- * but no row marks the end of its revision.
- * A lookup confirms that: unlike a scan, it fails on an unreadable table.
+ * but no row marks the end of its revision. A lookup confirms that: unlike a scan, it fails on an
+ * unreadable table.
  */
 export class ChangeSequence {
   readonly #view: EngineView
