@@ -55,7 +55,6 @@ import {
   tombstoneOf,
 } from '../rows/rows.js'
 import type { Steps } from '../steps.js'
-import { indexChange } from '../stored-state.js'
 import { encodeLease } from '../tables/lease-table.js'
 import { recordAttributes, recordMembership } from '../tables/member-record.js'
 import { planRollback, requireUnchanged, type SkipRule } from '../writes/rollback-plan.js'
@@ -246,9 +245,9 @@ export function applyRaiseRevision(
   const last = write.revision
   if (revision <= last)
     return { response: RaiseRevisionResponse.create({ header: header(context) }) }
-  const marker = { key: changeRow(revision, 0), value: tombstoneOf(emptyBuffer).encoded }
-  stage.set(marker.key, marker.value)
-  indexChange(write.index, marker)
+  const { key, encoded, createRevision, version, lease, valueBytes } = tombstoneOf(emptyBuffer)
+  stage.set(changeRow(revision, 0), encoded)
+  write.index.restore(key, { main: revision, sub: 0, createRevision, version, lease, valueBytes })
   const gaps = RevisionGaps.read(stage).with({ last, next: revision, index })
   stage.set(revisionGapsRow, gaps.encode())
   const response = RaiseRevisionResponse.create({ header: ResponseHeader.create({ revision }) })

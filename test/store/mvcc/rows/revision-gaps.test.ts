@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { raiseRevision } from '../../../../src/store/backup/etcd-snapshot.js'
 import { MemoryEngine } from '../../../../src/store/engine/index.js'
 import { scheduleOf } from '../../../../src/store/maintenance/compaction.js'
 import { KeyValueState, restoreContents } from '../../../../src/store/mvcc/index.js'
@@ -38,6 +39,19 @@ test('a backup keeps the raised revision, the gaps, the hash and the times', asy
     ])
     expect(requiredVersion).toBe('0.3.0')
   }
+})
+
+test('a restored store is raised again', async () => {
+  const engine = new MemoryEngine()
+  const contents = raiseRevision((await raisedState()).capture(noPause), raised + 100)
+  await restoreContents(engine, contents, { index: 1, term: 1 })
+  const state = await KeyValueState.open(engine)
+  expect(state.gaps.latest).toBeUndefined()
+  await applyAll(state, raise(2 * raised), putAt(400))
+  const { batches } = await state.read(raised + 100, state.revision, { maxRows: 9, maxBytes: 999 })
+  expect(batches.map(({ revision }) => revision)).toEqual([2 * raised + 1])
+  const reopened = await KeyValueState.open(engine)
+  expect(await reopened.hashAll(noPause)).toEqual(await state.hashAll(noPause))
 })
 
 test('apply ignores gaps, as 0.8.0 does', async () => {
