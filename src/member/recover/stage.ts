@@ -71,7 +71,8 @@ export async function stageRestore(
     onProgress,
   })
   const { index, term, revision, timeMs, plan } = restored.replayed
-  const end = { index, term, revision, timeMs }
+  // A base alone has no time for a raised revision, and the restore would then not cover its own source.
+  const end = index === plan.through.index ? plan.through : { index, term, revision, timeMs }
   const warnings = [
     ...damagedBaseWarnings(restored),
     ...restored.warnings,
