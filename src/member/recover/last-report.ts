@@ -8,7 +8,7 @@ import {
   writeOffer,
 } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
-import { toAbortSignal } from '../../base/async/cancel-signal.js'
+import { abortable, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { withDeadline } from '../../base/time/clock.js'
 import { isPeerUrl } from '../../consensus/peers/index.js'
 import type { PeerCluster, PeerClusterRequest } from '../../wire/index.js'
@@ -93,6 +93,6 @@ async function inBackup<T>(
 ): Promise<T | undefined> {
   if (backupTarget === undefined || !configuration.backups?.continuous) return undefined
   return withDeadline({ clock, timeoutMs, signal }, (source) =>
-    use(backupTarget, toAbortSignal(source)),
+    abortable(use(backupTarget, toAbortSignal(source)), source),
   ).catch(() => undefined)
 }

@@ -7,7 +7,7 @@ import {
   type Offer,
   readOffers,
 } from '../../archive/format/index.js'
-import { type CancelSignal, toAbortSignal } from '../../base/async/cancel-signal.js'
+import { abortable, type CancelSignal, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { Job } from '../../base/async/jobs.js'
 import { toHexId } from '../../base/ids.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
@@ -131,7 +131,7 @@ export class RecoveryProgress {
     const fork = this.#fork
     if (fork === undefined || !mayGetReports(fork)) return
     const offers = await withDeadline({ clock: environment.clock, timeoutMs, signal }, (source) =>
-      readOffers(backupTarget, toAbortSignal(source)),
+      abortable(readOffers(backupTarget, toAbortSignal(source)), source),
     )
     await this.#record(offers, signal)
   }

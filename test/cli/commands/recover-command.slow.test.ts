@@ -50,6 +50,35 @@ test('recover shows its findings, and acts only on a stopped member after a yes'
   })
 })
 
+test('status --check fails after a recovery, until the operator removes the missing member', async () => {
+  await using folder = await temporaryFolder('recover')
+  const [dataDirectory, file] = [join(folder.path, 'data'), join(folder.path, 'saved.db')]
+  {
+    await using member = await startMember({ engine: 'memory' })
+    await runLine(`snapshot save ${file}`, { ETCDCTL_ENDPOINTS: member.endpoint })
+  }
+  const [own, other] = [await freePort(), await freePort()].map(
+    (port) => `http://127.0.0.1:${port}`,
+  )
+  const flags = [
+    `--listen-peer-urls=${own}`,
+    `--initial-advertise-peer-urls=${own}`,
+    `--initial-cluster=default=${own},b=${other}`,
+  ]
+  await runLine(`recover --data-dir ${dataDirectory} ${flags.join(' ')} --from ${file} --yes`, {})
+  await using member = await startMember({ engine: 'level', dataDirectory, flags })
+  const run = (line: string) => runLine(line, { ETCDCTL_ENDPOINTS: member.endpoint })
+  expect(await run('member remove b --dry-run')).toMatchObject({ code: 0 })
+  expect(await run('member remove c')).toMatchObject({ code: 1 })
+  expect(await run('status')).toMatchObject({ code: 0 })
+  expect(await run('status --check')).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('still missing: b'),
+  })
+  expect((await run('member remove b')).out).toContain('Removed member "b"')
+  expect(await run('status --check')).toMatchObject({ code: 0 })
+})
+
 test.each([
   ['--json', 'requires --yes or --dry-run'],
   ['--from locl', 'is not local, backup, cluster'],
