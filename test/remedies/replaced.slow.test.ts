@@ -4,6 +4,7 @@ import { engineFlags, put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, reliableBucket } from '../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../sim/world/machine.js'
+import { reliableNetwork } from '../sim/world/network.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, recoverFrom } from './recover-steps.js'
 import { addEmpty, expectRecovered, stopAll } from './simulated-operator.js'
@@ -136,6 +137,33 @@ describe('a replaced member', () => {
     },
   )
 
+  test('stops although it cannot write to the backup', async () => {
+    const cluster = await production()
+    await cluster.stop('a')
+    cluster.bucket.rejects = () => true
+    await cluster.start('a')
+    cluster.addIsolatedMachine('x')
+    cluster.bucket.isUnreachable = (name) => name === 'a'
+    await cluster.advance(1000)
+    cluster.bucket.rejects = () => false
+    await recoverOn(cluster, 'x')
+    cluster.bucket.rejects = () => true
+    cluster.bucket.isUnreachable = () => false
+    await expectStopped(cluster, 'a')
+  })
+
+  test('stops before the recovered cluster has a snapshot', async () => {
+    const cluster = await production()
+    cluster.addIsolatedMachine('x')
+    cluster.bucket.isUnreachable = (name) => name === 'a'
+    cluster.bucket.snapshotUploadMs = 600_000
+    const start = await prepare(cluster, 'x')
+    cluster.bucket.isUnreachable = () => false
+    await expectServing(cluster, 'a', 'old')
+    await start()
+    await expectStopped(cluster, 'a')
+  })
+
   test('learns of it from a peer that only --initial-cluster names', async () => {
     const cluster = await twoMachines()
     cluster.bucket.isUnreachable = () => true
@@ -251,7 +279,10 @@ describe('a member that is not replaced serves', () => {
     for (let count = 0; count < 20; count++) await put(cluster, 'a', 'large', 'x'.repeat(300_000))
     await stopAll(cluster)
     await recoverAndStart(cluster, 'a', 'recover --config-file FILE --from local')
+    // Catching up must last long enough for a check to see the replaced history.
+    cluster.network.conditions = { ...reliableNetwork, minDelayMs: 300, maxDelayMs: 300 }
     await addEmpty(cluster, 'a', 'b')
+    cluster.network.conditions = reliableNetwork
     for (const name of 'ab') cluster.kill(name, 'power')
     for (const name of 'ab') cluster.launch(name)
     for (const name of 'ab') await expectServing(cluster, name, 'old')

@@ -23,11 +23,15 @@ test('the recorded `forced-ID` and `overruled-ID` still apply', async () => {
   expect(await run('get', 'key')).toContain('value')
 })
 
-test('the recorded `removed-ID` still applies', async () => {
+test.each([
+  ['removed-ID', 'start-markers-2', 'was removed'],
+  ['superseded-ID', 'start-markers-superseded', 'a recovery has replaced'],
+])('the recorded `%s` still applies', async (_, fixture, reason) => {
   await using folder = await temporaryFolder('upgrade')
-  unpackFixture('start-markers-2', 'level', folder.path)
+  unpackFixture(fixture, 'level', folder.path)
   const started = Metastore.create({ dataDirectory: folder.path, engine: 'level' })
   await expect(started).rejects.toMatchObject({ code: 'member-removed' })
+  await expect(started).rejects.toThrow(reason)
 })
 
 test('the recorded `added-later-ID` still applies', async () => {

@@ -51,8 +51,11 @@ export function keepTimelineCurrent(
     signal,
     pauseMs: () => (isStandby ? standbyPollMs : undefined),
     run: async () => {
-      const origin = backup.status().archivedIndex > 0 ? backup.origin() : undefined
+      const { archivedIndex, failing } = backup.status()
+      const origin = archivedIndex > 0 ? backup.origin() : undefined
       isStandby = origin === undefined
+      // A writer that cannot begin never reads the current timeline.
+      if (isStandby && failing) data.fence.askAgain()
       const found = origin ? await keeper.check(origin.timeline, signal) : []
       if (found !== judged) {
         const reported = rival?.timeline.id

@@ -73,6 +73,11 @@ export class Fence {
     this.#startup.fatalErrors.signal.throwIfAborted()
   }
 
+  /** Asks everyone again in the background, unless that has just been done. */
+  askAgain(): void {
+    void this.#sources.ask(true)
+  }
+
   #watch(store: ReplicatedStore): void {
     const { clock } = this.#startup.environment
     const { commit } = store.getRaftStatus()

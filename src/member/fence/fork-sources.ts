@@ -51,10 +51,10 @@ export class ForkSources {
   }
 
   /**
-   * Asks the sources that have yet to respond. All are asked again while the cluster lacks a member or a
-   * leader, because a recovery may be the reason. Never rejects.
+   * Asks the sources that have yet to respond. All are asked again while the cluster is unhealthy or lacks a
+   * member, because a recovery may be the reason. Never rejects.
    */
-  async ask(isLeaderless = false): Promise<void> {
+  async ask(isUnhealthy = false): Promise<void> {
     const { configuration, identity } = this.#startup
     const members = this.#peers.recordedMembers
     const others = members.filter(({ id }) => id !== identity.memberId)
@@ -66,7 +66,7 @@ export class ForkSources {
     const urls = [...others, ...listed]
       .filter((each) => !isAt(each, ownUrls))
       .flatMap(({ peerUrls }) => peerUrls.filter(isPeerUrl))
-    const isInDoubt = isLeaderless || others.some(({ id }) => !this.#peers.isConnected(id))
+    const isInDoubt = isUnhealthy || others.some(({ id }) => !this.#peers.isConnected(id))
     await Promise.all([backup, ...urls].map((name) => this.#askIfDue(name, isInDoubt)))
   }
 
