@@ -13,17 +13,23 @@ export interface RestoreSizes {
   readonly recordsBytes?: number | undefined
   /** The most that the store has held since the snapshot, which the archive does not record. Default: 0. */
   readonly peakBytes?: number | undefined
+  /** What else is on the disk, such as the old data. A member keeps a share of the whole disk free. Default: 0. */
+  readonly usedBytes?: number | undefined
 }
 
-/** Estimates the space that the data directory needs to restore a plan and then accept a write. */
+/** Estimates the free space that the data directory needs to restore a plan and then accept a write. */
 export function restoreSpaceBytes(
   { bases }: Pick<Plan, 'bases'>,
-  { engine, recordsBytes = 0, peakBytes = 0 }: RestoreSizes = {},
+  { engine, recordsBytes = 0, peakBytes = 0, usedBytes = 0 }: RestoreSizes = {},
 ): number {
   const stateBytes = Math.max(bases[0]?.sizeBytes ?? 0, peakBytes)
   const copiedBytes = engine === 'memory' ? 2 * stateBytes : Math.min(stateBytes, maxCopiedBytes)
+  // Two snapshots are kept.
+  const olderBytes = engine === 'memory' ? stateBytes : 0
   return Math.max(
     Math.ceil(overhead * stateBytes) + copiedBytes + recordsBytes,
-    writableDiskBytes(stateBytes, recordsBytes, { isStoredAsSnapshots: engine === 'memory' }),
+    writableDiskBytes(stateBytes, olderBytes + recordsBytes + usedBytes, {
+      isStoredAsSnapshots: engine === 'memory',
+    }) - usedBytes,
   )
 }

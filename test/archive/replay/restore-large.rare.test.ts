@@ -97,7 +97,7 @@ test('a restore that fills the disk says what it needs, and can be repeated', as
     set.restore(0, () => Promise.reject(new MetastoreError('no-space'))),
   ).rejects.toMatchObject({
     code: 'no-space',
-    message: expect.stringMatching(/needs about 11\d MiB/),
+    message: expect.stringMatching(/needs about [1-3]\d\d MiB free .* a quota applies/),
   })
   expect((await set.restore(0, system.disk.openEngine)).revision).toBe(50)
 })

@@ -2,15 +2,13 @@ import { createHash } from 'node:crypto'
 import { readLatestMembers, snapshotDateMs } from '../../../archive/format/index.js'
 import {
   describeUncertainty,
+  estimatePeakBytes,
   type Replayed,
   replayPlan,
-  restoreSpaceBytes,
   type Spill,
   withWorkspace,
 } from '../../../archive/replay/index.js'
 import type { Target } from '../../../archive/target/index.js'
-import { classifyIoError } from '../../../base/disk/io-errors.js'
-import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import type { KeyValueState, StateContents } from '../../../store/mvcc/index.js'
 import { SavedTopics } from '../../../topics/backup/index.js'
 import { type CreateDirectories, installData } from '../../data-directory/install.js'
@@ -25,7 +23,8 @@ import {
   planPoint,
   usedRevisionOf,
 } from './restore-point.js'
-import { type ArchivedRecords, fetchRecords } from './restore-records.js'
+import { type ArchivedRecords, fetchRecords, savedRecordsBytes } from './restore-records.js'
+import { explainSpace } from './space-error.js'
 
 export interface ArchiveRestoreOptions extends Omit<RestoreOptions, 'onRestored'>, PointRequest {
   readonly onProgress: (
@@ -83,15 +82,11 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
       ]
       return { ...restored, planned, replayed, warnings }
     })
-  return installData(location, load, options).catch((cause: unknown) => {
-    // Only a full disk is proof: a file system that compresses needs less than the estimate.
-    if (classifyIoError(cause) !== 'no-space') throw cause
-    const mebibytes = Math.ceil(restoreSpaceBytes(plan, identity) / 1024 ** 2)
-    const message = `${messageOf(cause)}; the restore needs about ${mebibytes} MiB in ${location.dataDirectory}, plus any topic records and growth since the snapshot`
-    throw new MetastoreError(cause instanceof MetastoreError ? cause.code : 'no-space', message, {
-      cause,
-    })
+  const measure = async () => ({
+    peakBytes: await estimatePeakBytes(target, plan, signal),
+    recordsBytes: await savedRecordsBytes(target, planned, signal),
   })
+  return installData(location, load, options).catch(explainSpace(location, measure))
 }
 
 export function damagedBaseWarnings({ replayed }: RestoredArchive): string[] {

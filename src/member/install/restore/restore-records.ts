@@ -6,6 +6,7 @@ import { hasCode, type MetastoreError } from '../../../base/errors/errors.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { checkRecords, recordsPathOf, SavedTopics } from '../../../topics/backup/index.js'
 import { nameFile } from './restore.js'
+import type { PlannedPoint } from './restore-point.js'
 import type { FoundRecords } from './restore-topics.js'
 
 export interface RecordsRequest {
@@ -55,6 +56,26 @@ export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRec
   if (other === undefined) return { warnings: [] }
   const warning = `${target.locate(other.name)} has topic records, but is not known to be of this cluster; if it is, you can restore it instead`
   return { warnings: [warning] }
+}
+
+/** The size of the newest records that a plan can restore. Needs no replay. */
+export async function savedRecordsBytes(
+  target: Target,
+  { catalogue, plan }: PlannedPoint,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const names = new Set(await target.list('', { signal }))
+  const bases = plan.timeline.periods.flatMap((period) => period.bases)
+  const newest =
+    bases.findLast(({ position }) => position.index <= plan.through.index)?.snapshot ?? ''
+  const snapshots = [
+    ...bases.map(({ snapshot }) => snapshot),
+    ...catalogue.snapshots.map(({ name }) => name),
+  ]
+  const saved = snapshots
+    .sort()
+    .findLast((name) => name <= newest && names.has(recordsPathOf(name)))
+  return saved === undefined ? 0 : ((await target.size(recordsPathOf(saved), { signal })) ?? 0)
 }
 
 /** The snapshots of the replayed history up to its point, newest first. */

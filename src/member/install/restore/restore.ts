@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path'
 import { raisedRevision } from '../../../archive/format/index.js'
 import type { Spill } from '../../../archive/replay/index.js'
-import type { FileSystem } from '../../../base/disk/file-system.js'
+import { type FileSystem, readingFile } from '../../../base/disk/file-system.js'
 import { systemCodeOf } from '../../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import { randomPositiveId } from '../../../base/random.js'
@@ -48,6 +48,7 @@ import {
   type PlannedRecords,
   restorePartitions,
 } from './restore-topics.js'
+import { explainSpace } from './space-error.js'
 
 /** More revisions than a cluster gives out between its backup and its loss. */
 export const defaultRaise = 1_000_000_000
@@ -148,11 +149,16 @@ export function restoreDataDirectory(
     }
     const term =
       options.term ?? (await savedTerm(options.environment.disk.fileSystem, snapshot, path))
+    const sizeOf = (name: string) => readingFile(files, name, (file) => file.size())
+    const measure = async () => ({
+      peakBytes: await sizeOf(path),
+      recordsBytes: records && (await sizeOf(records.source.path)),
+    })
     return installData(
       location,
       (create) => restore(source, identity, create, { ...options, term }),
       options,
-    )
+    ).catch(explainSpace(location, measure))
   }
   return withSnapshot(path, work, files)
 }
