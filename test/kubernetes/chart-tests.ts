@@ -5,10 +5,9 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect as connectTls, createSecureContext } from 'node:tls'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { parse } from 'yaml'
 import { generateBackupKey } from '../../src/archive/target/index.js'
 import { connect } from '../../src/client.js'
-import { block } from '../guest/manual.js'
+import { block, confirmed } from '../guest/manual.js'
 import { Authority } from '../support/certificates.js'
 import { entryPoint } from '../support/member-process.js'
 import { StartedProcess } from '../support/started-process.js'
@@ -130,20 +129,6 @@ function releaseTests(): void {
       return (await server.send(path, statefulSet, 'PUT')).status
     }
     expect([await put(3), await put(5)]).toEqual([200, 422])
-  })
-
-  test("takes the manual's patch for a recovery, and is as before once that is removed", async () => {
-    const patch = async (pattern: RegExp) => {
-      const [, text] = (await block('operations/recover', pattern)).split("'")
-      await send(statefulSetPath, parse(text), 'PATCH')
-      return (await get(statefulSetPath)).spec
-    }
-    const { template } = (await get(statefulSetPath)).spec
-    expect((await patch(/OnDelete/)).template.spec.containers).toEqual([
-      { ...template.spec.containers[0], command: expect.arrayContaining(['sh']) },
-    ])
-    const after = await patch(/command: null/)
-    expect([after.template, after.updateStrategy.type]).toEqual([template, 'RollingUpdate'])
   })
 }
 
@@ -339,6 +324,41 @@ function podTests(): void {
     expect(pods.ordinals.map((ordinal) => pods.log(ordinal)).join()).toContain(
       'restored the cluster',
     )
+    await expectDataAndAuth()
+  })
+
+  test("recover from the loss of most volumes with the manual's commands", async () => {
+    const setRecovery = async (recovery: boolean) => {
+      const { code, output } = await apply({ recovery })
+      expect(code, output).toBe(0)
+      const statefulSet = await get(statefulSetPath)
+      pods.update(statefulSet, await get(`${core}/services/metastore`))
+      return statefulSet.spec
+    }
+    const usual = await setRecovery(false)
+    await pods.loseVolumes([1, 2])
+    const { updateStrategy, template } = await setRecovery(true)
+    expect(updateStrategy).toEqual({ type: 'OnDelete' })
+    const probes = Object.keys(template.spec.containers[0]).filter((key) => key.endsWith('Probe'))
+    expect(probes).toEqual(['readinessProbe'])
+    const steps = confirmed(await block('operations/recover', /touch start/)).replace(
+      /kubectl .*? -- /g,
+      '',
+    )
+    await pods.stop(0)
+    for (const ordinal of pods.ordinals) {
+      await pods.launch(ordinal, 'Recovery mode')
+      const { code, output } = await pods.exec(ordinal, 'sh', '-c', steps)
+      expect(code, output).toBe(0)
+      await pods.ready(ordinal)
+    }
+    await expectDataAndAuth()
+    expect(await pods.stop(2)).toBe(0)
+    expect((await pods.exec(2, 'test', '-e', 'start')).code).toBe(1)
+    await pods.launch(2, 'Recovery mode')
+    expect(await pods.stop(2)).toBe(0)
+    expect(await setRecovery(false)).toEqual(usual)
+    await pods.start([2])
     await expectDataAndAuth()
   })
 }

@@ -195,3 +195,16 @@ test.for([
     expect((await render(values, { release })).map(stableParts)).toEqual(before.map(stableParts))
   },
 )
+
+test('recovery mode repeats extraArgs as variables, each once', async () => {
+  const extraArgs = [
+    '--backup-include-records',
+    '--initial-cluster-token=first',
+    '--initial-cluster-token=a=b, "c"',
+    '--early-compaction=off',
+  ]
+  const { env } = podOf(await render({ recovery: true, extraArgs })).containers[0]
+  expect(env).toContainEqual({ name: 'ETCD_BACKUP_INCLUDE_RECORDS', value: 'true' })
+  expect(env).toContainEqual({ name: 'ETCD_INITIAL_CLUSTER_TOKEN', value: 'a=b, "c"' })
+  expect(new Set(env.map(({ name }) => name)).size).toBe(env.length)
+})

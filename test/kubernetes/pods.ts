@@ -1,5 +1,6 @@
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { shellWord } from '../../src/base/encoding/quoting.js'
 import { type Container, kubernetesContainers } from '../cluster/deploy/containers.js'
 import { loopbackPorts } from '../cluster/deploy/loopback.js'
 import { StartedProcess } from '../support/started-process.js'
@@ -18,8 +19,8 @@ export class Pods implements AsyncDisposable {
   readonly ordinals: readonly number[]
   readonly sandbox: Sandbox
   readonly #folder: string
-  readonly #spec
-  readonly #containers: readonly Container[]
+  #spec
+  #containers: readonly Container[]
   readonly #portOf: (address: string) => number
   readonly #running = new Map<number, StartedProcess>()
 
@@ -31,6 +32,9 @@ export class Pods implements AsyncDisposable {
     this.#containers = containers
     this.#portOf = portOf
     fs.mkdirSync(join(folder, 'root'), { mode: 0o555 })
+    fs.mkdirSync(join(folder, 'bin'))
+    const launcher = `#!/bin/sh\nexec ${box.metastore.map(shellWord).join(' ')} "$@"\n`
+    fs.writeFileSync(join(folder, 'bin/metastore'), launcher, { mode: 0o755 })
     for (const ordinal of this.ordinals) {
       for (const { path, readOnly } of this.#mounts(ordinal)) {
         if (readOnly) fs.mkdirSync(path, { recursive: true })
@@ -75,25 +79,45 @@ export class Pods implements AsyncDisposable {
     fs.renameSync(join(volume, '..next'), join(volume, '..data'))
   }
 
+  /** Applies to the pods that start from now on. */
+  update(statefulSet, service): void {
+    this.#spec = statefulSet.spec.template.spec
+    this.#containers = kubernetesContainers([statefulSet, service])
+  }
+
   /** Starts the pods together, and waits until they pass their probes. */
   async start(ordinals = this.ordinals): Promise<void> {
     await Promise.all(
       ordinals.map(async (ordinal) => {
-        const { args, probes } = this.#containers[ordinal]
-        const moved = args.map((text) => this.#move(ordinal, text))
-        const options = this.#process(ordinal, [...this.sandbox.metastore, ...moved])
-        const readyText = 'ready to serve client requests'
-        const started = await StartedProcess.start({
-          ...options,
-          readyText,
-          readyTimeoutMs: 90_000,
-        })
-        this.#running.set(ordinal, started)
-        for (const url of probes.map((probe) => this.#move(ordinal, probe))) {
-          await waitFor(url, async () => (await fetch(url)).ok, 90_000)
-        }
+        await this.launch(ordinal, 'ready to serve client requests')
+        await this.ready(ordinal)
       }),
     )
+  }
+
+  /** Starts a pod's container, and waits until it logs `readyText`. */
+  async launch(ordinal: number, readyText: string): Promise<void> {
+    const { command = this.sandbox.metastore } = this.#spec.containers[0]
+    const args = this.#containers[ordinal].args.map((text) => this.#move(ordinal, text))
+    const options = this.#process(ordinal, [...command, ...args])
+    this.#running.set(
+      ordinal,
+      await StartedProcess.start({ ...options, readyText, readyTimeoutMs: 90_000 }),
+    )
+  }
+
+  async ready(ordinal: number): Promise<void> {
+    for (const url of this.#containers[ordinal].probes.map((probe) => this.#move(ordinal, probe))) {
+      await waitFor(
+        url,
+        () =>
+          fetch(url).then(
+            ({ ok }) => ok,
+            () => false,
+          ),
+        90_000,
+      )
+    }
   }
 
   /** Returns the exit code. */
@@ -143,6 +167,7 @@ export class Pods implements AsyncDisposable {
       '--ignore-environment',
       `--chdir=${this.#move(ordinal, workingDir)}`,
       ...Object.entries(env).map((pair) => this.#move(ordinal, pair.join('='))),
+      `PATH=${join(this.#folder, 'bin')}:/usr/bin:/bin`,
       ...words,
     ]
     return { command, args, cwd: '/' }

@@ -14,7 +14,8 @@ import { remedyIn } from './printed.js'
 
 const timeout = 60_000
 const names = ['a', 'b', 'c']
-const example = async (pattern: RegExp) => confirmed(await block('operations/recover', pattern))
+const example = async (pattern: RegExp, page = 'recover') =>
+  confirmed(await block(`operations/${page}`, pattern))
 
 test("the manual's commands rehearse, move a cluster, and take it back in time", async () => {
   await using folder = await temporaryFolder('recover-page')
@@ -80,13 +81,15 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   await start('a')
   await run(await example(/--from cluster/))
   await start('b')
-  // The third member takes the steps for a pod.
-  const [, patch] = (await example(/OnDelete/)).split("'")
+  // The third member takes the steps for a pod of the plain manifest.
+  const [, patch] = (await example(/OnDelete/, 'kubernetes')).split("'")
   const { command } = parse(patch).spec.template.spec.containers[0]
-  const inPod = (line: string) => run(line.replaceAll('/tmp/', './'))
-  await inPod(`${command.map(shellWord).join(' ')} --config-file c/metastore.yaml &`)
+  await run(`${command.map(shellWord).join(' ')} --config-file c/metastore.yaml &`)
   await shows('cat flags', 'metastore.yaml')
-  const joinCommand = (await example(/xargs/)).replace(' recover ', ' recover --from cluster ')
-  await inPod(joinCommand.replace(/\n? *kubectl .*? --(?= )/g, ''))
+  const joinCommand = (await example(/xargs/, 'kubernetes')).replace(
+    ' recover ',
+    ' recover --from cluster ',
+  )
+  await run(joinCommand.replace(/\n? *kubectl .*? --(?= )/g, ''))
   await expectHealthy('early')
 }, 600_000)

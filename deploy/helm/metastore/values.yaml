@@ -43,6 +43,10 @@ backup:
   # For an existing cluster, also set a new url or claimName: see docs/operations/encrypted-backups.md.
   keySecretName: ""
 
+# Makes each new pod wait for `metastore recover` instead of starting its member. Running pods are not affected.
+# See docs/operations/recover.md.
+recovery: false
+
 # Needs the Prometheus Operator.
 monitoring:
   enabled: false

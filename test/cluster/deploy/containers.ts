@@ -83,9 +83,9 @@ export function kubernetesContainers(objects = kubernetesObjects()): Container[]
       env: { ...imageEnvironment(), ...env },
       mountPath: container.volumeMounts[0].mountPath,
       clientPort: portOf(service.spec.ports[0].targetPort),
-      probes: [container.startupProbe, container.livenessProbe, container.readinessProbe].map(
-        ({ httpGet }) => `http://127.0.0.1:${portOf(httpGet.port)}${httpGet.path}`,
-      ),
+      probes: [container.startupProbe, container.livenessProbe, container.readinessProbe]
+        .filter(Boolean)
+        .map(({ httpGet }) => `http://127.0.0.1:${portOf(httpGet.port)}${httpGet.path}`),
     }
   })
 }

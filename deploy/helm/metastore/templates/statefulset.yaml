@@ -13,6 +13,13 @@ spec:
   replicas: {{ .Values.replicas }}
   # No member starts serving without the others. Updates still restart one at a time.
   podManagementPolicy: Parallel
+  {{- if .Values.recovery }}
+  # A rolling update would stop a survivor, and then wait forever for its pod to become ready.
+  updateStrategy: { type: OnDelete }
+  {{- else }}
+  # The default, spelled out: recovery mode must remove rollingUpdate, and server-side apply removes only what it has set.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  {{- end }}
   selector:
     matchLabels:
       {{- include "metastore.selector" . | nindent 6 }}
@@ -53,6 +60,10 @@ spec:
       containers:
         - name: metastore
           image: {{ .Values.image | quote }}
+          {{- if .Values.recovery }}
+          command:
+            {{- include "metastore.recoveryCommand" . | nindent 12 }}
+          {{- end }}
           args:
             {{- concat (include "metastore.args" . | fromYamlArray) .Values.extraArgs | toYaml | nindent 12 }}
           env:
@@ -69,6 +80,9 @@ spec:
             {{- if .Values.backup.keySecretName }}
             - { name: METASTORE_BACKUP_KEY_FILE, value: /backup-key/backup.key }
             {{- end }}
+            {{- if .Values.recovery }}
+            {{- include "metastore.recoveryEnv" . | trim | nindent 12 }}
+            {{- end }}
           {{- with .Values.backup.secretName }}
           envFrom:
             - secretRef: { name: {{ quote . }} }
@@ -78,6 +92,8 @@ spec:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
+          {{- /* A failed probe would kill `metastore recover`. */}}
+          {{- if not .Values.recovery }}
           # Allows an hour, because a restore starts over if it is killed.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
@@ -89,6 +105,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
+          {{- end }}
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             {{- if gt (int .Values.replicas) 1 }}

@@ -1,0 +1,25 @@
+{{/* Holds the member back, so that `metastore recover` can use its volume. A member that exits waits again. */}}
+{{- define "metastore.recoveryCommand" -}}
+- sh
+- -c
+- |
+  echo 'Recovery mode. In this pod, run "metastore recover", and then "touch start" to start the member.'
+  trap 'exit 0' TERM
+  until rm start 2>/dev/null; do sleep 1; done
+  exec metastore "$@"
+- sh
+{{- end }}
+
+{{/* The server's flags as variables, which commands under `kubectl exec` inherit. */}}
+{{- define "metastore.recoveryEnv" -}}
+{{- $variables := dict }}
+{{- range concat (include "metastore.args" . | fromYamlArray) .Values.extraArgs }}
+  {{- $flag := splitn "=" 2 (trimPrefix "--" .) }}
+  {{- $name := print "ETCD_" ($flag._0 | upper | replace "-" "_") }}
+  {{- $variables = set $variables $name (ternary $flag._1 "true" (contains "=" .)) }}
+{{- end }}
+{{- /* The pod already has this one, and server-side apply rejects a duplicate. */}}
+{{- range $name, $value := omit $variables "ETCD_EARLY_COMPACTION" }}
+- { name: {{ $name }}, value: {{ toJson $value }} }
+{{- end }}
+{{- end }}
