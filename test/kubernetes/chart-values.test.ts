@@ -181,7 +181,16 @@ function stableParts({ kind, metadata: { name, namespace, labels }, spec }) {
   if (kind !== 'StatefulSet') return { ...identity, spec }
   const { containers, ...pod } = spec.template.spec
   const [{ args, securityContext }] = containers
-  return { ...identity, ...spec, template: spec.template.metadata, pod, args, securityContext }
+  const defaults = { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: 0 } } }
+  return {
+    ...identity,
+    ...defaults,
+    ...spec,
+    template: spec.template.metadata,
+    pod,
+    args,
+    securityContext,
+  }
 }
 
 test.for([
