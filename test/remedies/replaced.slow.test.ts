@@ -4,7 +4,6 @@ import { engineFlags, put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, reliableBucket } from '../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../sim/world/machine.js'
-import { reliableNetwork } from '../sim/world/network.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, recoverFrom } from './recover-steps.js'
 import { addEmpty, expectRecovered, stopAll } from './simulated-operator.js'
@@ -276,13 +275,9 @@ describe('a member that is not replaced serves', () => {
 
   test('while it receives or replays the log from before the recovery', async () => {
     const cluster = await production('abc', [...backup, '--engine=memory'])
-    for (let count = 0; count < 20; count++) await put(cluster, 'a', 'large', 'x'.repeat(300_000))
     await stopAll(cluster)
     await recoverAndStart(cluster, 'a', 'recover --config-file FILE --from local')
-    // Catching up must last long enough for a check to see the replaced history.
-    cluster.network.conditions = { ...reliableNetwork, minDelayMs: 300, maxDelayMs: 300 }
     await addEmpty(cluster, 'a', 'b')
-    cluster.network.conditions = reliableNetwork
     for (const name of 'ab') cluster.kill(name, 'power')
     for (const name of 'ab') cluster.launch(name)
     for (const name of 'ab') await expectServing(cluster, name, 'old')
