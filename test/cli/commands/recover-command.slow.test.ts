@@ -54,7 +54,10 @@ test('status --check fails after a recovery, until the operator removes the miss
   await using folder = await temporaryFolder('recover')
   const [dataDirectory, file] = [join(folder.path, 'data'), join(folder.path, 'saved.db')]
   {
-    await using member = await startMember({ engine: 'memory' })
+    await using member = await startMember({
+      engine: 'memory',
+      dataDirectory: join(folder.path, 'old'),
+    })
     await runLine(`snapshot save ${file}`, { ETCDCTL_ENDPOINTS: member.endpoint })
   }
   const [own, other] = [await freePort(), await freePort()].map(
