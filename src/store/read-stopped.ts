@@ -28,6 +28,7 @@ export interface StoppedStore {
   /** The first entry of each term, in the part of the log that was read. */
   readonly terms: readonly LogPosition[]
   readonly members: readonly MemberInfo[]
+  readonly committedVoters: readonly bigint[]
   readonly bootstrap: BootstrapRecord | undefined
   readonly ancestry: string
   readonly hasTopics: boolean
@@ -79,6 +80,7 @@ export async function readStoppedStore(
     lastWrite,
     terms,
     members,
+    committedVoters: log.committedConfiguration.voters,
     bootstrap: recordedBootstrap(engine),
     ancestry: recordedAncestry(engine),
     hasTopics,

@@ -18,6 +18,8 @@ export interface StoredLog {
   readonly commit: number
   /** As of the last entry. */
   readonly configuration: Configuration
+  /** As of {@link commit}. The node's next election counts these voters. */
+  readonly committedConfiguration: Configuration
 }
 
 const retain = { entries: 100_000, bytes: maxRetainedBytes }
@@ -44,7 +46,13 @@ export async function readStoredLog(
   const installed = installedSnapshot(owner, loaded)
   if (installed !== undefined && replay?.lacks(installed)) {
     const { index, term, configuration } = installed
-    return { previous: { index, term }, entries: [], commit: index, configuration }
+    return {
+      previous: { index, term },
+      entries: [],
+      commit: index,
+      configuration,
+      committedConfiguration: configuration,
+    }
   }
   if (replay?.appliedPosition === undefined) {
     const message = `write-ahead log is damaged: ${directory} lacks the applied index ${appliedIndex}`
@@ -60,5 +68,9 @@ export async function readStoredLog(
     })),
     commit: currentHardState.commit,
     configuration: latestConfiguration({ configuration: currentConfiguration, entries }),
+    committedConfiguration: latestConfiguration({
+      configuration: currentConfiguration,
+      entries: entries.filter(({ index }) => index <= currentHardState.commit),
+    }),
   }
 }

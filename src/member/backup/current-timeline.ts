@@ -43,7 +43,14 @@ export function keepTimelineCurrent(
   const publishRecovery = writerPublication(data, target, signal)
   let judged: readonly Timeline[] = []
   let rival: Rival | undefined
-  data.problems.register(() => (rival ? [describe(data, location, rival)] : []))
+  let hasCompared = false
+  data.problems.register(() => {
+    if (rival) return [describe(data, location, rival)]
+    // A recovery that could not claim the backup may still find another timeline in its way.
+    const isAwaited = backup.origin() !== undefined || backup.status().archivedIndex === 0
+    if (hasCompared || !isAwaited || !data.fence.isUnpublished(data.store)) return []
+    return [problem('backup-behind', 'the backup does not have the recovered cluster yet')]
+  })
   let isFailing = false
   let isStandby = true
   startJob('keeping the timeline current', {
@@ -63,6 +70,7 @@ export function keepTimelineCurrent(
         if (rival && rival.timeline.id !== reported) log(data, location, rival)
       }
       judged = found
+      hasCompared ||= origin !== undefined
       if (origin && keeper.isUndisputed) await publishRecovery()
       isFailing = false
     },

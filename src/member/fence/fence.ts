@@ -73,6 +73,13 @@ export class Fence {
     this.#startup.fatalErrors.signal.throwIfAborted()
   }
 
+  /** Whether the store's history began with a recovery that the backup was not known to have when it was last read. */
+  isUnpublished(store: ReplicatedStore): boolean {
+    const fork = decodeAncestry(store.recorded.ancestry)?.at(-1)
+    if (fork === undefined || fork.replaces.length === 0) return false
+    return !this.#sources.published?.some(({ id }) => id === fork.id)
+  }
+
   /** Asks everyone again in the background, unless that has just been done. */
   askAgain(): void {
     void this.#sources.ask(true)

@@ -50,6 +50,11 @@ export class ForkSources {
     return [...this.#sources.values()].flatMap(({ forks }) => forks ?? [])
   }
 
+  /** Undefined until the backup has responded. */
+  get published(): Ancestry | undefined {
+    return this.#sources.get(backup)?.forks
+  }
+
   /**
    * Asks the sources that have yet to respond. All are asked again while the cluster is unhealthy or lacks a
    * member, because a recovery may be the reason. Never rejects.

@@ -51,6 +51,8 @@ export interface LocalData {
   readonly memberId: bigint
   readonly members: readonly ArchivedMember[]
   readonly history: History
+  /** They differ from {@link members} while a membership change may be uncommitted. */
+  readonly committedVoters?: readonly bigint[]
   readonly isRemoved: boolean
   /** Whether an unfinished start has rewritten the log. {@link history} is then the one before. */
   readonly isForced: boolean

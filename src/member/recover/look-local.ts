@@ -85,7 +85,7 @@ async function readData(
     const options = { ...identity, engine, storage, pause: clock.nextTurn }
     const stored = await readStoppedStore(options).finally(() => engine.close())
     if (stored === undefined) return { kind: 'empty', location }
-    const { members, bootstrap, ancestry, ...log } = stored
+    const { members, bootstrap, ancestry, committedVoters, ...log } = stored
     const markers = new Markers(disk.fileSystem, location)
     const memberIds = members.map(({ id }) => id)
     const origins = bootstrap ? [originOf(clusterId, bootstrap)] : []
@@ -96,7 +96,16 @@ async function readData(
       { ...log, clusterId, origins, memberIds, isForked },
       decodeAncestry(ancestry),
     )
-    return { kind: 'data', location, memberId, members, history, isRemoved, isForced: false }
+    return {
+      kind: 'data',
+      location,
+      memberId,
+      members,
+      history,
+      isRemoved,
+      isForced: false,
+      committedVoters,
+    }
   } finally {
     await directory.close()
   }

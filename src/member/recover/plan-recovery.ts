@@ -392,7 +392,14 @@ function needsOnlyStart(facts: RecoveryFacts): boolean {
   if (local.kind !== 'data' || !mayRestart(facts)) return false
   const peers = runningPeers(facts).filter((peer) => findListed(facts, [peer]))
   const own = peerUrls.map((url) => ({ url, memberId: local.memberId }))
-  if (!hasQuorum(local.members, [...own, ...peers])) return false
+  // A membership change that a lost voter has left uncommitted can never take effect.
+  const committed = local.committedVoters?.map((id) => ({
+    ...(local.members.find((each) => each.id === id) ?? { id, name: '', peerUrls: [] }),
+    isLearner: false,
+  }))
+  const present = [...own, ...peers]
+  if (!hasQuorum(local.members, present) || (committed && !hasQuorum(committed, present)))
+    return false
   // A quorum that came back empty, or from old disks, lacks what the others have.
   return copiesOf(facts).every((copy) =>
     [local, ...peers].some(({ history }) => !history || covers(history, copy.history)),

@@ -31,6 +31,8 @@ import { consentTo, withFork } from './records.js'
 import { Register } from './register.js'
 
 const pollMs = 200
+/** Each one sets the previous one aside. */
+const maxRestores = 3
 /** How long a member that can do without the backup waits for it. */
 const optionalBackupMs = 3000
 
@@ -84,6 +86,7 @@ async function awaitTurn(
   // Seeds that start together meet within this time, so that the best continues, and not the fastest.
   const metMs = clock.nowMs() + configuration.electionTimeoutMs
   if (configuration.initialCluster.length > 1) await listen()
+  let restores = 0
   let backup: RecoveryFacts['backup']
   // The pauses differ, so that two seeds that have deferred to each other do not do so again.
   for (let backupDueMs = 0; ; await pause(clock, pollMs + random.below(pollMs), signal)) {
@@ -107,6 +110,9 @@ async function awaitTurn(
     }
     if (step.kind === 'wait') waiting.report(step)
     else if (step.kind === 'prepare') {
+      const isRestore = step.plan.action === 'seed' && step.plan.source !== 'local'
+      if (isRestore && ++restores > maxRestores)
+        throw recoverAgainError(configuration, 'the backup keeps changing')
       const prepared = await carryOut(run, facts, step.plan)
       if (prepared?.setAside)
         logger.warn("moved the member's data aside", { paths: [prepared.setAside] })
