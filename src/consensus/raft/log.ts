@@ -105,6 +105,13 @@ export class RaftLog {
     return this.termAt(index) === term
   }
 
+  /** Whether this log has an entry with the same index and term, but different content. */
+  hasOtherVersionOf({ index, term, kind, data }: Entry): boolean {
+    if (index < this.firstIndex || !this.matches(index, term)) return false
+    const own = this.#entries.at(index)
+    return own.kind !== kind || Buffer.compare(own.data, data) !== 0
+  }
+
   /** Whether a log that ends with `lastIndex`, `lastTerm` is at least as up-to-date as this one (Raft paper, 5.4.1). */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex)

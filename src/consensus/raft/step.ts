@@ -237,9 +237,13 @@ function validateAgainstCommitted(member: RaftState, message: AppendRequest) {
   const { log } = member
   const { previousIndex, previousTerm, entries } = message
   if (contradictsCommitted(member, previousIndex, previousTerm)) return leaderLacksCommitted
-  for (const { index, term } of entries) {
-    if (index > log.commit) break
+  for (const entry of entries) {
+    const { index, term } = entry
+    if (index > log.lastIndex) break
     if (contradictsCommitted(member, index, term)) return leaderLacksCommitted
+    // A voter on an old disk forgets its vote, so a term can get a second leader. The local entry
+    // may be committed even above the commit index, which lags after a crash.
+    if (log.hasOtherVersionOf(entry)) return leaderLacksCommitted
   }
   return undefined
 }

@@ -177,6 +177,29 @@ describe('an invalid message is rejected', () => {
     )
   })
 
+  it.each([
+    ['committed', 2, 1],
+    ['possibly committed', 4, 3],
+  ])('when it reuses the index and term of a %s entry', (_, index, previousTerm) => {
+    const request = { ...address, previousIndex: index - 1, previousTerm, commit: 0 }
+    const resend = (change: Partial<Entry>, term = 5) => {
+      const entries = [{ ...entry(index, 3), ...change }]
+      return follower().validate({ ...request, type: 'append-request', term, entries })
+    }
+    expect(resend({ data: Buffer.from('y') })).toBe(leaderLacksCommitted)
+    // A retransmission, and a deposed leader.
+    expect(resend({ data: new TextEncoder().encode('x'), attachment: {} })).toBeUndefined()
+    expect(resend({ data: Buffer.from('y') }, 3)).toBeUndefined()
+  })
+
+  it('but not when it replaces an uncommitted entry or repeats a compacted one', () => {
+    const log = { previous: { index: 2, term: 3 }, entries: [entry(3, 3)] }
+    const raft = new Raft(raftOptions({ log, applied: 2 }))
+    const entries = [entry(2, 3), { ...entry(3, 5), data: Buffer.from('y') }]
+    const request = { ...address, previousIndex: 1, previousTerm: 1, commit: 0, entries }
+    expect(raft.validate({ ...request, type: 'append-request' })).toBeUndefined()
+  })
+
   it('when it comes from a second leader in the same term', () => {
     const second = { ...heartbeat, term: 6 }
     expect(leader().validate(second)).toBe('another member is the leader of this term')
