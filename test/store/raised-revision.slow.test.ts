@@ -86,6 +86,23 @@ describe.each(storeKindsOfReads)('a raised revision: %s', (kind) => {
     expect((await store.txn({ success: [range(3), write] })).header.revision).toBe(raised + 2)
   })
 
+  test('cancels a watch that has seen a revision that may have meant another write', async () => {
+    const { store } = fixture
+    await put(store, 'uncommitted')
+    await store.cluster.raiseRevision(2 * raised, new CancelSource(), raised + 1)
+    const firstOf = (startRevision) =>
+      new Promise((resolve) => {
+        const send = (response) => {
+          if (!response.created) resolve(response)
+          return true
+        }
+        store.watch({ send }).create({ ...all, startRevision })
+      })
+    await put(store, 'later')
+    expect(await firstOf(raised + 2)).toMatchObject({ canceled: false })
+    expect(await firstOf(raised + 3)).toMatchObject({ canceled: true, compactRevision: 2 * raised })
+  })
+
   test('cancels only the watches that have seen a skipped revision', async () => {
     const { store } = fixture
     const latest = `${raised + 1}: k=c`

@@ -142,12 +142,25 @@ export function withFork(
       raisedRevision(source.end.revision, defaultRaise, highest.revision),
       seed.isClaimed ? 0 : revisionByClock(source, dateMs),
     ),
-    parent: extentOf(source),
+    parent: extentOf(withKnownCommit(facts, source)),
     givenUp: least.givenUp,
     replaces: [...new Set(replaces)].slice(0, maxReplaced),
     awaited: awaitedBy(facts, seed.id),
   }
   return { ...seed, highest, ancestry: ancestryAfter(source, fork) }
+}
+
+/** A stored commit index lags. The backup has only committed writes, and so has a member that was alone. */
+function withKnownCommit({ backup }: RecoveryFacts, source: History): History {
+  const { end, memberIds } = source
+  const archived = backup?.kind === 'data' ? backup.history.end : undefined
+  const isArchived = archived?.revision === end.revision && archived.timeMs === end.timeMs
+  const committed = source.committed && {
+    ...source.committed,
+    revision: end.revision,
+    timeMs: end.timeMs,
+  }
+  return isArchived || memberIds.length === 1 ? { ...source, committed } : source
 }
 
 /** Without a backup to record them, two recoveries from one history may not know of each other. Time orders them. */

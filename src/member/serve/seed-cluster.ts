@@ -30,7 +30,12 @@ export async function beginSeeding(data: OpenedData): Promise<void> {
     const recorded = clusterWaitOf(data).untilSuccess(async (signal) => {
       await store.cluster.recordRecovery(change, signal)
       await store.cluster.recordAncestry(encodeAncestry(seed.ancestry ?? []), signal)
-      await store.cluster.raiseRevision(seed.ancestry?.at(-1)?.revision ?? 0, signal)
+      const fork = seed.ancestry?.at(-1)
+      await store.cluster.raiseRevision(
+        fork?.revision ?? 0,
+        signal,
+        fork?.parent.committed?.revision,
+      )
     })
     await reportIfSlow(data.environment, 'waiting to record the recovery', recorded)
     await recovery.updateSeed(() => ({ stage: 'serving' }))

@@ -206,10 +206,13 @@ export class ClusterService implements Cluster {
   }
 
   /** Skips to `revision` if that is higher. Only for a member that is alone and archives nothing yet. */
-  async raiseRevision(revision: number, signal: CancelSignal): Promise<void> {
+  async raiseRevision(revision: number, signal: CancelSignal, committed = 0): Promise<void> {
     // An entry without effect would leave no gap, and so be sent to other members.
     if (revision <= this.#parts.headers.now().revision) return
-    await this.#parts.proposer.propose({ raiseRevision: { revision } }, { ...asProgram, signal })
+    await this.#parts.proposer.propose(
+      { raiseRevision: { revision, committed } },
+      { ...asProgram, signal },
+    )
   }
 
   /**

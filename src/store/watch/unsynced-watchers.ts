@@ -124,9 +124,8 @@ export class UnsyncedWatchers {
   async #serve(step: Step): Promise<number> {
     const revision = step.cohort.rank
     const { compactedRevision, gaps } = this.#options.history
-    // Resuming from the first revision of a gap is safe: the client has seen none that was lost.
-    if (revision < compactedRevision || (gaps.skips(revision) && gaps.skips(revision - 1))) {
-      return this.#endCompacted(step, gaps.ceiling(Math.max(revision, compactedRevision)))
+    if (revision < compactedRevision || gaps.followsLost(revision)) {
+      return this.#endCompacted(step, gaps.resumable(Math.max(revision, compactedRevision)))
     }
     const cached = [this.#lowestChunk, this.#turnChunk].find((each) => each?.serves(step.cohort))
     const chunk = cached ?? (await this.#load(step))

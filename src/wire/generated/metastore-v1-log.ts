@@ -1619,12 +1619,14 @@ function writeStopCorruptMemberResponse(message: StopCorruptMemberResponse, writ
 
 export interface RaiseRevision {
   revision: number
+  committed: number
 }
 
 export const RaiseRevision: MessageCodec<RaiseRevision> = {
   name: 'metastore.v1.RaiseRevision',
   create: (init = {}) => ({
     revision: init.revision ?? 0,
+    committed: init.committed ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1638,11 +1640,15 @@ export const RaiseRevision: MessageCodec<RaiseRevision> = {
 
 function readRaiseRevision(reader: Reader): RaiseRevision {
   let revision = 0
+  let committed = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
       case 8:
         revision = reader.int64()
+        break
+      case 16:
+        committed = reader.int64()
         break
       default:
         reader.skip(tag)
@@ -1650,10 +1656,12 @@ function readRaiseRevision(reader: Reader): RaiseRevision {
   }
   return {
     revision,
+    committed,
   }
 }
 
 function writeRaiseRevision(message: RaiseRevision, writer: Writer): void {
+  if (message.committed !== 0) writer.int64(16, message.committed)
   if (message.revision !== 0) writer.int64(8, message.revision)
 }
 

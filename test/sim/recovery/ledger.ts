@@ -35,7 +35,7 @@ export interface DiskRecord {
   /** Whether the operator has chosen the cluster's data over these keys. */
   isWaived?: boolean
   /** Set once `recover` may have changed the disk. */
-  prepared?: { promised?: readonly string[]; hadBackup: boolean }
+  prepared?: { promised?: readonly string[]; hadBackup: boolean; isIdle?: boolean }
   /** The backup's losses when `recover` ran here, and could write to it. */
   offered?: number
 }
@@ -87,7 +87,7 @@ export class Ledger {
     if (hadBackup && plan && plan.action !== 'reject') disk.offered = site.backup.losses
     // A run that failed or was killed may have taken effect.
     if (plan && !isDone) return
-    disk.prepared = { hadBackup: hadBackup && isDone === true }
+    disk.prepared = { hadBackup: hadBackup && isDone === true, isIdle: !site.hasOpenRecord(name) }
     if (from === 'cluster') disk.isWaived = true
     if (from === 'cluster' || (!from && !to)) return
     const last = to?.kind === 'revision' ? to.revision : Infinity
@@ -110,6 +110,7 @@ export class Ledger {
     const disk = this.disks.get(name)
     if (
       !disk.prepared ||
+      disk.prepared.isIdle ||
       `${await site.voters(name)}` !== `${site.store(name)?.getRaftStatus().nodeId}`
     )
       return

@@ -104,6 +104,13 @@ export class Operator {
       // The next round starts them with the current list.
       if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))
         return site.stop(site.names).then(() => obstacle)
+      // Every machine serves, so this one was added at an address that its machine has left.
+      const lostId = /member-unreachable \(member ([\da-f]{16})/.exec(obstacle)?.[1]
+      if (waitMs > 4000 && lostId)
+        await site.attempt(
+          site.store('a').cluster.removeMember({ id: BigInt(`0x${lostId}`) }),
+          10_000,
+        )
       if (waitMs > 32_000) return obstacle
       await site.wait(waitMs)
     }

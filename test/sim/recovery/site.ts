@@ -9,6 +9,7 @@ import { bucketUrl } from '../world/bucket.js'
 import {
   clusterFlags,
   configurationOf,
+  dataDirectory,
   peerUrlOf,
   type SimulatedMachine,
 } from '../world/machine.js'
@@ -129,6 +130,13 @@ export class Site {
   async isMisplaced(name: string): Promise<boolean> {
     const members = await this.#members(name)
     return !members.some(({ peerUrls }) => peerUrls.includes(peerUrlOf(this.machine(name).name)))
+  }
+
+  /** False if a run has stopped before it left anything for the next start. */
+  hasOpenRecord(name: string): boolean {
+    const { disk } = this.machine(name)
+    const path = `${dataDirectory}/recovery.json`
+    return disk.has(path) && !String(disk.file(path).read(Infinity, 0)).includes('"done"')
   }
 
   hasMoved(name: string): boolean {

@@ -239,7 +239,7 @@ export function applyGrantToken(
 
 export function applyRaiseRevision(
   context: CommandContext,
-  { revision }: RaiseRevision,
+  { revision, committed }: RaiseRevision,
 ): CommandResult {
   const { stage, write, index } = context
   const last = write.revision
@@ -248,7 +248,12 @@ export function applyRaiseRevision(
   const { key, encoded, createRevision, version, lease, valueBytes } = tombstoneOf(emptyBuffer)
   stage.set(changeRow(revision, 0), encoded)
   write.index.restore(key, { main: revision, sub: 0, createRevision, version, lease, valueBytes })
-  const gaps = RevisionGaps.read(stage).with({ last, next: revision, index })
+  const gaps = RevisionGaps.read(stage).with({
+    last,
+    next: revision,
+    index,
+    committed: Math.min(committed || last, last),
+  })
   stage.set(revisionGapsRow, gaps.encode())
   const response = RaiseRevisionResponse.create({ header: ResponseHeader.create({ revision }) })
   return { response, gaps }

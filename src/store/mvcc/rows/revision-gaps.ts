@@ -1,5 +1,5 @@
 // The revisions that recoveries have skipped. The row holds the format (1 byte), then each gap's
-// `last`, `next` and `index` (8-byte floats, little-endian), oldest first.
+// `last`, `next`, `index` and `committed` (8-byte floats, little-endian), oldest first.
 
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
@@ -7,7 +7,7 @@ import type { Engine } from '../../engine/engine.js'
 import { revisionGapsRow } from './rows.js'
 
 const format = currentFormat('revisionGaps')
-const gapBytes = 3 * 8
+const gapBytes = 4 * 8
 
 /** The revisions between `last` and `next`, exclusive. The keys are the same at both ends. */
 export interface RevisionGap {
@@ -16,6 +16,8 @@ export interface RevisionGap {
   readonly next: number
   /** The log entry that raised the revision, or 0 if the gap comes from a backup. */
   readonly index: number
+  /** The old cluster may have given any later revision to another write. Default: {@link last}. */
+  readonly committed?: number
 }
 
 /** As in etcd, a change of the empty key carries a raised revision into snapshots. */
@@ -45,7 +47,7 @@ export class RevisionGaps {
     const gaps: RevisionGap[] = []
     for (let at = 1; at < row.length; at += gapBytes) {
       const field = (position: number) => row.readDoubleLE(at + 8 * position)
-      gaps.push({ last: field(0), next: field(1), index: field(2) })
+      gaps.push({ last: field(0), next: field(1), index: field(2), committed: field(3) })
     }
     return new RevisionGaps(gaps)
   }
@@ -53,8 +55,8 @@ export class RevisionGaps {
   encode(): Buffer {
     const row = Buffer.alloc(1 + gapBytes * this.#gaps.length)
     let at = row.writeUInt8(format)
-    for (const { last, next, index } of this.#gaps) {
-      for (const field of [last, next, index]) at = row.writeDoubleLE(field, at)
+    for (const { last, next, index, committed = last } of this.#gaps) {
+      for (const field of [last, next, index, committed]) at = row.writeDoubleLE(field, at)
     }
     return row
   }
@@ -69,6 +71,21 @@ export class RevisionGaps {
 
   skips(revision: number): boolean {
     return this.#around(revision) !== undefined
+  }
+
+  /** Whether a watch from `start` may follow a write that this history lacks. */
+  followsLost(start: number): boolean {
+    return this.#gaps.some(
+      ({ last, committed = last, next }) => committed < start - 1 && start < next,
+    )
+  }
+
+  /** The end of the first gap that ends after `revision`, if a watch cannot start there. */
+  resumable(revision: number): number {
+    return (
+      (this.followsLost(revision) && this.#gaps.find(({ next }) => revision < next)?.next) ||
+      this.ceiling(revision)
+    )
   }
 
   /** The first revision from `revision` on that was not skipped. */
