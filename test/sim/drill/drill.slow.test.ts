@@ -52,7 +52,7 @@ const samples: Partial<Plan>[] = [
   { steps: ['grow', total], hazard: small, machines: ['a'] },
   { steps: ['restore a file', total, 'restore', total, total], ...slow },
   { steps: [total, total], hazard: leftover },
-  { steps: ['recover', 'recover at other addresses', total], source: 'init' },
+  { steps: ['recover at other addresses', total], source: 'init' },
 ]
 
 test('the samples have every procedure, loss and hazard', () => {

@@ -1,6 +1,6 @@
 import { fullyArchived } from './archived.js'
 import { grow, moveMember, replaceElsewhere, replaceMember, shrink } from './membership.js'
-import { recoverElsewhere, recoverInPlace } from './recover-command.js'
+import { recoverElsewhere } from './recover-command.js'
 import { forceNewCluster, loseVolumes } from './recovery.js'
 import { restoreBackup, restoreFile } from './restore.js'
 import { memberNameOf } from './settings.js'
@@ -45,7 +45,6 @@ export const procedures: Record<string, Procedure> = {
       }
     },
   },
-  recover: { run: recoverInPlace },
   'recover at other addresses': { run: recoverElsewhere },
   'force a new cluster': { minMembers: 2, run: forceNewCluster },
   restore: {

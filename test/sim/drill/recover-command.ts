@@ -1,3 +1,5 @@
+// `recover` with topics and authentication. ../recovery/ explores its orders and faults.
+
 import {
   type Recovery,
   type RecoveryRequest,
@@ -5,25 +7,14 @@ import {
 } from '../../../src/member/recover/recover.js'
 import { Violation } from '../check/violation.js'
 import { configurationOf, dataDirectory } from '../world/machine.js'
-import { fullyArchived, readArchived } from './archived.js'
+import { readArchived } from './archived.js'
 import type { Site } from './site.js'
 import type { Kept, Workload } from './workload.js'
-
-/** Loses every volume, or all but one. That one may be behind the backup. */
-export async function recoverInPlace(site: Site, workload: Workload): Promise<void> {
-  const names = inAnyOrder(site)
-  const [first] = names
-  const survives = names.length > 1 && site.below(4) > 0
-  const local = survives ? await workload.heldBy(first) : undefined
-  if (survives && names.length > 2 && site.below(2) === 0) await fallBehind(site, workload, first)
-  for (const name of names.slice(survives ? 1 : 0)) site.discard(name)
-  await recoverEach(site, workload, names, local)
-}
 
 /** Moves every member to another machine at once, with or without the volumes. */
 export async function recoverElsewhere(site: Site, workload: Workload): Promise<void> {
   const { cluster } = site
-  const former = inAnyOrder(site)
+  const former = [...new Set([site.pick(site.names), ...site.names])]
   const local = site.below(2) === 0 ? await workload.heldBy(former[0]) : undefined
   const names = site.settings.moveAll(former)
   site.note(`${former} move to ${names}, ${local ? 'with' : 'without'} their volumes`)
@@ -33,18 +24,6 @@ export async function recoverElsewhere(site: Site, workload: Workload): Promise<
     site.discard(name)
   }
   await recoverEach(site, workload, names, local)
-}
-
-function inAnyOrder(site: Site): string[] {
-  return [...new Set([site.pick(site.names), ...site.names])]
-}
-
-async function fallBehind(site: Site, workload: Workload, name: string): Promise<void> {
-  await site.settle()
-  site.note(`${name} stops, and falls behind the backup`)
-  site.down.add(name)
-  await site.cluster.stop(name)
-  await fullyArchived(site, workload)
 }
 
 /**
@@ -115,35 +94,14 @@ function expectAction(name: string, plan: Recovery['plan'], action: string): voi
   )
 }
 
-/** Runs `recover --yes`, and again if a crash interrupts it after it has decided. */
+/** Runs `recover --yes`. */
 async function runRecover(site: Site, name: string, request: RecoveryRequest = {}) {
-  const { cluster } = site
-  const machine = cluster.machine(name)
   const configuration = configurationOf(site.flagsOf(name))
-  let result: Recovery | undefined
-  while (result === undefined) {
-    let crash: { cancel(): void } | undefined
-    const confirm = async () => {
-      if (site.below(3) > 0) return true
-      crash = cluster.clock.schedule(site.below(site.pick([20, 200, 2000])), () => {
-        site.note(`recover on ${name} is interrupted`)
-        machine.kill(site.pick(['process', 'power']))
-      })
-      return true
-    }
-    let isOver = false
-    const running = machine.runCommand((environment) =>
-      recover(configuration, environment, { ...request, confirm }),
-    )
-    void Promise.allSettled([running]).then(() => {
-      crash?.cancel()
-      isOver = true
-    })
-    await site.retry(`recover exits on ${name}`, async () => {
-      if (!isOver) throw new Error('it is running')
-    })
-    result = await running
-  }
+  const running = site.cluster
+    .machine(name)
+    .runCommand((environment) => recover(configuration, environment, request))
+  await site.retry(`recover exits on ${name}`, () => Promise.allSettled([running]))
+  const result = await running
   site.note(`recover on ${name} decides "${result.plan.action}": ${result.plan.reason}`)
   return result.plan
 }
