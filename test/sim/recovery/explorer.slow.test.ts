@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest'
+import { runRecoverySeed } from './explore.js'
+import { recoveryBugs } from './planted-bugs.js'
+import { formatScenario, parseScenario, shrink } from './scenario.js'
+
+const scenarios = new Set([
+  '3 backup auto: blackout, wipe bc, race',
+  ...recoveryBugs.map(({ steps }) => steps),
+])
+
+test.for([...scenarios])('the rules hold for %s', async (steps) => {
+  expect((await runRecoverySeed(1, { steps })).failure).toBeUndefined()
+})
+
+test.for(Array.from({ length: 100 }, (_, at) => at + 1))('seed %i passes', async (seed) => {
+  const { failure } = await runRecoverySeed(seed)
+  expect(failure, `npm run sim -- --recovery --seed ${seed} --shrink`).toBeUndefined()
+})
+
+test('a failure shrinks to the steps that it needs', async () => {
+  using _bug = recoveryBugs.find(({ violation }) => violation.startsWith('rule 5')).inject()
+  const steps = '3: heal, blackout, recover a local'
+  const { failure } = await runRecoverySeed(1, { steps, shrink: true })
+  expect(failure).toContain("shrunk: --seed 1 --steps '3: blackout, recover a local'")
+})
+
+test('shrinking removes a step that only a removed step needed', async () => {
+  const least = await shrink(
+    parseScenario('3 backup: partition a, heal, race'),
+    async ({ steps }) =>
+      steps.includes('race') && (steps.includes('heal') || !steps.includes('partition a')),
+  )
+  expect(formatScenario(least)).toBe('3 backup: race')
+})

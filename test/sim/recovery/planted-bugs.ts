@@ -1,0 +1,82 @@
+import { vi } from 'vitest'
+import * as compare from '../../../src/member/ancestry/compare.js'
+import * as actions from '../../../src/member/recover/actions.js'
+import * as planner from '../../../src/member/recover/plan-recovery.js'
+import * as records from '../../../src/member/recover/records.js'
+import { RecoveryProgress } from '../../../src/member/report/recovery-progress.js'
+
+interface RecoveryBug {
+  readonly name: string
+  /** Passes without the bug. */
+  readonly steps: string
+  readonly violation: string
+  inject(): Disposable
+}
+
+/** One for each rule. Most replace a module's function, which only Vitest can do. */
+export const recoveryBugs: readonly RecoveryBug[] = [
+  {
+    name: 'any source covers every copy',
+    steps: '3 backup auto: kill c, wait, blackout, recover c any',
+    violation: 'rule 1, a recovery ignores a copy',
+    inject: () => vi.spyOn(compare, 'covers').mockReturnValue(true),
+  },
+  {
+    name: 'a join trusts a stopped seed',
+    steps: '3 backup: blackout, prepare a local, prepare b any',
+    violation: 'rule 2, --from local no longer works',
+    inject: trustStoppedSeed,
+  },
+  {
+    name: 'a member ignores its replacement',
+    steps: '3 backup: blackout, partition a, recover a local, start bc',
+    violation: 'rule 3, a replaced member starts despite the backup',
+    inject: () => vi.spyOn(compare, 'isReplaced').mockReturnValue(false),
+  },
+  {
+    name: 'a fork keeps the revision',
+    steps: '3: kill c, blackout, recover c local',
+    violation: 'rule 4, a revision is reused',
+    inject: keepRevision,
+  },
+  {
+    name: 'the status ignores absent members',
+    steps: '3: blackout, recover a local',
+    violation: 'rule 5, the status passes too early',
+    inject: () => vi.spyOn(RecoveryProgress.prototype, 'problems', 'get').mockReturnValue([]),
+  },
+  {
+    name: 'a plan prints no next steps',
+    steps: '3: kill c, blackout, recover c local',
+    violation: 'rule 6, the printed steps never end',
+    inject: omitNextSteps,
+  },
+]
+
+/** Sets the data aside at once, and keeps no record of the copy. */
+function trustStoppedSeed(): Disposable {
+  const { carryOut } = actions
+  return vi
+    .spyOn(actions, 'carryOut')
+    .mockImplementation((run, facts, plan) =>
+      plan.action === 'join'
+        ? carryOut(run, { ...facts, local: { kind: 'empty' } }, { ...plan, isRunning: true })
+        : carryOut(run, facts, plan),
+    )
+}
+
+function keepRevision(): Disposable {
+  const { withFork } = records
+  return vi.spyOn(records, 'withFork').mockImplementation((...args) => {
+    const seed = withFork(...args)
+    const ancestry = seed.ancestry.map((fork) => ({ ...fork, revision: fork.parent.end.revision }))
+    return { ...seed, ancestry }
+  })
+}
+
+function omitNextSteps(): Disposable {
+  const { planRecovery } = planner
+  return vi
+    .spyOn(planner, 'planRecovery')
+    .mockImplementation((facts) => ({ ...planRecovery(facts), next: [] }))
+}
