@@ -1,36 +1,51 @@
-// Usage: npx tsx test/upgrade/record-recovery.ts
-// Records what `recover` leaves: a seed's data directory, a joining member's, and the backup with the claim.
+// Usage: unshare -rn sh -c 'ip link set lo up && npx tsx test/upgrade/record-recovery.ts NAME'
+// Records a cluster that has been recovered once and is prepared for a second recovery: the seed's
+// data directory, a joining member's, and the backup. The ports are fixed, hence the network
+// namespace. Never record over a released format: add a fixture for each new one.
+import assert from 'node:assert/strict'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { openTarget } from '../../src/archive/target/index.js'
-import { Metastore } from '../../src/embed/metastore.js'
-import { prepareJoin, prepareSeed } from '../../src/member/recover/actions.js'
+import { ProcessRef } from '../../src/base/time/process-ref.js'
+import { Member } from '../../src/member/member.js'
+import { type RecoveryRequest, recover } from '../../src/member/recover/recover.js'
 import { system } from '../../src/member/system/index.js'
-import { configurationOf } from '../sim/world/machine.js'
+import { archivedThrough } from '../support/archive-progress.js'
+import { recordingLogger } from '../support/recording-logger.js'
+import { runLine } from '../support/run-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { packFixture } from './fixture.js'
+import { type MemberName, recordedMember } from './recovery-members.js'
 
+const [fixture] = process.argv.slice(2)
+if (fixture === undefined) throw new Error('name the fixture, such as recovery-3')
 await using folder = await temporaryFolder('fixture')
-const server = await Metastore.create({ dataDirectory: join(folder.path, 'seed'), engine: 'level' })
-const { header } = await server.store.put({ key: Buffer.from('key'), value: Buffer.from('value') })
-await server.close()
-const environment = system
-const backup = await openTarget(join(folder.path, 'backup'), {
-  files: environment.disk.fileSystem,
-  random: environment.random,
-})
-const contextOf = (name: string) => ({
-  configuration: configurationOf([`--name=${name}`, `--data-dir=${join(folder.path, name)}`]),
-  environment,
-  backup,
-})
-const { clusterId, revision } = header
-await prepareSeed(contextOf('seed'), {
-  source: { kind: 'local' },
-  clusterId,
-  formerMembers: [{ id: 7n, name: 'join', peerUrls: [] }],
-  position: { index: 6, term: 1, revision, timeMs: 0 },
-  highest: { revision, term: 1 },
-  isDeliberate: true,
-})
-await prepareJoin(contextOf('join'), { peerUrls: ['http://localhost:2380'], clusterId })
-packFixture('recovery', 'level', folder.path)
+// The system clock's timers do not keep a process alive.
+const processRef = new ProcessRef()
+processRef.ref()
+const environment = { ...system, logger: recordingLogger([]), onFatal: assert.ifError }
+
+/** Runs the members until the backup has a new key. */
+async function write(key: string, ...names: MemberName[]): Promise<void> {
+  const members = await Promise.all(
+    names.map((name) => Member.start(recordedMember(folder.path, name), environment)),
+  )
+  const { host } = new URL(members[0].clientUrls[0])
+  const { code, err } = await runLine(`put ${key} value --endpoints=${host}`)
+  assert.equal(code, 0, err)
+  await archivedThrough(host)
+  for (const member of members.toReversed()) await member.close()
+}
+
+async function prepare(name: 'seed' | 'join', request?: RecoveryRequest): Promise<void> {
+  const { plan } = await recover(recordedMember(folder.path, name), environment, request)
+  assert.equal(plan.action, name)
+}
+
+await write('first', 'seed', 'join', 'lost')
+rmSync(join(folder.path, 'lost'), { recursive: true })
+await prepare('seed', { from: 'local' })
+await write('second', 'seed')
+await prepare('seed', { from: 'local' })
+await prepare('join')
+packFixture(fixture, 'level', folder.path)
+processRef.unref()

@@ -9,10 +9,14 @@ import { names, Operator, patience } from '../bystanders/operator.js'
 export const incidentTimeoutMs = 300_000
 
 /** Runs `recover` on a member's folder, in its own process. */
-export async function runRecover(folder: string, ...flags: string[]) {
+export function runRecover(folder: string, ...flags: string[]) {
+  return runRecoverWith(entryPoint, folder, flags)
+}
+
+async function runRecoverWith(program: string, folder: string, flags: string[]) {
   const result = await StartedProcess.run({
     command: process.execPath,
-    args: [entryPoint, 'recover', '--config-file', `${folder}/metastore.yaml`, ...flags],
+    args: [program, 'recover', '--config-file', `${folder}/metastore.yaml`, ...flags],
     env: { NODE_EXTRA_CA_CERTS: '' },
   })
   onTestFailed(() => console.error(`recover ${flags.join(' ')} in ${folder}:\n${result.output}`))
@@ -22,15 +26,18 @@ export async function runRecover(folder: string, ...flags: string[]) {
 /** A cluster from `init`, and the writes that must survive whatever a test does to it. */
 export class Incident {
   readonly operator: Operator
+  /** The build that prepares and recovers members from now on. */
+  program: string
   readonly #owed: string[] = []
 
-  private constructor(operator: Operator) {
+  private constructor(operator: Operator, program: string) {
+    this.program = program
     this.operator = operator
   }
 
   /** Returns once every member and the backup have a first write. */
-  static async start(backup?: BackupSetup): Promise<Incident> {
-    const incident = new Incident(await Operator.start(entryPoint, backup))
+  static async start(backup?: BackupSetup, program = entryPoint): Promise<Incident> {
+    const incident = new Incident(await Operator.start(program, backup), program)
     await incident.write('a')
     await incident.archived()
     await incident.#expectWrites()
@@ -62,14 +69,15 @@ export class Incident {
 
   /** The first of a machine's two commands. */
   async prepare(name: string, ...flags: string[]): Promise<void> {
-    const { code, output } = await runRecover(this.operator.folders.path(name), '--yes', ...flags)
+    const folder = this.operator.folders.path(name)
+    const { code, output } = await runRecoverWith(this.program, folder, ['--yes', ...flags])
     expect(code, output).toBe(0)
   }
 
   /** Both of a machine's commands. The member must then take a write. */
   async recover(name: string, ...flags: string[]): Promise<void> {
     await this.prepare(name, ...flags)
-    await this.operator.startMember(name)
+    await this.operator.startMember(name, [], this.program)
     await this.write(name)
   }
 

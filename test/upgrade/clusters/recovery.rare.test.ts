@@ -1,0 +1,54 @@
+// 0.8.0 is the only release that recovers without offers and forks.
+import { expect, test } from 'vitest'
+import { prefix } from '../../cluster/bystanders/bystanders.js'
+import { names } from '../../cluster/bystanders/operator.js'
+import { Incident, incidentTimeoutMs as timeout } from '../../cluster/recover/incident.js'
+import { entryPoint } from '../../support/member-process.js'
+import { releasedBuild } from './mixed-cluster.js'
+
+const old = (await releasedBuild('2896b61')).entryPoint
+
+/** Returns the leader first, because its log has everything that the others have. */
+async function crash(incident: Incident): Promise<string[]> {
+  const leader = await incident.operator.leader()
+  await incident.write(leader)
+  await incident.kill(...names)
+  return [...new Set([leader, ...names])]
+}
+
+test('finishes a recovery that 0.8.0 prepared from local data', { timeout }, async () => {
+  const incident = await Incident.start({}, old)
+  for (const name of await crash(incident)) await incident.prepare(name)
+
+  await Promise.all(names.map((name) => incident.operator.startMember(name)))
+  await incident.expectRecovered()
+})
+
+test('finishes a recovery that 0.8.0 prepared with --to', { timeout }, async () => {
+  const incident = await Incident.start({}, old)
+  const { operator } = incident
+  const chosen = new Date()
+  await expect.poll(Date.now).toBeGreaterThan(chosen.getTime())
+  await operator.run(`put ${prefix}mistake unwanted`)
+  await incident.archived(`${prefix}mistake`)
+  for (const name of names) await operator.member(name).stop()
+  await incident.prepare('a', '--to', chosen.toISOString())
+  for (const name of ['b', 'c']) await incident.prepare(name)
+
+  await Promise.all(names.map((name) => operator.startMember(name)))
+  await incident.expectRecovered()
+})
+
+test('joins a seed that runs 0.8.0', { timeout }, async () => {
+  const incident = await Incident.start({}, old)
+  const [seed, withData, withoutData] = await crash(incident)
+  incident.operator.folders.wipe(withoutData)
+  await incident.recover(seed)
+
+  incident.program = entryPoint
+  for (const name of [withData, withoutData]) await incident.recover(name)
+  // `status --check` fails while the releases differ.
+  await incident.operator.member(seed).stop()
+  await incident.operator.startMember(seed)
+  await incident.expectRecovered()
+})
