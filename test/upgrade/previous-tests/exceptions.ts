@@ -11,7 +11,14 @@ export interface Exception {
 
 /** The tests of each release that must fail against the current build. */
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
-  '2896b61': [],
+  '2896b61': [
+    {
+      file: 'cli/commands/admin/admin-commands.slow.test.ts',
+      test: 'an ambiguous or unknown member is not removed',
+      reason:
+        'It lists the requests. An unknown name now also reads the status, for the members that a recovery awaits.',
+    },
+  ],
 }
 
 /** Private source files that are gone, but with which a release's tests make their fixtures. */

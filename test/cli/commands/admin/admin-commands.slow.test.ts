@@ -5,7 +5,11 @@ import { MetastoreError } from '../../../../src/base/errors/errors.js'
 import * as client from '../../../../src/client/index.js'
 import { RemoteStore } from '../../../../src/client/transport/remote-store.js'
 import { MetastoreCluster } from '../../../../src/embed/testing/metastore-cluster.js'
-import { AuthService, ClusterService } from '../../../../src/wire/generated/services.js'
+import {
+  AdminService,
+  AuthService,
+  ClusterService,
+} from '../../../../src/wire/generated/services.js'
 import { methodRows } from '../../../../src/wire/methods.js'
 import { Authority, writeIdentity } from '../../../support/certificates.js'
 import { createMetastore } from '../../../support/embedded-server.js'
@@ -202,7 +206,8 @@ test('an ambiguous or unknown member is not removed', async () => {
   const spy = vi.spyOn(RemoteStore.prototype, 'call').mockResolvedValue({ members })
   expect((await run('member remove a')).err).toMatch(/ambiguous.*\n.*01 a.*\n.*02 a.*\n.*0a b/)
   expect((await run('member remove c')).err).toContain('no member has the name')
-  expect(spy.mock.calls.every(([method]) => method === ClusterService.memberList)).toBe(true)
+  const reads = [ClusterService.memberList, AdminService.getClusterStatus]
+  expect(spy.mock.calls.every(([method]) => reads.includes(method))).toBe(true)
 })
 
 test('compact asks, and keeps history that a failing backup lacks', async () => {
