@@ -42,7 +42,8 @@ export class BackupAhead {
   /** Call once the log is applied, and before clients can write. Never rejects. */
   async warnIfForced(): Promise<void> {
     const { store, environment } = this.#data
-    if (!store.wasForced) return
+    // A recovery has compared the two already.
+    if (!store.wasForced || this.#data.confirmSeed !== undefined) return
     const { clock, logger, signal } = environment
     await withDeadline({ clock, timeoutMs: forceTimeoutMs, signal }, (deadline) =>
       abortable(this.#compare(), deadline),
