@@ -17,8 +17,7 @@ import { withAuditLog } from './open/open-audit-log.js'
 import { openBackupTarget } from './open/open-backup-target.js'
 import { type OpenedData, openData } from './open/open-data.js'
 import type { PeerHost } from './peers/peer-host.js'
-import { reportStrandedWrites } from './recover/last-report.js'
-import { resumeRecovery } from './recover/resume.js'
+import type * as RecoverySteps from './recover/member-steps.js'
 import { programStoreOf } from './serve/serve-clients.js'
 import { startServing } from './serve/start-serving.js'
 import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
@@ -27,6 +26,15 @@ import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
 export function mayRejoinAfter(error: unknown, { autoReplace }: MemberConfiguration): boolean {
   const isLost = hasCode(error, 'data-lost', 'data-corrupt', 'log-corrupt')
   return isLost && (autoReplace || error instanceof OutdatedStart)
+}
+
+/** A simulation supplies the module, because simulated time would not wait for an import. */
+async function loadRecovery({
+  recoverySteps,
+}: MemberEnvironment & { readonly recoverySteps?: typeof RecoverySteps }): Promise<
+  typeof RecoverySteps
+> {
+  return recoverySteps ?? import('./recover/member-steps.js')
 }
 
 const lastReportTimeoutMs = 30_000
@@ -141,13 +149,14 @@ export class Member {
       let peers: PeerHost | undefined
       cleanup.defer(async () => {
         if (!hasCode(fatalErrors.first ?? startError, 'member-removed')) return
+        const { reportStrandedWrites } = await loadRecovery(environment)
         await reportStrandedWrites(startup, peers?.members ?? []).catch((error: unknown) => {
           environment.logger.warn('failed to compare the local data with the cluster', { error })
         })
       })
       const data = await withAuditLog(startup, async (audited) => {
         const installed = await decideStart(audited, failure, {
-          resume: resumeRecovery,
+          resume: async (...given) => (await loadRecovery(environment)).resumeRecovery(...given),
           install: installDirectory,
         }).catch((error: unknown) => {
           // Corruption at this stage is in a backup or in etcd's files.

@@ -1,0 +1,4 @@
+// What a running member needs of a recovery. It is loaded on demand, because it includes the restore.
+
+export { reportStrandedWrites } from './last-report.js'
+export { resumeRecovery } from './resume.js'
