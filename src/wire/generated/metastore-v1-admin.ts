@@ -278,7 +278,7 @@ export interface MemberStatus {
   hasMemoryAlarm?: boolean | undefined
   links?: PeerLinks | undefined
   historySeconds?: number | undefined
-  recovery: RecoveryStatus | undefined
+  recovery?: RecoveryStatus | undefined
 }
 
 export const MemberStatus: MessageCodec<MemberStatus> = {

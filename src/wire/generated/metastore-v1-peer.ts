@@ -63,8 +63,8 @@ export interface PeerClusterRequest {
   membershipId: bigint
   wantsSeedOffer?: boolean | undefined
   mayBeRemoved?: boolean | undefined
-  wantsRecoveryOffer: boolean | undefined
-  strandedOffer: string | undefined
+  wantsRecoveryOffer?: boolean | undefined
+  strandedOffer?: string | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -176,7 +176,7 @@ export interface PeerCluster {
   isServing?: boolean | undefined
   history?: PeerHistory | undefined
   recovery?: PeerRecovery | undefined
-  recoveryOffer: string | undefined
+  recoveryOffer?: string | undefined
 }
 
 export const PeerCluster: MessageCodec<PeerCluster> = {
@@ -499,7 +499,7 @@ export interface PeerHistory {
   timeMs: number
   hasTopics: boolean
   members: readonly PeerMemberState[]
-  ancestry: string | undefined
+  ancestry?: string | undefined
 }
 
 export const PeerHistory: MessageCodec<PeerHistory> = {
