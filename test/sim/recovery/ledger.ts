@@ -103,6 +103,17 @@ export class Ledger {
     for (const key of shown) if (!isKnown || !source.includes(key)) this.givenUp.add(key)
   }
 
+  /** An upload can outlive its writer, and reach the backup between the last audit and a run's plan. */
+  async giveUpLateUploads(sources: readonly string[]): Promise<void> {
+    const { backup } = this.#site
+    const known = new Set([
+      ...backup.everHeld,
+      ...sources.flatMap((name) => this.disks.get(name).keys),
+    ])
+    await backup.audit()
+    for (const key of backup.held) if (!known.has(key)) this.givenUp.add(key)
+  }
+
   /** A prepared member that opens as the only voter has begun a cluster. */
   async #opened(name: string): Promise<void> {
     const site = this.#site

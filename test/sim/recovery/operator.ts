@@ -29,6 +29,8 @@ export class Operator {
     })
     await meanwhile()
     const results = await site.complete(Promise.all(runs))
+    if (request.from === 'local' && results.some(({ isDone }) => isDone))
+      await oracle.ledger.giveUpLateUploads(names)
     for (const [at, name] of names.entries()) await oracle.checkRun(name, request, results[at])
     return results
   }
