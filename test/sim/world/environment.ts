@@ -10,7 +10,7 @@ import type {
 import { loadEtcdReaders } from '../../../src/member/etcd/load-readers.js'
 import { loadRestore } from '../../../src/member/install/import-etcd.js'
 import { restoreSeed } from '../../../src/member/install/restore/restore-seed.js'
-import * as recoverySteps from '../../../src/member/recover/member-steps.js'
+import { reportStrandedWrites, resumeRecovery } from '../../../src/member/recover/member-steps.js'
 import { PeerClusterRequest } from '../../../src/wire/index.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import type { SimulatedBucket } from './bucket.js'
@@ -58,7 +58,7 @@ export function simulatedEnvironment(
 ): Pick<
   MemberEnvironment,
   'clock' | 'disk' | 'network' | 'random' | 'logger' | 'openBackupTarget' | 'restoreArchive'
-> & { recoverySteps: typeof recoverySteps } {
+> & { recoverySteps: object } {
   return {
     clock: memberClock(world, options),
     disk: memberDisk(world, options),
@@ -66,7 +66,7 @@ export function simulatedEnvironment(
     random: world.random,
     logger: options.logger,
     restoreArchive: restoreSeed,
-    recoverySteps,
+    recoverySteps: { reportStrandedWrites, resumeRecovery },
     openBackupTarget: async (location, directory) => {
       const { bucket } = world
       if (!isS3Url(location)) return openTarget(location, directory)
