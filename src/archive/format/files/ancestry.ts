@@ -50,6 +50,8 @@ export interface Fork {
   readonly givenUp: readonly Extent[]
   /** The origins and forks whose members must stop serving. */
   readonly replaces: readonly string[]
+  /** Whether it began without authentication, which the newest state that the recovery could read had enabled. */
+  readonly turnedAuthOff?: boolean | undefined
   /** The only part that changes once the history has begun. */
   readonly awaited?: AwaitedMembers | undefined
 }
@@ -118,6 +120,7 @@ export const forkSchema: v.GenericSchema<unknown, Fork> = v.object({
   parent: extent,
   givenUp: v.array(extent),
   replaces: v.array(v.string()),
+  turnedAuthOff: v.optional(v.boolean()),
   awaited: v.optional(v.object({ voters: countSchema, members: v.array(awaitedMember) })),
 })
 
