@@ -34,7 +34,7 @@ const storedFormats = {
   topicDeletion: { name: 'topic deletion record', introducedIn: { 1: '0.5.0' } },
   /** A member row. It stays at 1 without early compaction, and 0.5.0 reads 2 as 1. */
   bootstrapRecord: { name: 'bootstrap record', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
-  /** A row that earlier releases keep but ignore, so it does not raise `min-version`. Its absence needs no migration. */
+  /** A row, also in backups, that earlier releases ignore, so it does not raise `min-version`. Its absence needs no migration. */
   removedUsers: { name: 'removed users', introducedIn: { 1: '0.8.0' } },
   /** Also a row that earlier releases keep but ignore. Its absence needs no migration. */
   revisionGaps: { name: 'revision gaps', introducedIn: { 1: '0.9.0' } },

@@ -59,7 +59,7 @@ export interface SnapshotOrigin {
  * - `auth`, `authUsers`, `authRoles`: auth status, and authpb.User and authpb.Role by name
  * - `members`: member attributes as JSON
  * - `cluster`: empty
- * - `meta`: applied index and term, compacted revision, and the owner of `__metastore/`
+ * - `meta`: applied index and term, compacted revision, the owner of `__metastore/`, and the names of removed users
  * - `metastoreRevisionInfo`, which etcd ignores: see `revision-info-bucket.ts`
  *
  * It declares neither a storage version nor a cluster version, because etcd rejects one above its
@@ -200,8 +200,9 @@ function memberOfRow({ key, value }: BoltRow): SnapshotMember {
   return { id: BigInt(`0x${key}`), name, peerUrls, clientUrls, isLearner }
 }
 
-/** A row of the `meta` bucket that only metastore writes and reads. */
+/** The rows of the `meta` bucket that only metastore writes and reads. */
 const prefixOwnerName = 'metastorePrefixOwner'
+const removedUsersName = 'metastoreRemovedUsers'
 /** Identifies metastore's earlier backups: etcd writes `auto_leave` too, and omits an empty list. */
 const ownConfState = /^\{"voters":\[[\d,]*\],"learners":\[[\d,]*\]\}$/
 
@@ -218,7 +219,7 @@ function isOwnSnapshot(meta: readonly BoltRow[]): boolean {
 
 function metaRows(
   origin: SnapshotOrigin,
-  { compactedRevision, prefixOwner }: CapturedContents,
+  { compactedRevision, prefixOwner, auth }: CapturedContents,
 ): BoltRow[] {
   const idsOf = (isLearner: boolean) =>
     origin.members.filter((member) => member.isLearner === isLearner).map(({ id }) => id)
@@ -227,6 +228,7 @@ function metaRows(
     row('confState', `{"voters":[${idsOf(false)}],"learners":[${idsOf(true)}]}`),
     row('consistent_index', number(origin.appliedIndex)),
     ...(prefixOwner === undefined ? [] : [row(prefixOwnerName, prefixOwner)]),
+    ...(auth.removedNames === undefined ? [] : [row(removedUsersName, auth.removedNames)]),
     row('term', number(origin.appliedTerm)),
     ...(compactedRevision < 0
       ? []
@@ -287,11 +289,13 @@ export class EtcdSnapshot implements StateContents {
       const { memberId, alarm } = AlarmMember.decode(key)
       return Alarm.create({ memberId, kind: alarm })
     })
+    const removedNames = valueNamed(small.meta, removedUsersName)
     this.auth = {
       isEnabled: valueNamed(small.auth, 'authEnabled')?.[0] === 1,
       revision: Number(valueNamed(small.auth, 'authRevision')?.readBigInt64BE() ?? 1n),
       users: small.authUsers.map(({ value }) => User.decode(value)),
       roles: small.authRoles.map(({ value }) => Role.decode(value)),
+      ...(removedNames && { removedNames }),
     }
     this.compactedRevision = Math.max(
       ...['finishedCompactRev', 'scheduledCompactRev'].map((name) => {

@@ -25,6 +25,7 @@ import {
   type Meta,
   mainOf,
   metaRow,
+  removedUsersRow,
   revisionGapsRow,
   rowsWithPrefix,
   subOf,
@@ -112,6 +113,7 @@ export function captureContents(
 ): CapturedContents {
   const { index } = reader
   const view = reader.hold()
+  const removedNames = view.get(removedUsersRow)
   const allChanges = new ChangeCensus(reader, revision, compactedRevision)
   // Omit a compacted deletion only if the preceding put is gone too, or the key would be
   // resurrected.
@@ -124,7 +126,7 @@ export function captureContents(
     known: index.known,
     leaseCount,
     alarms,
-    auth: auth.contents,
+    auth: { ...auth.contents, ...(removedNames && { removedNames }) },
     prefixOwner: isReserved ? 'topics' : 'users',
     async *leases() {
       const census = new TableCensus({ [leasePrefix]: leaseCount })
@@ -259,6 +261,7 @@ async function* restoredRows(
   // This table only writes rows, so it needs no lease keys.
   const { attached } = new KeyIndex()
   new AuthTable(() => attached).restore(stage, contents.auth)
+  if (contents.auth.removedNames) stage.set(removedUsersRow, contents.auth.removedNames)
   prefix.finish(stage, contents.prefixOwner)
   if (gaps.latest !== undefined) stage.set(revisionGapsRow, gaps.encode())
   // etcd may have removed the last change, if that was a deletion.

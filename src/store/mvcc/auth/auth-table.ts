@@ -53,6 +53,8 @@ export interface AuthContents {
   readonly revision: number
   readonly users: readonly User[]
   readonly roles: readonly Role[]
+  /** The row of `removed-users.ts`. Only backups carry it here, and those before 0.9.0 lack it. */
+  readonly removedNames?: Buffer | undefined
 }
 
 /** Notified of changes that affect tokens and permissions. */
