@@ -43,7 +43,7 @@ export function describeWaiting(
  * @throws MetastoreError `permission-denied`, or the error of the addition
  */
 export async function readmit(
-  { configuration, recovery }: ConnectedStartup,
+  { configuration, recovery, audit }: ConnectedStartup,
   store: ReplicatedStore,
   { peerUrls, membershipId }: PeerClusterRequest,
 ): Promise<bigint | undefined> {
@@ -52,10 +52,14 @@ export async function readmit(
   const isKnown = [...former, ...members].some((each) =>
     peerUrls.every((url) => each.peerUrls.includes(url)),
   )
-  if (!isKnown && hasOpenPeerPort(configuration) && store.auth.status(asProgram).enabled) {
-    throw new MetastoreError('permission-denied', needsMemberAdd)
+  const add = () => {
+    if (!isKnown && hasOpenPeerPort(configuration) && store.auth.status(asProgram).enabled) {
+      throw new MetastoreError('permission-denied', needsMemberAdd)
+    }
+    return store.cluster.readmitMember(peerUrls, membershipId)
   }
-  const { member } = await store.cluster.readmitMember(peerUrls, membershipId)
+  const call = { action: 'Cluster.MemberReadmit', request: { peerUrls } }
+  const { member } = await (audit ? audit.recordOutcome(call, add) : add())
   // Otherwise the URL could come back after a later `member remove`.
   await recovery?.updateSeed(({ formerMembers }) => ({
     formerMembers: formerMembers.filter((each) => !isAt(each, peerUrls)),

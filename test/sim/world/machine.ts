@@ -70,6 +70,8 @@ export interface StartOptions {
 
 /** A machine with a disk, which runs a real {@link Member} in one process at a time. */
 export class SimulatedMachine {
+  /** What its processes have written to `--audit-log`. */
+  readonly auditLines: Record<string, unknown>[] = []
   readonly name: string
   disk: MachineDisk
   /** The following four are set as the process starts, and cleared when it exits. */
@@ -211,8 +213,13 @@ export class SimulatedMachine {
       stopped = deferredStop()
       throw failure
     }
-    await Member.run(configuration, { ...environment, tuning, signal, onFatal }, serve).catch(
-      (error) => (error === failure ? undefined : Promise.reject(error)),
+    const openAuditOutput = async () => ({
+      write: (line: string) => void this.auditLines.push(JSON.parse(line)),
+      close: async () => {},
+    })
+    const whole = { ...environment, tuning, signal, onFatal, openAuditOutput }
+    await Member.run(configuration, whole, serve).catch((error) =>
+      error === failure ? undefined : Promise.reject(error),
     )
   }
 

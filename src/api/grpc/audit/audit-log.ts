@@ -1,5 +1,6 @@
 import { abridge, escapeControls } from '../../../base/encoding/quoting.js'
 import { type ErrorCode, errorCatalogue } from '../../../base/errors/error-catalogue.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 import { type AuditFields, auditFields, maxNameBytes } from './audit-fields.js'
 import { onlyReads } from './audit-methods.js'
 
@@ -65,6 +66,22 @@ export class AuditLog {
     this.#options.write(line)
   }
 
+  /** Runs a request that passes no interceptor, and records how it ends. */
+  async recordOutcome<Response>(
+    call: Omit<AuditEvent, 'response' | 'error'>,
+    run: () => Response | Promise<Response>,
+  ): Promise<Response> {
+    let response: Response
+    try {
+      response = await run()
+    } catch (thrown) {
+      this.record({ ...call, error: codeOf(thrown) })
+      throw thrown
+    }
+    this.record({ ...call, response })
+    return response
+  }
+
   /** Returns the line that stands for dropped ones. */
   describeGap(dropped: number): string {
     return this.#line({ action: 'Audit.Dropped', dropped })
@@ -78,6 +95,10 @@ export class AuditLog {
     )
     return `${escapeControls(json)}\n`
   }
+}
+
+export function codeOf(thrown: unknown): ErrorCode {
+  return thrown instanceof MetastoreError ? thrown.code : 'server-failed'
 }
 
 function outcomeOf(error: ErrorCode | undefined): 'ok' | 'denied' | 'failed' | 'unknown' {

@@ -1,10 +1,9 @@
 // Audits in-process requests, which pass no interceptor.
 import type { ErrorCode } from '../../../base/errors/error-catalogue.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
 import { inProcessPeer } from '../../../net/rpc/in-process-peer.js'
 import type { CallOptions, SetupStore, Step } from '../../../store/index.js'
 import { methodRows } from '../../../wire/methods.js'
-import type { AuditLog } from './audit-log.js'
+import { type AuditLog, codeOf } from './audit-log.js'
 import { actionOf, isDownload } from './audit-methods.js'
 
 /** Records the changes and downloads that the embedding program makes. */
@@ -48,21 +47,13 @@ interface Call {
   readonly reason: string | undefined
 }
 
-async function recorded<Response>(
+function recorded<Response>(
   log: AuditLog,
   { action, request, reason }: Call,
   run: () => Response | Promise<Response>,
 ): Promise<Response> {
   const origin = { address: inProcessPeer.address, reason }
-  let response: Response
-  try {
-    response = await run()
-  } catch (thrown) {
-    log.record({ action, origin, request, error: codeOf(thrown) })
-    throw thrown
-  }
-  log.record({ action, origin, request, response })
-  return response
+  return log.recordOutcome({ action, origin, request }, run)
 }
 
 async function* recordedStream(
@@ -81,8 +72,4 @@ async function* recordedStream(
   } finally {
     log.record({ action, origin: { address: inProcessPeer.address, reason }, request, error })
   }
-}
-
-function codeOf(thrown: unknown): ErrorCode {
-  return thrown instanceof MetastoreError ? thrown.code : 'server-failed'
 }
