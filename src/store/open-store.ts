@@ -293,6 +293,7 @@ function connect(
     tokenTtlMs: options.tokenTtlMs ?? storeDefaults.tokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
     onPermissionsChanged: () => hub.permissionsChanged(),
+    onDisabled: (request) => cluster.confirmAuthOff(request),
   })
   const { memberId, requestTimeoutMs = nodeDefaults.requestTimeoutMs } = options.node
   return new ReplicatedStore({

@@ -56,6 +56,8 @@ export interface AuthServiceParts
   readonly jsonWebTokens: JsonWebTokens | undefined
   /** Called when permissions change. */
   readonly onPermissionsChanged: () => void
+  /** Completes a request to disable authentication, even if that was already off. */
+  readonly onDisabled: (options: CallerOptions) => Promise<void>
 }
 
 /**
@@ -188,6 +190,7 @@ export class AuthService implements Auth, AuthListener {
       changeAuth.remembersName = true
     }
     const response = await this.#propose(changeAuth, options)
+    if (changeAuth.disable !== undefined) await this.#parts.onDisabled(options)
     // etcd's clients cannot be warned in the response.
     if (userAdd !== undefined && certificatesLogIn && this.#wasRemoved(userAdd.name)) {
       logger.warn("a removed user's name was reused, so its certificates log in again", {

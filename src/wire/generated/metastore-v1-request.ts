@@ -143,6 +143,7 @@ export interface MemberChangeRequest {
   remove: MemberRemoveRequest | undefined
   update: MemberUpdateRequest | undefined
   promote: MemberPromoteRequest | undefined
+  confirmAuthOff: ConfirmAuthOffRequest | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -155,6 +156,7 @@ export const MemberChangeRequest: MemberChangeRequestCodec = {
     remove: init.remove,
     update: init.update,
     promote: init.promote,
+    confirmAuthOff: init.confirmAuthOff,
   }),
   encode: (message: MemberChangeRequest) => {
     const writer = messageWriter.begin()
@@ -171,6 +173,7 @@ function readMemberChangeRequest(reader: Reader): MemberChangeRequest {
   let remove: MemberRemoveRequest | undefined
   let update: MemberUpdateRequest | undefined
   let promote: MemberPromoteRequest | undefined
+  let confirmAuthOff: ConfirmAuthOffRequest | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -181,6 +184,7 @@ function readMemberChangeRequest(reader: Reader): MemberChangeRequest {
         remove = undefined
         update = undefined
         promote = undefined
+        confirmAuthOff = undefined
         reader.leave(outer)
         break
       }
@@ -191,6 +195,7 @@ function readMemberChangeRequest(reader: Reader): MemberChangeRequest {
         add = undefined
         update = undefined
         promote = undefined
+        confirmAuthOff = undefined
         reader.leave(outer)
         break
       }
@@ -201,6 +206,7 @@ function readMemberChangeRequest(reader: Reader): MemberChangeRequest {
         add = undefined
         remove = undefined
         promote = undefined
+        confirmAuthOff = undefined
         reader.leave(outer)
         break
       }
@@ -211,6 +217,18 @@ function readMemberChangeRequest(reader: Reader): MemberChangeRequest {
         add = undefined
         remove = undefined
         update = undefined
+        confirmAuthOff = undefined
+        reader.leave(outer)
+        break
+      }
+      case 42: {
+        const outer = reader.enter()
+        reader.once(confirmAuthOff)
+        confirmAuthOff = readConfirmAuthOffRequest(reader)
+        add = undefined
+        remove = undefined
+        update = undefined
+        promote = undefined
         reader.leave(outer)
         break
       }
@@ -223,10 +241,12 @@ function readMemberChangeRequest(reader: Reader): MemberChangeRequest {
     remove,
     update,
     promote,
+    confirmAuthOff,
   }
 }
 
 function writeMemberChangeRequest(message: MemberChangeRequest, writer: Writer): void {
+  if (message.confirmAuthOff !== undefined) writer.message(42, writer.mark())
   if (message.promote !== undefined) {
     const mark = writer.mark()
     MemberPromoteRequest.write(message.promote, writer)
@@ -247,6 +267,22 @@ function writeMemberChangeRequest(message: MemberChangeRequest, writer: Writer):
     writeAddedMember(message.add, writer)
     writer.message(10, mark)
   }
+}
+
+export type ConfirmAuthOffRequest = Record<string, never>
+
+export const ConfirmAuthOffRequest: MessageCodec<ConfirmAuthOffRequest> = {
+  name: 'metastore.v1.ConfirmAuthOffRequest',
+  create: () => ({}),
+  encode: () => emptyBuffer,
+  decode: (bytes) => readConfirmAuthOffRequest(new Reader(bytes)),
+  read: readConfirmAuthOffRequest,
+  write: () => undefined,
+}
+
+function readConfirmAuthOffRequest(reader: Reader): ConfirmAuthOffRequest {
+  while (reader.more()) reader.skip(reader.tag())
+  return {}
 }
 
 export interface AddedMember {

@@ -441,6 +441,15 @@ groups:
         annotations:
           summary: Authentication is disabled
           description: Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.
+      - alert: MetastoreRecoveryDisabledAuth
+        expr: max by (job, namespace) (metastore_problem{problem="recovery-disabled-auth"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: recovery-disabled-auth
+        annotations:
+          summary: A recovery has turned authentication off
+          description: Run `metastore auth enable`, and check `metastore user list`. If it is meant to be off, confirm that with `etcdctl auth disable`.
       - alert: MetastoreDiskFull
         expr: max by (job, namespace) (metastore_problem{problem="disk-full"} == 1)
         for: 1m

@@ -52,7 +52,7 @@ export interface Fork {
   readonly replaces: readonly string[]
   /** Whether it began without authentication, which the newest state that the recovery could read had enabled. */
   readonly turnedAuthOff?: boolean | undefined
-  /** The only part that changes once the history has begun. */
+  /** Like {@link turnedAuthOff}, which the operator's decision removes, it changes once the history has begun. */
   readonly awaited?: AwaitedMembers | undefined
 }
 

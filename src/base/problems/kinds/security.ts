@@ -64,4 +64,11 @@ export const securityKinds = {
     remedy:
       'Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.',
   },
+  'recovery-disabled-auth': {
+    severity: 'warning',
+    scope: 'cluster',
+    title: 'A recovery has turned authentication off',
+    remedy:
+      'Run `metastore auth enable`, and check `metastore user list`. If it is meant to be off, confirm that with `etcdctl auth disable`.',
+  },
 } as const satisfies Record<string, ProblemKind>

@@ -1,0 +1,154 @@
+import { describe, expect, test } from 'vitest'
+import { decodeAncestry, encodeAncestry } from '../../src/archive/format/index.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
+import { asProgram } from '../../src/base/caller.js'
+import { toHexId } from '../../src/base/ids.js'
+import { recover } from '../../src/member/recover/recover.js'
+import { enableAuth } from '../../src/store/index.js'
+import { put } from '../sim/scenarios/requests.js'
+import { peerUrlOf, SimulatedCluster } from '../sim/simulated-cluster.js'
+import { bucketUrl } from '../sim/world/bucket.js'
+import { configurationOf } from '../sim/world/machine.js'
+import { remedyIn } from './printed.js'
+import { recoverAndStart, runRecover } from './recover-steps.js'
+import { remediesOf, stopAll } from './simulated-operator.js'
+
+const flags = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--backup-segment-interval=1s',
+  '--audit-log=/audit.log',
+]
+const command = 'recover --config-file FILE'
+
+const change = (cluster, name, request) =>
+  cluster.complete(cluster.store(name).auth.change(request, asProgram))
+const enable = (cluster, name) => cluster.complete(enableAuth(cluster.store(name), { users: {} }))
+
+/** The members that report the problem. */
+async function reporting(cluster) {
+  await cluster.converged()
+  return cluster.running.filter((name) => {
+    const { findings } = cluster.machine(name).port.services.statuses.own().problems
+    return findings.some(({ id }) => id === 'recovery-disabled-auth')
+  })
+}
+
+async function restartAll(cluster) {
+  const names = cluster.running
+  await stopAll(cluster)
+  for (const name of names) cluster.launch(name)
+  await cluster.converged()
+}
+
+async function recoverAfterTotalLoss(cluster) {
+  await cluster.advance(3000)
+  for (const name of cluster.running) {
+    cluster.kill(name)
+    cluster.wipeDisk(name)
+  }
+  await recoverAndStart(cluster, 'a', command)
+}
+
+/** Goes back to the revision before `later`. */
+async function goneBack(later) {
+  const cluster = await SimulatedCluster.start({ flags, names: ['a', 'b'] })
+  await cluster.advance(3000)
+  await put(cluster, 'a', 'key', 'old')
+  await put(cluster, 'a', 'key', 'new')
+  await later(cluster, 'a')
+  await cluster.advance(3000)
+  await stopAll(cluster)
+  const configuration = configurationOf(cluster.flagsOf('a'))
+  await cluster.complete(
+    cluster
+      .machine('a')
+      .runCommand((environment) =>
+        recover(configuration, environment, { to: { kind: 'revision', revision: 2 } }),
+      ),
+  )
+  await cluster.start('a')
+  await cluster.advance(3000)
+  if (later === enable) {
+    const mark = (text) =>
+      encodeAncestry(decodeAncestry(text).map((fork) => ({ ...fork, turnedAuthOff: true })))
+    await cluster.complete(cluster.store('a').cluster.amendAncestry(mark, new CancelSource()))
+  }
+  await recoverAndStart(cluster, 'b', `${command} --from cluster`)
+  return cluster
+}
+
+describe('recovery-disabled-auth', () => {
+  test('outlasts restarts and recoveries, until authentication is enabled', async () => {
+    const cluster = await goneBack(enable)
+    await restartAll(cluster)
+    await change(cluster, 'b', { roleAdd: { name: 'other' } })
+    expect(await reporting(cluster)).toEqual(['a', 'b'])
+    await recoverAfterTotalLoss(cluster)
+    expect(await reporting(cluster)).toEqual(['a'])
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'Run `metastore auth enable`, and')
+    expect(remedy.command('auth')).toBe('auth enable')
+    await enable(cluster, 'a')
+    expect(await reporting(cluster)).toEqual([])
+    await cluster.advance(3000)
+    expect(cluster.store('a').recorded.ancestry).not.toContain('turnedAuthOff')
+  })
+
+  test('ends for good once the operator confirms it, even through a follower', async () => {
+    const cluster = await goneBack(enable)
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'If it is meant to be off, confirm')
+    expect(remedy.text).toContain('`etcdctl auth disable`')
+    await change(cluster, (await cluster.converged()) === 'a' ? 'b' : 'a', { disable: {} })
+    expect(await reporting(cluster)).toEqual([])
+    await restartAll(cluster)
+    expect(await reporting(cluster)).toEqual([])
+    await recoverAfterTotalLoss(cluster)
+    expect(await reporting(cluster)).toEqual([])
+  })
+
+  test('is not reported if authentication was off anyway', async () => {
+    expect(await reporting(await goneBack(async () => {}))).toEqual([])
+  })
+})
+
+test('the names of removed users outlast a restore, from a snapshot and from the log', async () => {
+  const cluster = await SimulatedCluster.start({ flags, names: ['a'] })
+  const names = ['ann', 'bob']
+  // The second restore begins with a snapshot that has the first name.
+  for (const name of names) {
+    await cluster.advance(3000)
+    await change(cluster, 'a', {
+      userAdd: { name, hashedPassword: '', options: { noPassword: true } },
+    })
+    await change(cluster, 'a', { userDelete: { name } })
+    await recoverAfterTotalLoss(cluster)
+  }
+  const { auth } = cluster.store('a')
+  expect([...names, 'never'].filter((name) => auth.checkUserName(name).wasRemoved)).toEqual(names)
+})
+
+test('the audit log records the readmission of a removed member, and a denied one', async () => {
+  const cluster = await SimulatedCluster.start({ flags })
+  const rejoinRemoved = async () => {
+    const id = cluster.idOf('c')
+    await cluster.complete(cluster.store('a').cluster.removeMember({ id }))
+    await cluster.exited('c')
+    await runRecover(cluster, 'c', command)
+    cluster.launch('c')
+  }
+  const readmissions = () =>
+    [...'ab']
+      .flatMap((name) => cluster.machine(name).auditLines)
+      .filter(({ action }) => action === 'Cluster.MemberReadmit')
+  const peerUrls = [peerUrlOf('c')]
+  await cluster.advance(3000)
+  await rejoinRemoved()
+  await cluster.converged()
+  await cluster.advance(3000)
+  const targetMember = toHexId(cluster.idOf('c'))
+  expect(readmissions()).toMatchObject([{ outcome: 'ok', peerUrls, targetMember }])
+  await enable(cluster, 'a')
+  await rejoinRemoved()
+  await cluster.exited('c')
+  expect(readmissions()).toContainEqual(expect.objectContaining({ outcome: 'denied', peerUrls }))
+})
