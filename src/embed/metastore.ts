@@ -15,6 +15,8 @@ import {
   textClient,
 } from '../client/index.js'
 import {
+  backupKeyWarnings,
+  commandKeyVariable,
   deprecatedSettings,
   deprecationWarning,
   type MemberConfiguration,
@@ -261,6 +263,10 @@ function setupFrom(options: MetastoreOptions): Setup {
       if (/^settings\S+ has no effect/.test(warning)) throw configurationError(warning)
       if (options.settings !== undefined) warnings.push(warning)
     })
+    // An embedded server reads no variables, and has already rejected an empty setting.
+    const ignored = [commandKeyVariable, 'ETCD_BACKUP_KEY_FILE'].filter((name) => process.env[name])
+    const setting = settingOption('backup-key-file')
+    warnings.push(...backupKeyWarnings(resolved, { empty: [], ignored, setting }))
     const dataDirectory = isOnDisk ? resolved.dataDirectory : undefined
     return { configuration: { ...resolved, dataDirectory }, names, warnings }
   } catch (error) {

@@ -132,6 +132,23 @@ test('the overview shows how far continuous backup is behind', async () => {
   )
 })
 
+test.each([
+  [{ encrypted: true }, ['Backups are encrypted']],
+  [{ encrypted: false }, ['Backups are not encrypted']],
+  [{}, []],
+])('the overview describes the backups %j as %j', async (backups, texts) => {
+  await using served = await serveKeys({})
+  await using visitor = await visit(browser, served.url)
+  const { page } = visitor
+  await page.route('**/cluster/status', async (route) => {
+    const { members } = await (await route.fetch()).json()
+    await route.fulfill({ json: { members: [{ ...members[0], backups, archive: {} }] } })
+  })
+  await page.reload()
+  await page.getByText('Continuous backup:').waitFor()
+  expect(await page.getByText('Backups are').allInnerTexts()).toEqual(texts)
+})
+
 test('the overview is not healthy while it cannot get the problems', async () => {
   await using served = await serveKeys({})
   await using visitor = await visit(browser, served.url)

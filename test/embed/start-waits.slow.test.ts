@@ -1,5 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { generateBackupKey } from '../../src/archive/target/index.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { createMetastore } from '../support/embedded-server.js'
@@ -76,4 +76,22 @@ test.concurrent('a start says that it needs a quorum to set up users', async () 
   await untilWarned('early', 'start the other members')
   const servers = await Promise.all([starting, createMetastore({ ...options, name: 'late' })])
   await Promise.all(servers.map((server) => server.close()))
+})
+
+test('a key variable is reported as ignored, unless the server has a key', async () => {
+  await using folder = await temporaryFolder('waits')
+  const key = `${folder.path}/backup.key`
+  writeFileSync(key, await generateBackupKey(), { mode: 0o600 })
+  vi.stubEnv('METASTORE_BACKUP_KEY_FILE', key)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  for (const [name, more] of Object.entries({ plain: {}, keyed: { 'backup-key-file': key } })) {
+    const options = withBackup(name, `${folder.path}/${name}`, {
+      'restore-if-empty': false,
+      ...more,
+    })
+    await (await createMetastore(options)).close()
+  }
+  expect(warnings.filter((text) => text.includes('not encrypted'))).toEqual([
+    "metastore: this member ignores METASTORE_BACKUP_KEY_FILE, so backups are not encrypted; set settings['backup-key-file'] to the key file's path",
+  ])
 })

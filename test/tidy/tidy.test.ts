@@ -148,6 +148,7 @@ const memberLayers = [
 /** Files that use nothing from Node, so the web UI may import them too. */
 const portable = [
   'src/base/problems/archive-summary.ts',
+  'src/base/problems/backup-encryption.ts',
   'src/base/encoding/byte-units.ts',
   'src/base/problems/kinds.ts',
   'src/base/problems/recovery-steps.ts',

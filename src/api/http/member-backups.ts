@@ -6,6 +6,8 @@ export interface BackupReport {
   readonly lastBackupMs?: number | undefined
   /** Whether a backup is due and the last attempt failed. */
   readonly isFailing?: boolean | undefined
+  /** Undefined while the member's keys do not match the backup, and so say nothing about it. */
+  readonly isEncrypted?: boolean | undefined
   /** Undefined if continuous backup is off. */
   readonly archive?: ArchiveStatus | undefined
 }

@@ -1,6 +1,7 @@
 import { toHexId } from '../../base/ids.js'
 import type { ArchiveSummary } from '../../base/problems/archive-summary.js'
 import { alarmsOf, availabilityProblems } from '../../base/problems/availability.js'
+import { isBackupEncrypted } from '../../base/problems/backup-encryption.js'
 import { archiveOf } from '../../base/problems/backups.js'
 import { findProblems } from '../../base/problems/find-problems.js'
 import type { Problem } from '../../base/problems/kinds.js'
@@ -23,6 +24,11 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[]
   /** Present if continuous backup is on. It does not affect `healthy`. */
   readonly archive?: ArchiveSummary
+  /**
+   * True if every member that responds encrypts its backups, and false if any does not. Absent without
+   * backups, or if that is unknown: a member runs a release before 0.9.0, or its keys do not match the backup.
+   */
+  readonly backupEncrypted?: boolean
   /** How far back the history reaches. Present with `--early-compaction`, once history has been compacted. */
   readonly historySeconds?: number
 }
@@ -77,6 +83,7 @@ export function clusterStatusOf(
     ...new Set(reports.flatMap(({ details }) => details?.problems?.descriptions ?? [])),
   ]
   const archive = archiveOf(reports)
+  const backupEncrypted = isBackupEncrypted(reports.map(({ details }) => details))
   const histories = reports.flatMap(({ details }) => details?.historySeconds ?? [])
   return {
     clusterId: toHexId(clusterId),
@@ -87,6 +94,7 @@ export function clusterStatusOf(
       ...detailsOf(report),
     })),
     ...(archive && { archive }),
+    ...(backupEncrypted !== undefined && { backupEncrypted }),
     ...(histories.length > 0 && { historySeconds: Math.min(...histories) }),
     findings: findProblems(reports, nowMs, clockSkew),
   }

@@ -85,6 +85,8 @@ export class Backups {
     return {
       lastBackupMs: this.#scheduled?.lastBackupMs,
       isFailing: this.#scheduled?.isBackupFailing,
+      isEncrypted:
+        this.#key.problems().length > 0 ? undefined : this.#target.encryption !== undefined,
       archive: archive && this.ahead?.correct(archive),
     }
   }

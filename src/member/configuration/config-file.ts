@@ -21,6 +21,8 @@ const maxWarnings = 50
 
 export interface FileValues {
   readonly values: GivenValues
+  /** The origins of the keys without a value, by flag name. They count as unset. */
+  readonly empty: ReadonlyMap<string, string>
   /** One line for each value of the wrong shape. */
   readonly problems: readonly string[]
   /** One line for each unknown or repeated key. */
@@ -103,11 +105,13 @@ export function readConfigFile(file: RawValue, readFile: (path: string) => strin
   const isRelative = reading.takeOption('paths-relative-to-file')
   const allowsOverrides = reading.takeOption('flags-override-file')
   const values = isRelative ? resolvePaths(reading.values, dirname(file.text)) : reading.values
-  return { values, problems: reading.problems, warnings: reading.warnings, allowsOverrides }
+  const { empty, problems } = reading
+  return { values, empty, problems, warnings: reading.warnings, allowsOverrides }
 }
 
 class FileReading {
   readonly values = new Map<string, RawValue>()
+  readonly empty = new Map<string, string>()
   readonly problems: string[] = []
   readonly warnings: string[] = []
   readonly #path: string
@@ -162,7 +166,10 @@ class FileReading {
     }
     const written = items.filter((item) => item !== null).join(',')
     // Templates write "" for unset values, but an empty token yields different IDs.
-    if (written === '' && !(name === 'initial-cluster-token' && value === '')) return
+    if (written === '' && !(name === 'initial-cluster-token' && value === '')) {
+      this.empty.set(name, origin)
+      return
+    }
     let text = written
     if (setting !== undefined) text = inFlagSyntax(setting, written)
     else if (isSwitch(name)) text = yamlBoolean(written) ?? written

@@ -1,7 +1,8 @@
 import { isAbsolute, resolve } from 'node:path'
 import { isS3Url } from '../../archive/target/index.js'
 import { excerpt } from '../../base/encoding/quoting.js'
-import { readConfigFile } from './config-file.js'
+import { backupKeyWarnings, commandKeyVariable, type MissedKeys } from './backup-key-warnings.js'
+import { type FileValues, readConfigFile } from './config-file.js'
 import type { Configuration } from './configuration.js'
 import {
   deprecatedFlagWarnings,
@@ -39,9 +40,40 @@ export type Environment = Readonly<Record<string, string | undefined>>
  * @throws MetastoreError `configuration-invalid`, whose message has a line for each error
  */
 export function readConfiguration(sources: ConfigurationSources): ServerSetup {
+  const origin = configFileOf(sources)
+  const file = origin && { ...readConfigFile(origin, sources.readFile), path: origin.text }
+  const setup = mergedSetup(sources, file)
+  const keyWarnings = backupKeyWarnings(setup.configuration, missedKeys(sources, file))
+  return { ...setup, warnings: [...setup.warnings, ...keyWarnings] }
+}
+
+interface ConfigFile extends FileValues {
+  readonly path: string
+}
+
+function missedKeys({ flags, environment }: ConfigurationSources, file?: ConfigFile): MissedKeys {
+  const name = 'backup-key-file'
+  const variable = variableOf(name)
+  const isFileOnly = file?.allowsOverrides === false
+  return {
+    empty: [
+      flags.get(name) === '' ? `--${name}` : [],
+      environment[variable] === '' ? variable : [],
+      file?.empty.get(name) ?? [],
+    ].flat(),
+    ignored: [commandKeyVariable, ...(isFileOnly ? [variable] : [])].filter(
+      (each) => environment[each],
+    ),
+    setting: isFileOnly ? `${name} in ${file.path}` : `--${name} or ${variable}`,
+  }
+}
+
+function mergedSetup(
+  sources: ConfigurationSources,
+  configFile: ConfigFile | undefined,
+): ServerSetup {
   const flags = readFlags(sources.flags)
   const { variables, unknown } = readEnvironment(sources.environment)
-  const configFile = configFileOf(sources)
   const hint = (variable: string) => suggestion(variable, flagOfVariable.keys(), 'ETCD_')
   const unknownWarnings = () =>
     unknown.map(
@@ -50,10 +82,7 @@ export function readConfiguration(sources: ConfigurationSources): ServerSetup {
   if (configFile === undefined) {
     return setupOf({ values: variables, problems: [], warnings: unknownWarnings() }, flags)
   }
-  const { values, problems, warnings, allowsOverrides } = readConfigFile(
-    configFile,
-    sources.readFile,
-  )
+  const { path: file, values, problems, warnings, allowsOverrides } = configFile
   if (allowsOverrides) {
     const merged = new Map([...values, ...variables])
     const setup = setupOf(
@@ -61,16 +90,14 @@ export function readConfiguration(sources: ConfigurationSources): ServerSetup {
       flags,
     )
     const isOverridden = identitySettings.some((name) => flags.has(name) || variables.has(name))
-    return isOverridden ? setup : withIdentityFile(setup, configFile.text, values)
+    return isOverridden ? setup : withIdentityFile(setup, file, values)
   }
   const overridden = [...flags.values(), ...variables.values()]
     .map(({ origin }) => origin)
     .concat(unknown.map(excerpt))
     .map(
-      (origin) =>
-        `${origin} has no effect: ${configFile.text} overrides all flags and environment variables`,
+      (origin) => `${origin} has no effect: ${file} overrides all flags and environment variables`,
     )
-  const file = configFile.text
   const source = { values, problems, warnings: [...overridden, ...warnings], file }
   return withIdentityFile(setupOf(source, new Map()), file, values)
 }

@@ -17,6 +17,11 @@ export function logStart(startup: Startup, { kind, reason, identity, members }: 
     dataDirectory: configuration.dataDirectory ?? 'none',
     members: (members ?? identity.initialMembers).map(({ id, name }) => `${name}=${toHexId(id)}`),
   })
+  if (configuration.backups !== undefined) {
+    const { keyFile } = configuration.backups
+    if (keyFile !== undefined) logger.info('this member encrypts its backups', { keyFile })
+    else logger.info('this member does not encrypt its backups: it has no --backup-key-file')
+  }
   if (configuration.forceNewCluster && kind !== 'restart') {
     logger.warn(
       !mayBeForced(kind)

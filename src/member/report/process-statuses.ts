@@ -150,6 +150,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
   #backupStatus({
     lastBackupMs,
     isFailing: failing = false,
+    isEncrypted: encrypted,
   }: BackupReport): BackupStatus | undefined {
     const { configuration, environment } = this.#options
     if (configuration.backups === undefined) return undefined
@@ -159,6 +160,11 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
       lastBackupMs === undefined ? undefined : Math.max(0, clock.dateMs() - lastBackupMs)
     const waitedMs = ageMs ?? clock.nowMs() - this.#startMs
     const overdue = waitedMs > 2 * configuration.backups.everyMs + backupGraceMs
-    return { ageSeconds: ageMs === undefined ? -1 : Math.floor(ageMs / 1000), failing, overdue }
+    return {
+      ageSeconds: ageMs === undefined ? -1 : Math.floor(ageMs / 1000),
+      failing,
+      overdue,
+      encrypted,
+    }
   }
 }

@@ -65,6 +65,8 @@ export interface MemberStatus {
   /** Undefined if the member is unreachable. */
   readonly status?: Status
   readonly certificates?: readonly CertificateStatus[]
+  /** Undefined without backups. */
+  readonly backups?: { readonly encrypted?: boolean }
   /** Undefined without continuous backup. */
   readonly archive?: {
     readonly writing?: boolean

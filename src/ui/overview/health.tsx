@@ -1,4 +1,5 @@
 import { describeArchive } from '../../base/problems/archive-summary.js'
+import { isBackupEncrypted } from '../../base/problems/backup-encryption.js'
 import { byKind, type Problem } from '../../base/problems/kinds.js'
 import type { Status } from '../base/messages.js'
 import { archiveOf } from './archive.js'
@@ -6,6 +7,7 @@ import { type Cluster, nameOf } from './members.js'
 
 export function Health({ status, members, problems }: Cluster & { readonly status: Status }) {
   const archive = archiveOf(members)
+  const isEncrypted = isBackupEncrypted(members.map(({ response }) => response))
   const leader = members.find(({ ID }) => ID === status.leader)
   const lead = leader === undefined ? 'no leader' : `leader: ${nameOf(leader)}`
   const size = members.length === 1 ? '1 member' : `${members.length} members`
@@ -16,6 +18,9 @@ export function Health({ status, members, problems }: Cluster & { readonly statu
       {/* Reserve the space to avoid a layout shift. */}
       <p>{members.length === 0 ? '\u00a0' : `${size} · ${lead} · term ${status.raftTerm}`}</p>
       {archive && <p>Continuous backup: {describeArchive(archive).join(' · ')}</p>}
+      {isEncrypted !== undefined && (
+        <p>Backups are {isEncrypted ? 'encrypted' : 'not encrypted'}</p>
+      )}
       {problems instanceof Error ? <p>{problems.message}</p> : <Problems all={problems ?? []} />}
     </section>
   )

@@ -818,6 +818,7 @@ export interface BackupStatus {
   ageSeconds: number
   failing: boolean
   overdue?: boolean | undefined
+  encrypted: boolean | undefined
 }
 
 export const BackupStatus: MessageCodec<BackupStatus> = {
@@ -826,6 +827,7 @@ export const BackupStatus: MessageCodec<BackupStatus> = {
     ageSeconds: init.ageSeconds ?? 0,
     failing: init.failing ?? false,
     overdue: init.overdue,
+    encrypted: init.encrypted,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -841,6 +843,7 @@ function readBackupStatus(reader: Reader): BackupStatus {
   let ageSeconds = 0
   let failing = false
   let overdue: boolean | undefined
+  let encrypted: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -853,6 +856,9 @@ function readBackupStatus(reader: Reader): BackupStatus {
       case 24:
         overdue = reader.bool()
         break
+      case 32:
+        encrypted = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -861,10 +867,12 @@ function readBackupStatus(reader: Reader): BackupStatus {
     ageSeconds,
     failing,
     overdue,
+    encrypted,
   }
 }
 
 function writeBackupStatus(message: BackupStatus, writer: Writer): void {
+  if (message.encrypted !== undefined) writer.bool(32, message.encrypted)
   if (message.overdue !== undefined) writer.bool(24, message.overdue)
   if (message.failing) writer.bool(16, message.failing)
   if (message.ageSeconds !== 0) writer.int64(8, message.ageSeconds)

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { Given } from './invoke.js'
 import { setup } from './setup.js'
 
 const warningsOf = (line: string) => setup({ words: line.split(' ') }).warnings
@@ -33,4 +34,71 @@ test.each([
   '--data-dir=data --backup-directory=data-backups',
 ])('%s causes no warning', (line) => {
   expect(warningsOf(line)).toEqual([])
+})
+
+const commandKey = { METASTORE_BACKUP_KEY_FILE: 'admin/backup.key' }
+const file = 'backup-directory: backups\n'
+const overridable = `${file}flags-override-file: true\n`
+const [inFlag, inFile] = [
+  '--backup-key-file or ETCD_BACKUP_KEY_FILE',
+  'backup-key-file in etcd.yaml',
+]
+const ignored = 'this member ignores METASTORE_BACKUP_KEY_FILE'
+
+test.each<[string, string, Given]>([
+  [ignored, inFlag, { words: [scheduled], environment: commandKey }],
+  [ignored, inFile, { file, environment: commandKey }],
+  [ignored, inFlag, { file: overridable, environment: commandKey }],
+  [
+    'this member ignores ETCD_BACKUP_KEY_FILE',
+    inFile,
+    { file, environment: { ETCD_BACKUP_KEY_FILE: 'key' } },
+  ],
+  ['--backup-key-file is empty', inFlag, { words: [scheduled, '--backup-key-file', ''] }],
+  [
+    '--backup-key-file is empty',
+    inFlag,
+    { words: [scheduled, '--backup-key-file='], environment: { ETCD_BACKUP_KEY_FILE: 'key' } },
+  ],
+  [
+    'ETCD_BACKUP_KEY_FILE is empty',
+    inFlag,
+    { words: [scheduled], environment: { ETCD_BACKUP_KEY_FILE: '' } },
+  ],
+  [`${inFile} is empty`, inFile, { file: `${file}backup-key-file: ""` }],
+  [`${inFile} is empty`, inFile, { file: `${file}backup-key-file:` }],
+])('warns that %s, and names %s', (cause, setting, given) => {
+  expect(setup(given).warnings).toContain(
+    `${cause}, so backups are not encrypted; set ${setting} to the key file's path`,
+  )
+})
+
+test.each<[string, Given]>([
+  [
+    'the flag',
+    {
+      words: [scheduled, '--backup-key-file=key'],
+      environment: { ...commandKey, ETCD_BACKUP_KEY_FILE: '' },
+    },
+  ],
+  [
+    'the variable',
+    { words: [scheduled], environment: { ...commandKey, ETCD_BACKUP_KEY_FILE: 'key' } },
+  ],
+  ['the file', { file: `${file}backup-key-file: key`, environment: commandKey }],
+  [
+    'a variable over an empty file key',
+    { file: `${overridable}backup-key-file:`, environment: { ETCD_BACKUP_KEY_FILE: 'key' } },
+  ],
+])('a key in %s encrypts without a warning', (_, given) => {
+  const { configuration, warnings } = setup(given)
+  expect(configuration.backups.keyFile).toMatch(/key$/)
+  expect(warnings).toEqual([])
+})
+
+test.each<Given>([
+  { words: ['--backup-key-file='], environment: commandKey },
+  { words: [scheduled], environment: { METASTORE_BACKUP_KEY_FILE: '' } },
+])('no key is missed in %j', (given) => {
+  expect(setup(given).warnings).toEqual([])
 })

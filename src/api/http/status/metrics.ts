@@ -212,6 +212,10 @@ export class MetricsEndpoint {
       const { lastBackupMs } = this.#sources.statuses.backups()
       return lastBackupMs === undefined ? [] : [{ value: (Date.now() - lastBackupMs) / 1000 }]
     })
+    gauge('metastore_backup_encrypted', 'Whether this member encrypts its backups.', () => {
+      const { isEncrypted } = this.#sources.statuses.backups()
+      return isEncrypted === undefined ? [] : [{ value: Number(isEncrypted) }]
+    })
     gauge(
       'etcd_debugging_mvcc_current_revision',
       'Current store revision.',

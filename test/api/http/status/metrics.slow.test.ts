@@ -147,6 +147,11 @@ test('reports the age of the latest backup', async () => {
   expect((await scrape(ofTwo)).has('metastore_backup_age_seconds')).toBe(false)
 })
 
+test('reports whether backups are encrypted, if there are any', async () => {
+  expect((await scrape(alone)).get('metastore_backup_encrypted')).toBe(0)
+  expect((await scrape(ofTwo)).has('metastore_backup_encrypted')).toBe(false)
+})
+
 test('dropped log lines are counted', async () => {
   expect((await scrape(alone)).get('metastore_log_lines_dropped_total')).toBe(0)
 })
