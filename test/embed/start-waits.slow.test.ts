@@ -91,7 +91,7 @@ test('a key variable is reported as ignored, unless the server has a key', async
     })
     await (await createMetastore(options)).close()
   }
-  expect(warnings.filter((text) => text.includes('not encrypted'))).toEqual([
+  expect(warnings.filter((text) => text.includes('backups are not encrypted'))).toEqual([
     "metastore: this member ignores METASTORE_BACKUP_KEY_FILE, so backups are not encrypted; set settings['backup-key-file'] to the key file's path",
   ])
 })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { createMetastore } from '../support/embedded-server.js'
+import { runLine } from '../support/run-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { unpackFixture } from './fixture.js'
 
@@ -11,4 +12,14 @@ test.each([
   unpackFixture(fixture, 'level', folder.path)
   await using server = await createMetastore({ dataDirectory: folder.path, engine: 'level' })
   expect(server.replicatedStore.auth.checkUserName('gone')).toMatchObject({ wasRemoved })
+})
+
+test('a restored snapshot remembers a removed user', async () => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('removed-users', 'snapshot', folder.path)
+  const dataDirectory = `${folder.path}/data`
+  const restore = `snapshot restore ${folder.path}/saved.db --data-dir ${dataDirectory}`
+  expect(await runLine(restore, {})).toMatchObject({ code: 0 })
+  await using server = await createMetastore({ dataDirectory })
+  expect(server.replicatedStore.auth.checkUserName('gone')).toMatchObject({ wasRemoved: true })
 })
