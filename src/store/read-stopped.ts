@@ -6,7 +6,7 @@ import type { AppliedPosition } from './maintenance/applied-log.js'
 import { recordedAncestry } from './membership/ancestry-record.js'
 import { type BootstrapRecord, recordedBootstrap } from './membership/bootstrap-record.js'
 import { type MemberInfo, Members, type StaticMember } from './membership/members.js'
-import { specOf } from './mvcc/index.js'
+import { type AuthContents, specOf, withRemovedNames } from './mvcc/index.js'
 import { ReplicatedState } from './replicated-state.js'
 
 export interface StoppedStoreOptions {
@@ -32,6 +32,7 @@ export interface StoppedStore {
   readonly bootstrap: BootstrapRecord | undefined
   readonly ancestry: string
   readonly hasTopics: boolean
+  readonly auth: AuthContents
 }
 
 /**
@@ -84,6 +85,7 @@ export async function readStoppedStore(
     bootstrap: recordedBootstrap(engine),
     ancestry: recordedAncestry(engine),
     hasTopics,
+    auth: withRemovedNames(state.auth.contents, engine),
   }
 }
 

@@ -15,7 +15,8 @@ const key = Buffer.from('k')
 const all = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
 const compacted = { code: 'compacted' }
 const put = (store, value: string) => store.put({ key, value: Buffer.from(value) })
-const raise = (store, revision: number) => store.cluster.raiseRevision(revision, new CancelSource())
+const raise = (store, revision: number, committed = 0) =>
+  store.cluster.raiseRevision({ revision, committed }, new CancelSource())
 
 function watch(store, startRevision: number) {
   const watches = new RecordedWatches(store)
@@ -89,7 +90,7 @@ describe.each(storeKindsOfReads)('a raised revision: %s', (kind) => {
   test('cancels a watch that has seen a revision that may have meant another write', async () => {
     const { store } = fixture
     await put(store, 'uncommitted')
-    await store.cluster.raiseRevision(2 * raised, new CancelSource(), raised + 1)
+    await raise(store, 2 * raised, raised + 1)
     const firstOf = (startRevision) =>
       new Promise((resolve) => {
         const send = (response) => {

@@ -50,6 +50,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 moveEntries, 2 remove',
     'a staged restore that has never served, and a folder whose data has moved out',
   ],
+  'member/recover/scratch.ts': ['2 remove', 'the temporary files of a replay, and empty folders'],
   'member/install/restore/restore.ts': [
     '1 remove, 1 rename',
     'an empty folder of an unfinished install',

@@ -10,6 +10,9 @@ await using folder = await temporaryFolder('fixture')
 const server = await Metastore.create({ dataDirectory: folder.path, engine: 'level' })
 const store = boundStore(server.replicatedStore)
 await store.put({ key: Buffer.from('key'), value: Buffer.from('old') })
-await store.cluster.raiseRevision(2e12, new CancelSource())
+await store.cluster.raiseRevision(
+  { revision: 2e12, committed: 0, access: undefined },
+  new CancelSource(),
+)
 await server.close()
 packFixture('revision-gaps', 'level', folder.path)

@@ -13,7 +13,13 @@ import { system } from '../../member/system/index.js'
 import { printedCommand } from '../output/printed-command.js'
 import { printLine, printProblem } from '../output/printing.js'
 import { ProgressLine } from '../output/progress-line.js'
-import { findingLines, listLines, planLines, sourceRows } from '../output/recovery-printing.js'
+import {
+  accessJson,
+  findingLines,
+  listLines,
+  planLines,
+  sourceRows,
+} from '../output/recovery-printing.js'
 import { printResult } from '../output/result.js'
 import { pointOf } from '../parsing/request-flags.js'
 import { serverFlags } from '../parsing/server-flags.js'
@@ -50,6 +56,7 @@ export async function runRecover(
   const request: RecoveryRequest = {
     to: archivePointOf(pointOf(command, 'to')),
     timeline: flags.timeline,
+    keepsAccess: flags['keep-access'],
     isDryRun: flags['dry-run'],
     command: printedCommand(
       'recover',
@@ -146,6 +153,7 @@ function report(
     done: isDone,
     sources: sourceRows(facts),
     givesUp,
+    access: accessJson(plan),
     next,
     setAside: result?.setAside,
     ...(dryRun && { dryRun }),

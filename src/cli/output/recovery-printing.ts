@@ -1,7 +1,7 @@
 import type { Position } from '../../archive/format/index.js'
 import { isAt, type Offer } from '../../archive/format/index.js'
 import { hasUnusedRestore, type PeerFacts, type RecoveryFacts } from '../../member/recover/facts.js'
-import type { RecoveryPlan } from '../../member/recover/plan.js'
+import type { RecoveryPlan, SeedPlan } from '../../member/recover/plan.js'
 import { formatTable } from './printing.js'
 
 export interface SourceRow {
@@ -95,11 +95,28 @@ const headings = {
   reject: 'Cannot recover',
 } as const
 
-const restoreEffects = listLines('As with any restore:', [
-  'the history is compacted, so earlier changes can no longer be undone',
-  'users that were removed after the restored moment return, with working certificates',
-  'topics keep only the records that were saved with a snapshot',
-])
+function restoreEffects({ keptAccess }: SeedPlan): string[] {
+  return listLines('As with any restore:', [
+    'the history is compacted, so earlier changes can no longer be undone',
+    ...(keptAccess
+      ? []
+      : ['users that were removed after the restored moment return, with working certificates']),
+    'topics keep only the records that were saved with a snapshot',
+  ])
+}
+
+function accessLines({ access, keptAccess }: SeedPlan): string[] {
+  if (access === undefined) return []
+  const { comparedWith, notes } = access
+  const basis = comparedWith && `, ${keptAccess ? 'as in' : 'compared with'} ${comparedWith}`
+  return listLines(`Access${basis ?? ''}:`, notes)
+}
+
+export function accessJson(plan: RecoveryPlan): object | undefined {
+  if (plan.action !== 'seed' || plan.access === undefined) return undefined
+  const { comparedWith = null, changes, unread, notes } = plan.access
+  return { comparedWith, kept: plan.keptAccess !== undefined, changes, unread, notes }
+}
 
 export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: RecoveryPlan): string[] {
   if (plan.action !== 'seed' && plan.action !== 'join')
@@ -116,7 +133,8 @@ export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: Recove
       ? []
       : ['The local data will be set aside, not deleted.']),
     ...listLines('Gives up:', plan.givesUp),
-    ...(plan.action === 'seed' && !keepsData ? restoreEffects : []),
+    ...(plan.action === 'seed' && !keepsData ? restoreEffects(plan) : []),
+    ...(plan.action === 'seed' ? accessLines(plan) : []),
   ]
 }
 

@@ -43,6 +43,10 @@ const recover = {
       'Return to this time or revision of the backup, such as 15m (ago) or 2026-03-01T14:30',
     ),
     flag('--timeline <id>', "The backup's timeline to restore, if there are several"),
+    flag(
+      '--keep-access',
+      "Keep the newest users, roles, passwords and authentication state, instead of the source's",
+    ),
     backupKeyFlag,
     dryRunFlag,
     flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),

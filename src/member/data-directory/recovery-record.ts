@@ -57,6 +57,8 @@ const seedSchema = v.object({
   highest: v.object({ revision: v.number(), term: v.number() }),
   /** Ends with this recovery's fork. Absent in format 1. */
   ancestry: v.optional(v.pipe(v.array(forkSchema), v.readonly())),
+  /** What `--keep-access` has kept, until the data has it: an `Access` message, with password hashes. */
+  access: v.optional(v.pipe(v.string(), v.base64())),
   /** Whether the backup has a claim for this recovery. */
   isClaimed: v.boolean(),
   /** The other members of the old cluster, until they have joined. */

@@ -72,7 +72,9 @@ async function prepareSeed(
   const givenUp = draft.isDeliberate ? consentTo(facts, history) : []
   const record = withFork(facts, draft, history, {
     givenUp,
-    revision,
+    // The start replaces the users in the entry that raises the revision.
+    revision: plan.keptAccess ? revision + 1 : revision,
+    turnedAuthOff: plan.access?.turnsAuthOff,
     dateMs: environment.clock.dateMs(),
   })
   await register.offer(facts, offerOf(facts, record, undefined))

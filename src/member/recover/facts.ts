@@ -9,6 +9,7 @@ import type {
   Position,
   RecoveryClaim,
 } from '../../archive/format/index.js'
+import type { AuthContents } from '../../store/mvcc/index.js'
 import type { RecoveryRecord } from '../data-directory/recovery-record.js'
 
 export type SourceKind = 'local' | 'backup' | 'snapshot'
@@ -26,6 +27,8 @@ export interface RecoveryFacts {
   readonly local: LocalFacts
   /** What an earlier run has left for the next start. A seed whose data is gone is not ready. */
   readonly prepared?: RecoveryRecord | undefined
+  /** The users and roles of that run's restore. */
+  readonly restoredAuth?: AuthContents | undefined
   readonly peers: readonly PeerFacts[]
   /** The latest state of the configured backup. */
   readonly backup?: BackupFacts | undefined
@@ -51,6 +54,8 @@ export interface LocalData {
   readonly memberId: bigint
   readonly members: readonly ArchivedMember[]
   readonly history: History
+  /** Has password hashes, and so never leaves this machine. */
+  readonly auth?: AuthContents
   /** They differ from {@link members} while a membership change may be uncommitted. */
   readonly committedVoters?: readonly bigint[]
   readonly isRemoved: boolean

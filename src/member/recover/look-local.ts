@@ -26,7 +26,7 @@ type Environment = Pick<MemberEnvironment, 'clock' | 'disk'>
 export async function lookAtLocal(
   configuration: MemberConfiguration,
   environment: Environment,
-): Promise<Pick<RecoveryFacts, 'local' | 'prepared'>> {
+): Promise<Pick<RecoveryFacts, 'local' | 'prepared' | 'restoredAuth'>> {
   const place = locationOf(configuration, environment.disk)
   const location = place.dataDirectory
   const record = await readRecoveryRecord(place)
@@ -40,7 +40,8 @@ export async function lookAtLocal(
   const prepared = isSeed && found.kind !== 'data' ? { ...record, isReady: false } : record
   const moved = own?.copy && (await readPlace(locationWithin(place, own.copy), environment))
   const local = isMoved ? moved || ({ kind: 'empty', location } as const) : found
-  if (local.kind !== 'data') return { local, prepared }
+  const restoredAuth = isMoved && found.kind === 'data' ? found.auth : undefined
+  if (local.kind !== 'data') return { local, prepared, restoredAuth }
   const isForced = own?.isForced === true || (isSeed && !isMoved && record.stage === 'forcing')
   const history = own && (isForced || isMoved) ? own.history : local.history
   // A seed must not promise entries that its disk has lost since.
@@ -48,6 +49,7 @@ export async function lookAtLocal(
   return {
     local: { ...local, history, isForced, copy: own?.copy },
     prepared: isShort ? { ...prepared, isReady: false } : prepared,
+    restoredAuth,
   }
 }
 
@@ -85,7 +87,7 @@ async function readData(
     const options = { ...identity, engine, storage, pause: clock.nextTurn }
     const stored = await readStoppedStore(options).finally(() => engine.close())
     if (stored === undefined) return { kind: 'empty', location }
-    const { members, bootstrap, ancestry, committedVoters, ...log } = stored
+    const { members, bootstrap, ancestry, committedVoters, auth, ...log } = stored
     const markers = new Markers(disk.fileSystem, location)
     const memberIds = members.map(({ id }) => id)
     const origins = bootstrap ? [originOf(clusterId, bootstrap)] : []
@@ -102,6 +104,7 @@ async function readData(
       memberId,
       members,
       history,
+      auth,
       isRemoved,
       isForced: false,
       committedVoters,

@@ -61,9 +61,10 @@ function unlessUnknown(facts: RecoveryFacts): Wait | undefined {
 
 export function planWithoutBackup({ prepared, command }: RecoveryFacts, remedy: string): Wait {
   const source = prepared?.kind === 'seed' && prepared.source !== 'local' ? 'backup' : 'local'
+  const keep = prepared?.kind === 'seed' && prepared.access ? ' --keep-access' : ''
   return awaitProof(
     ['the backup cannot be used'],
-    `${remedy}.\nTo continue without it, stop this member, and before you start it, run: ${command} --from ${source}`,
+    `${remedy}.\nTo continue without it, stop this member, and before you start it, run: ${command} --from ${source}${keep}`,
   )
 }
 

@@ -2,7 +2,9 @@
 
 import { describePosition, type History, type Position } from '../../archive/format/index.js'
 import { shellWord } from '../../base/encoding/quoting.js'
+import type { AuthContents } from '../../store/mvcc/index.js'
 import { hasWritesOf } from '../ancestry/compare.js'
+import type { AccessChanges } from './access-changes.js'
 import { copiesOf, openClaim } from './copies.js'
 import type { NamedSource, RecoveryFacts, SourceKind } from './facts.js'
 
@@ -19,6 +21,22 @@ export interface SeedPlan extends Explained {
   readonly position: Position
   /** Whether an earlier run has restored the source already. */
   readonly isRestored?: boolean
+  /** Only the command compares access. A starting member chooses no source that gives anything up. */
+  readonly access?: AccessReport
+  /** What `--keep-access` puts in place of the source's users and roles. It has password hashes. */
+  readonly keptAccess?: AuthContents
+}
+
+/** How access differs from the newest state that could be read. It has only names, and can be printed. */
+export interface AccessReport {
+  /** Undefined if nothing newer than the source could be read. */
+  readonly comparedWith: string | undefined
+  /** Undefined if there is no comparison, or if the newest access is kept. */
+  readonly changes?: AccessChanges | undefined
+  /** The copies that may be newer still. */
+  readonly unread: readonly string[]
+  readonly turnsAuthOff: boolean
+  readonly notes: readonly string[]
 }
 
 export interface JoinPlan extends Explained {

@@ -7,6 +7,7 @@ import {
   isAt,
   raisedRevision,
 } from '../../archive/format/index.js'
+import { encodeAccess } from '../../store/mvcc/index.js'
 import { ancestryAfter, covers, extentOf, namesOf } from '../ancestry/compare.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'
 import type { JoinRecord, SeedRecord } from '../data-directory/recovery-record.js'
@@ -42,7 +43,7 @@ export function joinRecord(
 /** The record lacks its ancestry, because only a restore finds out where its source ends. */
 export function seedRecord(
   facts: RecoveryFacts,
-  { source, position }: SeedPlan,
+  { source, position, keptAccess }: SeedPlan,
   configured: MemberIdentity,
   { id, isClaimed }: Pick<SeedRecord, 'id' | 'isClaimed'>,
 ): SeedRecord {
@@ -78,6 +79,7 @@ export function seedRecord(
     highest: highestOf(facts, position),
     isDeliberate: facts.from !== undefined,
     isClaimed,
+    access: keptAccess && encodeAccess(keptAccess).toString('base64'),
     formerMembers: [...new Map(others).values()],
     ...ownData(facts),
   }
@@ -124,7 +126,7 @@ export function withFork(
   facts: RecoveryFacts,
   seed: SeedRecord,
   source: History,
-  least: Pick<Fork, 'givenUp' | 'dateMs' | 'revision'>,
+  least: Pick<Fork, 'givenUp' | 'dateMs' | 'revision' | 'turnedAuthOff'>,
 ): SeedRecord {
   const highest = highestOf(facts, seed.highest)
   const started = startedForks(facts)
@@ -145,6 +147,7 @@ export function withFork(
     parent: extentOf(withKnownCommit(facts, source)),
     givenUp: least.givenUp,
     replaces: [...new Set(replaces)].slice(0, maxReplaced),
+    ...(least.turnedAuthOff && { turnedAuthOff: true }),
     awaited: awaitedBy(facts, seed.id),
   }
   return { ...seed, highest, ancestry: ancestryAfter(source, fork) }

@@ -12,6 +12,7 @@ import { carryOut, finishInterrupted, type Prepared } from './actions.js'
 import { ownOffer } from './copies.js'
 import type { RecoveryFacts } from './facts.js'
 import { look, type Run } from './look.js'
+import { AccessReview } from './look-access.js'
 import type { RecoveryPlan } from './plan.js'
 import { liveMembers, planRecovery, rejectIfRunning } from './plan-recovery.js'
 import { Register } from './register.js'
@@ -30,6 +31,8 @@ export interface RecoveryRequest {
     | undefined
   readonly to?: Point | undefined
   readonly timeline?: string | undefined
+  /** Keeps the newest users, roles and authentication state that can be read. */
+  readonly keepsAccess?: boolean | undefined
   readonly isDryRun?: boolean
   /** How the next steps spell this member's command. */
   readonly command?: string
@@ -104,14 +107,16 @@ export async function recover(
   }
 }
 
-async function lookAndAct(run: Run, { isDryRun, confirm }: RecoveryRequest): Promise<Recovery> {
+async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery> {
+  const { isDryRun, confirm, keepsAccess = false } = request
   const { configuration, environment, register } = run
+  const access = new AccessReview(run, keepsAccess)
   let facts = await look(run)
   let confirmed: string | undefined
   for (;;) {
     if (!isDryRun) await updateOffer(register, facts)
     facts = { ...facts, writeProblem: register.problem }
-    const plan = planRecovery(facts)
+    const plan = await access.complete(facts, planRecovery(facts))
     if (plan.action !== 'seed' && plan.action !== 'join') return { facts, plan, isDone: false }
     if (summaryOf(facts, plan) === confirmed) {
       const result = await carryOut(run, facts, plan)
@@ -152,6 +157,8 @@ function hasGrown({ backup: before }: RecoveryFacts, { backup: after }: Recovery
 
 /** What the operator agrees to. */
 function summaryOf({ backup }: RecoveryFacts, plan: RecoveryPlan): string {
-  const source = plan.action === 'seed' && plan.source
-  return JSON.stringify([plan.action, source, plan.givesUp, backup?.kind])
+  const { source, access } = plan.action === 'seed' ? plan : {}
+  // The text of a failure can differ each time.
+  const effects = [access?.comparedWith, access?.changes, access?.unread.length]
+  return JSON.stringify([plan.action, source, plan.givesUp, effects, backup?.kind])
 }

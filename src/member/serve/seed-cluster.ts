@@ -4,6 +4,7 @@ import { encodeAncestry, offerKey } from '../../archive/format/index.js'
 import { CancelSource } from '../../base/async/cancel-signal.js'
 import { pause } from '../../base/time/clock.js'
 import type { Topics } from '../../topics/controller/index.js'
+import { Access } from '../../wire/index.js'
 import { machineOf } from '../ancestry/offers.js'
 import { clusterWaitOf } from '../cluster-wait.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
@@ -31,14 +32,15 @@ export async function beginSeeding(data: OpenedData): Promise<void> {
       await store.cluster.recordRecovery(change, signal)
       await store.cluster.recordAncestry(encodeAncestry(seed.ancestry ?? []), signal)
       const fork = seed.ancestry?.at(-1)
-      await store.cluster.raiseRevision(
-        fork?.revision ?? 0,
-        signal,
-        fork?.parent.committed?.revision,
-      )
+      const raise = {
+        revision: fork?.revision ?? 0,
+        committed: fork?.parent.committed?.revision ?? 0,
+        access: seed.access ? Access.decode(Buffer.from(seed.access, 'base64')) : undefined,
+      }
+      await store.cluster.raiseRevision(raise, signal)
     })
     await reportIfSlow(data.environment, 'waiting to record the recovery', recorded)
-    await recovery.updateSeed(() => ({ stage: 'serving' }))
+    await recovery.updateSeed(() => ({ stage: 'serving', access: undefined }))
   }
   if (configuration.initialCluster.length > 1) await peers.listen()
 }

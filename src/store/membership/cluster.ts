@@ -26,6 +26,7 @@ import {
   MemberRemoveResponse,
   MemberUpdateRequest,
   MemberUpdateResponse,
+  type RaiseRevision,
   type ResponseHeader,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
@@ -206,13 +207,14 @@ export class ClusterService implements Cluster {
     )
   }
 
-  /** Skips to `revision` if that is higher. Only for a member that is alone and archives nothing yet. */
-  async raiseRevision(revision: number, signal: CancelSignal, committed = 0): Promise<void> {
+  /** Skips to the revision if it is higher, which `access` forces. Only for a member that is alone and archives nothing yet. */
+  async raiseRevision(raise: RaiseRevision, signal: CancelSignal): Promise<void> {
+    const next = this.#parts.headers.now().revision + 1
     // An entry without effect would leave no gap, and so be sent to other members.
-    if (revision <= this.#parts.headers.now().revision) return
+    if (raise.revision < next && raise.access === undefined) return
     await this.#parts.proposer.propose(
-      { raiseRevision: { revision, committed } },
-      { ...asProgram, signal },
+      { raiseRevision: { ...raise, revision: Math.max(raise.revision, next) } },
+      { ...asProgram, signal, isSizeChecked: true },
     )
   }
 

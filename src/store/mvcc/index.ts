@@ -1,5 +1,6 @@
 export { restoreApplyState } from './apply-state.js'
 export type { AuthContents, AuthListener, AuthTable } from './auth/auth-table.js'
+export { decodeAccess, encodeAccess, withRemovedNames } from './auth/kept-access.js'
 export { wasUserRemoved } from './auth/removed-users.js'
 export { permissionsForRange, type RequiredPermission } from './auth/required-permissions.js'
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'

@@ -1,7 +1,9 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import type { MessageCodec, OlderLiterals } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
+import { Role, User } from './authpb-auth.js'
 import {
   AuthDisableRequest,
   AuthEnableRequest,
@@ -1620,6 +1622,7 @@ function writeStopCorruptMemberResponse(message: StopCorruptMemberResponse, writ
 export interface RaiseRevision {
   revision: number
   committed: number
+  access: Access | undefined
 }
 
 export const RaiseRevision: MessageCodec<RaiseRevision> = {
@@ -1627,6 +1630,7 @@ export const RaiseRevision: MessageCodec<RaiseRevision> = {
   create: (init = {}) => ({
     revision: init.revision ?? 0,
     committed: init.committed ?? 0,
+    access: init.access,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1641,6 +1645,7 @@ export const RaiseRevision: MessageCodec<RaiseRevision> = {
 function readRaiseRevision(reader: Reader): RaiseRevision {
   let revision = 0
   let committed = 0
+  let access: Access | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1650,6 +1655,13 @@ function readRaiseRevision(reader: Reader): RaiseRevision {
       case 16:
         committed = reader.int64()
         break
+      case 26: {
+        const outer = reader.enter()
+        reader.once(access)
+        access = readAccess(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -1657,12 +1669,104 @@ function readRaiseRevision(reader: Reader): RaiseRevision {
   return {
     revision,
     committed,
+    access,
   }
 }
 
 function writeRaiseRevision(message: RaiseRevision, writer: Writer): void {
+  if (message.access !== undefined) {
+    const mark = writer.mark()
+    writeAccess(message.access, writer)
+    writer.message(26, mark)
+  }
   if (message.committed !== 0) writer.int64(16, message.committed)
   if (message.revision !== 0) writer.int64(8, message.revision)
+}
+
+export interface Access {
+  isEnabled: boolean
+  revision: number
+  users: readonly User[]
+  roles: readonly Role[]
+  removedNames: Buffer
+}
+
+export const Access: MessageCodec<Access> = {
+  name: 'metastore.v1.Access',
+  create: (init = {}) => ({
+    isEnabled: init.isEnabled ?? false,
+    revision: init.revision ?? 0,
+    users: init.users ?? [],
+    roles: init.roles ?? [],
+    removedNames: init.removedNames ?? emptyBuffer,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeAccess(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readAccess(new Reader(bytes)),
+  read: readAccess,
+  write: writeAccess,
+}
+
+function readAccess(reader: Reader): Access {
+  let isEnabled = false
+  let revision = 0
+  const users: User[] = []
+  const roles: Role[] = []
+  let removedNames = emptyBuffer
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        isEnabled = reader.bool()
+        break
+      case 16:
+        revision = reader.int64()
+        break
+      case 26: {
+        const outer = reader.enter()
+        users.push(User.read(reader))
+        reader.leave(outer)
+        break
+      }
+      case 34: {
+        const outer = reader.enter()
+        roles.push(Role.read(reader))
+        reader.leave(outer)
+        break
+      }
+      case 42:
+        removedNames = reader.bytes()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    isEnabled,
+    revision,
+    users,
+    roles,
+    removedNames,
+  }
+}
+
+function writeAccess(message: Access, writer: Writer): void {
+  if (message.removedNames.length > 0) writer.bytes(42, message.removedNames)
+  for (let index = message.roles.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    Role.write(message.roles[index] as Role, writer)
+    writer.message(34, mark)
+  }
+  for (let index = message.users.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    User.write(message.users[index] as User, writer)
+    writer.message(26, mark)
+  }
+  if (message.revision !== 0) writer.int64(16, message.revision)
+  if (message.isEnabled) writer.bool(8, message.isEnabled)
 }
 
 export interface RaiseRevisionResponse {

@@ -1,3 +1,4 @@
+import { addUsers } from './access.js'
 import { Operator } from './operator.js'
 import { Oracle } from './oracle.js'
 import { drawScenario, formatScenario, parseScenario, type Scenario, shrink } from './scenario.js'
@@ -53,6 +54,7 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
   const { site, oracle, operator } = stage
   for (const name of site.names) site.launch(name)
   await site.settle(30_000)
+  if (site.has('users')) await addUsers(site)
   await oracle.observe()
   while (site.has('backup') && site.backup.held.length === 0) {
     if (site.nowMs > 60_000) throw new Error('the first writes were not backed up')

@@ -103,6 +103,8 @@ export class Operator {
       if (hasPassed && needsChoice && group.era.recovery)
         oracle.report(5, 'the status passes, and then asks for another recovery', obstacle)
       if (waitMs > 4000 && needsChoice) return this.#keep(group.names).then(() => obstacle)
+      if (findings.some(({ id }) => id === 'recovery-disabled-auth'))
+        await site.attempt(site.store('a').auth.change({ enable: {} }), 10_000)
       // The next round starts them with the current list.
       if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))
         return site.stop(site.names).then(() => obstacle)

@@ -1,6 +1,7 @@
 import { vi } from 'vitest'
 import * as compare from '../../../src/member/ancestry/compare.js'
 import * as actions from '../../../src/member/recover/actions.js'
+import * as access from '../../../src/member/recover/plan-access.js'
 import * as planner from '../../../src/member/recover/plan-recovery.js'
 import * as records from '../../../src/member/recover/records.js'
 import { RecoveryProgress } from '../../../src/member/report/recovery-progress.js'
@@ -51,6 +52,18 @@ export const recoveryBugs: readonly RecoveryBug[] = [
     violation: 'rule 6, the printed steps never end',
     inject: omitNextSteps,
   },
+  {
+    name: 'a plan ignores access',
+    steps: '3 backup users: kill c, restrict, wait, blackout, recover c local',
+    violation: 'rule 7, access widens unannounced',
+    inject: ignoreAccess,
+  },
+  {
+    name: '--keep-access keeps nothing',
+    steps: '1 backup users: wait, wait, restrict, blackout, keep-access a to',
+    violation: 'rule 7, --keep-access widens access',
+    inject: ignoreAccess,
+  },
 ]
 
 /** Sets the data aside at once, and keeps no record of the copy. */
@@ -72,6 +85,10 @@ function keepRevision(): Disposable {
     const ancestry = seed.ancestry.map((fork) => ({ ...fork, revision: fork.parent.end.revision }))
     return { ...seed, ancestry }
   })
+}
+
+function ignoreAccess(): Disposable {
+  return vi.spyOn(access, 'planAccess').mockImplementation((_facts, plan) => plan)
 }
 
 function omitNextSteps(): Disposable {

@@ -2,6 +2,7 @@
 
 import { hasCode, MetastoreError } from '../../../src/base/errors/errors.js'
 import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import { expectAccess, opensNoDoor } from './access.js'
 import { writtenRange } from './backup.js'
 import type { Group, Ledger } from './ledger.js'
 import type { CommandResult, Site } from './site.js'
@@ -34,6 +35,7 @@ export const rules: readonly Rule[] = [
   { number: 5, afterStep: reportsIncomplete },
   { number: 6, afterStep: servesNamedSource, afterRun: obeysSource },
   { number: 6, afterStep: neverCrashes },
+  { number: 7, afterStep: opensNoDoor, afterRun: expectAccess },
 ]
 
 function keepsWrites({ ledger, groups, report }: Evidence): void {

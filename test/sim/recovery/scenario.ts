@@ -17,6 +17,7 @@ export function drawScenario(seed: number, members?: number): Scenario {
   if (chosen.length > 0 && below(25) === 0) chosen.push('keys')
   if (below(3) > 0) chosen.push('auto')
   if (below(3) === 0) chosen.push('wal')
+  if (seed % 4 === 0) chosen.push('users')
   const names = namesOf(size)
   const one = () => pick(names)
   const some = () => names.filter(() => below(2) === 0).join('') || one()
@@ -32,6 +33,7 @@ export function drawScenario(seed: number, members?: number): Scenario {
   // Most steps are harmless while a quorum runs, and every source is right while all are equal.
   const incident = () => [
     ...(below(2) === 0 ? [`${pick(['kill', 'partition'])} ${one()}`] : []),
+    ...(chosen.includes('users') ? ['restrict'] : []),
     draw(pick(['blackout', 'blackout', 'blackout', 'kill', 'wipe'])),
     ...any(below(3)),
     draw(pick(['recover', 'recover', 'race', 'prepare', 'interrupt'])),

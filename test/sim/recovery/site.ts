@@ -16,8 +16,8 @@ import {
 import { MachineDisk } from '../world/machine-disk.js'
 import { Backup, keyFile } from './backup.js'
 
-/** A continuous backup, its encryption, `init`'s automatic repairs, and a separate WAL disk. */
-export const features = ['backup', 'keys', 'auto', 'wal'] as const
+/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, and users. */
+export const features = ['backup', 'keys', 'auto', 'wal', 'users'] as const
 export type Feature = (typeof features)[number]
 
 export interface Setup {

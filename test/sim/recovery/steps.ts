@@ -4,6 +4,7 @@ import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, type SimulatedMachine } from '../world/machine.js'
 import type { MachineDisk } from '../world/machine-disk.js'
+import { restrict } from './access.js'
 import { keyFile } from './backup.js'
 import type { DiskRecord } from './ledger.js'
 import type { Operator } from './operator.js'
@@ -89,6 +90,14 @@ export const steps: Record<string, Step> = {
   ),
   prepare: step(4, ['some', 'source'], (stage, names, source) =>
     stage.operator.recover([...names], requestFor(stage, source), { starts: false }),
+  ),
+  restrict: step(4, [], ({ site, oracle }) => restrict(site, oracle.serving[0]), 'users'),
+  'keep-access': step(
+    16,
+    ['one', 'source'],
+    (stage, name, source) =>
+      stage.operator.recover([name], { ...requestFor(stage, source), keepsAccess: true }),
+    'users',
   ),
   race: step(2, [], ({ site, operator }) => operator.recover(site.names, {})),
   interrupt: step(2, ['one', 'source', 'count'], (stage, name, source, count) =>

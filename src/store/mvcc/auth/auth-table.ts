@@ -153,6 +153,18 @@ export class AuthTable {
     this.#store(stage)
   }
 
+  /** Like {@link replace}, but also replaces the rows. Returns the names of the users that are gone. */
+  overwrite(stage: Stage, contents: AuthContents): string[] {
+    const names = this.userNames
+    for (const name of names) stage.delete(userRow(name))
+    for (const name of this.#roles.keys()) stage.delete(roleRow(name))
+    this.replace(contents)
+    for (const user of contents.users) this.#setUser(stage, user)
+    for (const role of contents.roles) this.#setRole(stage, role)
+    this.#store(stage)
+    return names.filter((name) => !this.#users.has(name))
+  }
+
   /**
    * Authorizes a command against the users and roles at its log position.
    * With `skipsLeases`, the keys attached to its leases are not checked.

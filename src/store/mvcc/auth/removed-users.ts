@@ -15,8 +15,18 @@ export function wasUserRemoved(rows: Pick<Stage, 'get'>, name: string): boolean 
 }
 
 export function rememberRemovedUser(rows: Pick<Stage, 'get' | 'set'>, name: string): void {
-  const added = crc32c(Buffer.from(name))
-  const kept = [...readChecksums(rows).filter((each) => each !== added), added].slice(-maxNames)
+  remember(rows, [crc32c(Buffer.from(name))])
+}
+
+/** Adds the names in the row of another state. */
+export function rememberRemovedUsersOf(rows: Pick<Stage, 'get' | 'set'>, row: Buffer): void {
+  const added = readChecksums({ get: () => row })
+  if (added.length > 0) remember(rows, added)
+}
+
+function remember(rows: Pick<Stage, 'get' | 'set'>, added: readonly number[]): void {
+  const earlier = readChecksums(rows).filter((each) => !added.includes(each))
+  const kept = [...earlier, ...added].slice(-maxNames)
   const row = Buffer.alloc(1 + 4 * kept.length)
   row[0] = format
   for (const [at, checksum] of kept.entries()) row.writeUInt32LE(checksum, 1 + 4 * at)

@@ -1,4 +1,4 @@
-import type { ChangeAuth, Command, ResponseHeader, SetQuota } from '../../../wire/index.js'
+import type { Access, ChangeAuth, Command, ResponseHeader, SetQuota } from '../../../wire/index.js'
 import type { LeasePermission, RequiredPermission } from '../auth/required-permissions.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { Readable } from '../reads/range.js'
@@ -81,6 +81,7 @@ export interface CommandContext {
   readonly alarms: AlarmTable
   readonly auth: {
     change(stage: Stage, request: ChangeAuth): void
+    overwrite(stage: Stage, access: Access): string[]
     grantToken(user: string, token: string): void
   }
   /** The log entry that contains the command. */

@@ -42,7 +42,7 @@ import {
   StopCorruptMemberResponse,
   type TxnRequest,
 } from '../../../wire/index.js'
-import { rememberRemovedUser } from '../auth/removed-users.js'
+import { rememberRemovedUser, rememberRemovedUsersOf } from '../auth/removed-users.js'
 import { Rejection } from '../rejection.js'
 import { clusterVersion, namedGrantsVersion } from '../release.js'
 import { RevisionGaps } from '../rows/revision-gaps.js'
@@ -239,7 +239,7 @@ export function applyGrantToken(
 
 export function applyRaiseRevision(
   context: CommandContext,
-  { revision, committed }: RaiseRevision,
+  { revision, committed, access }: RaiseRevision,
 ): CommandResult {
   const { stage, write, index } = context
   const last = write.revision
@@ -255,6 +255,11 @@ export function applyRaiseRevision(
     committed: Math.min(committed || last, last),
   })
   stage.set(revisionGapsRow, gaps.encode())
+  if (access !== undefined) {
+    rememberRemovedUsersOf(stage, access.removedNames)
+    // A backup from before 0.9.0 has no such names.
+    for (const name of context.auth.overwrite(stage, access)) rememberRemovedUser(stage, name)
+  }
   const response = RaiseRevisionResponse.create({ header: ResponseHeader.create({ revision }) })
   return { response, gaps }
 }
