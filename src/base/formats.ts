@@ -56,6 +56,10 @@ const storedFormats = {
   archiveCurrent: { name: 'current timeline record', introducedIn: { 1: '0.6.0' } },
   /** Names the member that `recover` has chosen as the seed. Earlier releases ignore the file. */
   archiveClaim: { name: 'recovery claim', introducedIn: { 1: '0.8.0' } },
+  /** Says that a timeline's cluster has moved to another archive. Earlier releases ignore the file. */
+  archiveAbandoned: { name: 'abandoned mark', introducedIn: { 1: '0.9.0' } },
+  /** `backup-urls.json`. Earlier releases ignore it, and any other version counts as no file. */
+  backupUrls: { name: 'backup URLs', introducedIn: { 1: '0.9.0' } },
   /** The empty files `encryption/vVERSION-KEYID`. The version covers an encrypted archive's layout. */
   archiveEncryption: { name: 'encryption marker', introducedIn: { 1: '0.8.0' } },
   /** `recovery.json`, which `recover` leaves for the next start. Earlier releases ignore it beside data. It returns to 1 once the recovery is finished. */

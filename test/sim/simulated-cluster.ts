@@ -37,6 +37,7 @@ export class SimulatedCluster {
   readonly #options: SimulatedClusterOptions
   readonly #initialNames: readonly string[]
   readonly #machines = new Map<string, SimulatedMachine>()
+  readonly #otherBuckets = new Map<string, SimulatedBucket>()
   readonly #logs = new Map<string, LogLine[]>()
 
   /** Starts no member. */
@@ -44,7 +45,13 @@ export class SimulatedCluster {
     const random = seededRandom(options.seed ?? 1)
     this.network = new SimulatedNetwork(this.clock, random)
     this.bucket = new SimulatedBucket(this.clock, random)
-    this.#world = { clock: this.clock, random, network: this.network, bucket: this.bucket }
+    this.#world = {
+      clock: this.clock,
+      random,
+      network: this.network,
+      bucket: this.bucket,
+      otherBuckets: this.#otherBuckets,
+    }
     this.#options = options
     this.#initialNames = options.names ?? ['a', 'b', 'c']
     for (const name of this.#initialNames) this.machine(name)
@@ -61,6 +68,15 @@ export class SimulatedCluster {
   /** Creates the machine on first use. */
   machine(name: string): SimulatedMachine {
     return this.#machines.get(name) ?? this.#addMachine(name, this.#world)
+  }
+
+  /** Makes `url` lead to `bucket`, by default a new one. All other S3 URLs lead to {@link bucket}. */
+  addBucket(
+    url: string,
+    bucket = new SimulatedBucket(this.clock, this.#world.random),
+  ): SimulatedBucket {
+    this.#otherBuckets.set(url, bucket)
+    return bucket
   }
 
   /** Adds a machine that reaches only the bucket. A network routes by member ID, so a copy of a running member needs its own. */

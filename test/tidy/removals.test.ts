@@ -59,6 +59,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 replaceFile',
     'a record that drops only what the log holds',
   ],
+  'member/backup/backup-urls.ts': ['1 replaceFile', 'its own record, which holds no data'],
   'member/data-directory/data-copies.ts': [
     '2 moveEntries, 4 remove',
     'fills a new copy; deletes reserves, markers, and copies that are neither oldest nor newest',

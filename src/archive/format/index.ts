@@ -20,6 +20,7 @@ export {
 } from './catalogue/member-lists.js'
 export {
   contests,
+  findAbandonment,
   hasWrites,
   latestTimelines,
   latestTimelinesOf,
@@ -41,6 +42,13 @@ export {
   type MergeTuning,
 } from './cleanup/merger.js'
 export { applyRetention } from './cleanup/retention.js'
+export {
+  type Abandonment,
+  clearAbandoned,
+  markAbandoned,
+  newFlagsOf,
+  newUrlOf,
+} from './files/abandoned.js'
 export {
   type Ancestry,
   type AwaitedMember,
@@ -118,4 +126,4 @@ export { lastRestorable, type Plan, type Point, planPeriod, planRestore } from '
 export { probePlan } from './restore/probe-plan.js'
 export { readEntries } from './restore/read-entries.js'
 export { highestRevisionOf, raisedRevision } from './restore/restore-revision.js'
-export { findSharedRevision, type RevisionAt } from './restore/shared-revision.js'
+export { findSharedRevision, type RevisionAt, sharesRevision } from './restore/shared-revision.js'

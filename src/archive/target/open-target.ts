@@ -36,7 +36,10 @@ export function asArchive(
   raw: Target,
   { files = memberFileSystem, keyFile, clock }: TargetEnvironment,
 ): Target {
-  return keyFile ? new EncryptedTarget(raw, keyFileReader(files, keyFile, clock)) : plainTarget(raw)
+  const archive = keyFile
+    ? new EncryptedTarget(raw, keyFileReader(files, keyFile, clock))
+    : plainTarget(raw)
+  return Object.assign(archive, { raw })
 }
 
 /** Like {@link openTarget}, for single objects as they are stored, whether or not they are encrypted. */

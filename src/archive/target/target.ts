@@ -63,6 +63,8 @@ export interface Encryption {
 export interface Target {
   /** Absent unless the target was opened with a key file. */
   readonly encryption?: Encryption
+  /** The same objects as they are stored, without keys or checks. Absent unless the target is an archive. */
+  readonly raw?: Target
   /** The path or URL of an object, or of the target itself. Safe to print. */
   locate(name?: string): string
   /**

@@ -14,7 +14,7 @@ import type { TargetFiles } from '../target/index.js'
  * A call to a hung file system cannot be canceled, and keeps one of libuv's four threads, which the
  * WAL and the engine need too.
  */
-const maxCalls = 2
+const defaultMaxCalls = 2
 
 const mebibyte = 1024 * 1024
 /** More than the free space at which a member starts to reject writes. */
@@ -35,7 +35,11 @@ function reserveTaken(disk: DiskSpace, space: DiskSpace, bytes: number): string 
  * Returns the file system for a member's backup directory, which can neither take all of its threads
  * nor fill the disks of `ownDirectories`.
  */
-export function backupFiles(files: FileSystem, ownDirectories: readonly string[]): TargetFiles {
+export function backupFiles(
+  files: FileSystem,
+  ownDirectories: readonly string[],
+  maxCalls = defaultMaxCalls,
+): TargetFiles {
   const calls = new FairBudget(maxCalls)
   const inTurn = <T>(call: () => Promise<T>) => calls.run(1, {}, call)
 

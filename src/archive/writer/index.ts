@@ -7,4 +7,5 @@ export {
   drainTimeoutMs,
 } from './continuous-backup.js'
 export { CurrentKeeper } from './current-keeper.js'
+export { findOwnEnd, hasMovedOn, type MovingCluster } from './left-archive.js'
 export { writesBackup } from './writer-choice.js'

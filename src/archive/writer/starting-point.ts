@@ -53,7 +53,7 @@ const generationsAhead = 16
  */
 export async function findOwnTimelines(
   target: Target,
-  { clusterId, directories }: Bootstrap,
+  bootstrap: Bootstrap,
   writer: string,
   signal: AbortSignal,
 ): Promise<OwnTimelines> {
@@ -61,24 +61,37 @@ export async function findOwnTimelines(
   const listed = new Set(
     files.flatMap((name) => (parseRunName(name) ?? parseBaseName(name))?.timeline ?? []),
   )
-  const names = [...new Set([...directories].map((ids) => ids.join(':')))]
-  const existing: TimelineTip[] = []
-  let next = 0
-  for (let generation = 0; generation < next + generationsAhead; generation++) {
-    for (const name of names) {
-      const timeline = timelineOf(clusterId, `${name}:${generation}`)
-      const tip = listed.has(timeline) ? await findTip(target, timeline, signal) : undefined
-      if (tip === undefined) continue
-      existing.unshift({ timeline, tip })
-      next = generation + 1
-    }
-  }
+  const generations = await findGenerations(bootstrap, async (timeline) => {
+    const tip = listed.has(timeline) ? await findTip(target, timeline, signal) : undefined
+    return tip && { timeline, tip }
+  })
+  const { found: existing, firstName } = generations
+  let { next } = generations
   // Both sides of a fork may leave it at once, and would fork the next generation too.
   const randomDigit = Number.parseInt(writer.charAt((next + 1) % writer.length), 16)
   if (existing[0]?.tip.isForked) next += randomDigit % 4
   const hasClaim = files.some((name) => `${archiveFolder}/${name}` === claimKey)
   const claim = hasClaim ? await readClaim(target, signal) : undefined
-  return { existing, listed, claim, next: timelineOf(clusterId, `${names[0]}:${next}`) }
+  return { existing, listed, claim, next: timelineOf(bootstrap.clusterId, `${firstName}:${next}`) }
+}
+
+/** Calls `look` with the IDs that a bootstrap's timelines can have. Returns what it finds, newest first. */
+export async function findGenerations<Found>(
+  { clusterId, directories }: Bootstrap,
+  look: (timeline: string) => Promise<Found | undefined>,
+): Promise<{ found: Found[]; next: number; firstName: string | undefined }> {
+  const names = [...new Set([...directories].map((ids) => ids.join(':')))]
+  const found: Found[] = []
+  let next = 0
+  for (let generation = 0; generation < next + generationsAhead; generation++) {
+    for (const name of names) {
+      const each = await look(timelineOf(clusterId, `${name}:${generation}`))
+      if (each === undefined) continue
+      found.unshift(each)
+      next = generation + 1
+    }
+  }
+  return { found, next, firstName: names[0] }
 }
 
 /** Only `continue` can be trusted unless `log` has caught up since the timelines were read. */

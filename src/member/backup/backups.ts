@@ -9,6 +9,7 @@ import { type Problem, problem } from '../../base/problems/kinds.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
 import type { OpenedData } from '../open/open-data.js'
+import { AbandonedMarks } from './abandoned-marks.js'
 import { BackupAhead } from './backup-ahead.js'
 import { keepTimelineCurrent } from './current-timeline.js'
 import { KeyCheck } from './key-check.js'
@@ -27,6 +28,7 @@ export class Backups {
   readonly #target: Target
   readonly #continuous: ContinuousBackup | undefined
   readonly #recovery: RecoveryCheck | undefined
+  readonly #marks: AbandonedMarks | undefined
   readonly #key: KeyCheck
   readonly #closing = new AbortController()
   #scheduled: ScheduledBackups | undefined
@@ -43,6 +45,7 @@ export class Backups {
     data.statuses.registerBackups(() => this.#report())
     const log = data.store.appliedLog
     this.#recovery = continuous && log && new RecoveryCheck(data, target, continuous, log)
+    this.#marks = continuous && log && new AbandonedMarks(data, target, continuous, log)
     data.problems.register(() => this.#problems())
   }
 
@@ -69,6 +72,7 @@ export class Backups {
     // Closing does not wait for these, because a call to a hung file system cannot be canceled.
     keepTimelineCurrent(this.#data, this.#target, this.#continuous, this.#closing.signal)
     this.ahead?.start()
+    this.#marks?.start(this.#closing.signal)
     this.#recovery?.start(this.#closing.signal)
   }
 

@@ -89,14 +89,7 @@ async function chooseRival(
   isNew: boolean,
   signal: AbortSignal,
 ): Promise<Rival | undefined> {
-  const revisionAt: RevisionAt = (timeMs) =>
-    store.history.resolve({ timeMs }, { signal, caller: program }).then(
-      ({ revision }) => revision,
-      (error: unknown) => {
-        if (hasCode(error, 'compacted', 'time-not-recorded')) return 0
-        throw error
-      },
-    )
+  const revisionAt = revisionAtOf(store, signal)
   const rivals: Rival[] = []
   for (const timeline of timelines) {
     // The problem matters more than its figures, which are upper bounds.
@@ -107,6 +100,17 @@ async function chooseRival(
     rivals.push({ timeline, sharedRevision, isUnused })
   }
   return rivals.sort((a, b) => lackedRevisions(a) - lackedRevisions(b)).at(-1)
+}
+
+export function revisionAtOf(store: OpenedData['store'], signal: AbortSignal): RevisionAt {
+  return (timeMs) =>
+    store.history.resolve({ timeMs }, { signal, caller: program }).then(
+      ({ revision }) => revision,
+      (error: unknown) => {
+        if (hasCode(error, 'compacted', 'time-not-recorded')) return 0
+        throw error
+      },
+    )
 }
 
 function lackedRevisions({ timeline, sharedRevision }: Rival): number {

@@ -1,6 +1,6 @@
 // What a member knows when it decides how to start.
 
-import type { ArchivedMember } from '../../archive/format/index.js'
+import type { Abandonment, ArchivedMember } from '../../archive/format/index.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, initialMemberId } from '../../base/ids.js'
 import type { SeedOffer } from '../../wire/index.js'
@@ -77,7 +77,13 @@ export type ArchiveFacts = {
 } & (
   | { readonly kind: 'none' | 'unread' | 'empty' }
   | { readonly kind: 'unreachable' | 'unusable'; readonly error: MetastoreError }
-  | { readonly kind: 'restorable'; readonly clusterId: bigint; readonly revision: number }
+  | {
+      readonly kind: 'restorable'
+      readonly clusterId: bigint
+      readonly revision: number
+      /** Set if the cluster has moved to another archive. */
+      readonly abandoned?: Abandonment | undefined
+    }
 )
 
 /** The identity in a new cluster. The IDs match those that etcd derives from the same flags. */

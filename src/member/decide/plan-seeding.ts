@@ -1,14 +1,15 @@
 // Restores and migrations. One member loads the data and the others join it, so no two copies have to agree.
 
-import { isAt } from '../../archive/format/index.js'
+import { type Abandonment, isAt, newFlagsOf, newUrlOf } from '../../archive/format/index.js'
 import { isS3Url } from '../../archive/target/index.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { hintFor } from '../../base/problems/kinds.js'
+import { rejoinSteps } from '../../base/problems/recovery-steps.js'
 import { SeedOffer } from '../../wire/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import { otherClusterError, restoreError, startError, withManualRestore } from '../errors.js'
 import { problemWithEtcdOffers } from '../etcd/etcd-offers.js'
-import { recoveryAdvice } from '../recover-command.js'
+import { recoverCommand, recoveryAdvice } from '../recover-command.js'
 import { type ArchiveFacts, type DiskFacts, identityFromFlags, type StartFacts } from './facts.js'
 import {
   type Addressed,
@@ -72,6 +73,7 @@ export function planRestore(facts: StartFacts): StartPlan {
       ? awaitAll('loading the backup', missing, error.message)
       : reject(error)
   }
+  if (archive.abandoned !== undefined) return awaitNewUrl(facts, archive.abandoned)
   const others = members.filter((each) => each !== self)
   // Only etcd's files have a membership ID. They may be newer than the archive.
   const missing = unlessOffering(facts, others, (offer) => !offer?.membershipId)
@@ -90,6 +92,25 @@ export function planRestore(facts: StartFacts): StartPlan {
   const loaders = members.filter(({ id }) => voters.some((voter) => voter.id === id))
   const wait = awaitLoader(facts, { ...identity, initialMembers: loaders }, 'the backup')
   return wait ?? { kind: 'restore', reason: "all of the backup's voters are empty", identity }
+}
+
+/** The member still offers the archive's revision, so that no peer loads less. */
+function awaitNewUrl({ flags }: StartFacts, moved: Abandonment): Wait {
+  const hint = [
+    `restart every member with ${newFlagsOf(moved)}.`,
+    'If that backup is lost, or belongs to a copy of the cluster, restore this one without the later writes:',
+    '1. Stop every member.',
+    `2. On one machine, run: ${recoverCommand(flags)} --from backup`,
+    // A command that ends its line keeps its source in the status.
+    rejoinSteps.replaceAll('`', ''),
+  ].join('\n')
+  const missing = [`the cluster has moved its backup to ${newUrlOf(moved)}`]
+  return {
+    kind: 'wait',
+    reason: 'the backup is abandoned, and may lack later writes',
+    missing,
+    hint,
+  }
 }
 
 /**

@@ -2,6 +2,7 @@ import {
   type ArchivedMember,
   type Catalogue,
   contests,
+  findAbandonment,
   hasWrites,
   inParallel,
   isAt,
@@ -71,8 +72,9 @@ export async function readArchive(
       throw new MetastoreError('data-corrupt', `timeline ${timeline.id} has no intact member list`)
     }
     const clusterId = BigInt(`0x${timeline.clusterId}`)
+    const abandoned = await findAbandonment(target, timeline, signal)
     return {
-      facts: { kind: 'restorable', members, clusterId, revision: timeline.end.revision },
+      facts: { kind: 'restorable', members, clusterId, revision: timeline.end.revision, abandoned },
       source: { target, catalogue, timeline },
     }
   } catch (cause) {

@@ -1,4 +1,5 @@
 import type { WaitingState } from '../../api/grpc/index.js'
+import { newUrlOf } from '../../archive/format/index.js'
 import { RateLimitedLogger } from '../../base/logging/logger.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import { anyRecoverCommand } from '../../base/problems/recovery-steps.js'
@@ -97,8 +98,10 @@ export function waitProblem(
   { flags, archive }: Pick<StartFacts, 'flags'> & Partial<Pick<StartFacts, 'archive'>>,
 ): Problem {
   const backupError = archive && 'error' in archive ? archive.error.message : undefined
+  const moved = archive?.kind === 'restorable' ? archive.abandoned : undefined
   const hidden = [
     [backupError, "the backup has an error, which is in the member's log"],
+    [moved?.url && ` ${newUrlOf(moved)}`, " NEW_URL (which is in the member's log)"],
     [flags.backups?.directory, 'BACKUP_DIRECTORY'],
     [flags.walDirectory, 'WAL_DIR'],
     [flags.dataDirectory, 'DATA_DIR'],

@@ -1,6 +1,7 @@
 // What `metastore recover` knows when it decides.
 
 import type {
+  Abandonment,
   Ancestry,
   ArchivedMember,
   History,
@@ -108,6 +109,8 @@ export type BackupFacts = {
   readonly ends?: readonly Position[]
   /** Whether any snapshot was saved with topic records. */
   readonly hasRecords?: boolean
+  /** Set if the cluster has moved to another archive. */
+  readonly abandoned?: Abandonment | undefined
   /** The newest snapshot that is not part of the continuous backup. */
   readonly snapshot?:
     | { readonly location: string; readonly revision: number; readonly dateMs: number }
@@ -125,6 +128,7 @@ export interface NamedSource {
   readonly members: readonly ArchivedMember[]
   readonly clusterId?: bigint
   readonly hasRecords: boolean
+  readonly abandoned?: Abandonment | undefined
   readonly point: Point
   /** Where the restore ends. Whatever is unknown is 0. */
   readonly position: Position

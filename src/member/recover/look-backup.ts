@@ -1,6 +1,7 @@
 import {
   type ArchivedMember,
   type Catalogue,
+  findAbandonment,
   type History,
   hasWrites,
   latestTimelines,
@@ -84,7 +85,8 @@ export async function lookAtBackup(
     if (timeline.unreadable !== undefined) throw timeline.unreadable
     const memberIds = found.members.map(({ id }) => id)
     const history = { ...(await historyOf(target, timeline, end, signal)), memberIds }
-    return { ...found, kind: 'data', history, timeline: timeline.id }
+    const abandoned = await findAbandonment(target, timeline, signal)
+    return { ...found, kind: 'data', abandoned, history, timeline: timeline.id }
   } catch (error) {
     signal?.throwIfAborted()
     if (hasCode(error, 'backup-key')) return { ...found, kind: 'locked', problem: error.message }
@@ -124,6 +126,7 @@ export async function lookAtPoint(
     members: await latestMembers(target, catalogue, signal),
     clusterId: clusterIdOf(timeline),
     hasRecords: await hasRecords(target, signal),
+    abandoned: await findAbandonment(target, timeline, signal),
     point,
     // Only the replay finds an earlier point's entry, and a later one would vouch for writes that are given up.
     position:

@@ -1,6 +1,12 @@
 // The one decision of `metastore recover`, which the next start repeats. It is pure, and README.md has its rules.
 
-import { type ArchivedMember, type History, isAt } from '../../archive/format/index.js'
+import {
+  type ArchivedMember,
+  type History,
+  isAt,
+  newFlagsOf,
+  newUrlOf,
+} from '../../archive/format/index.js'
 import { shellWord } from '../../base/encoding/quoting.js'
 import {
   ancestryAfter,
@@ -35,6 +41,7 @@ import {
   fallbackCommand,
   type JoinPlan,
   keyFlag,
+  movedLosses,
   nothing,
   type RecoveryPlan,
   recordLosses,
@@ -266,6 +273,7 @@ function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
   if (named !== undefined) {
     const givesUp = [
       `every write after ${describeEnd(named)}`,
+      ...movedLosses(named.abandoned),
       ...recordLosses(facts, named.kind, named.hasRecords),
       ...claimLosses(facts),
     ]
@@ -319,6 +327,12 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
     return choose(
       "the backup's latest state cannot be restored",
       `to find a --timeline or --to that can: metastore snapshot list ${shellWord(backup.location)}${keyFlag(facts)}`,
+    )
+  }
+  if (backup?.abandoned !== undefined) {
+    return choose(
+      `the backup is abandoned: the cluster has moved it to ${newUrlOf(backup.abandoned)}, which may have later writes`,
+      `give every member ${newFlagsOf(backup.abandoned)}, and run this command again`,
     )
   }
   if (writeProblem !== undefined) {
@@ -440,6 +454,7 @@ function seedFrom(facts: RecoveryFacts, chosen: Copy, reason: string): RecoveryP
   }
   if (hasNewerSnapshot(facts, chosen)) givesUp.push('the later writes in the newest snapshot')
   if (backup && 'problem' in backup) givesUp.push('any later writes in the backup')
+  givesUp.push(...movedLosses(backup?.abandoned))
   if (chosen.kind === 'backup') givesUp.push(...recordLosses(facts, 'backup', backup?.hasRecords))
   givesUp.push(...claimLosses(facts))
   const unread = peers.filter((peer) =>

@@ -1,6 +1,12 @@
 // A recovery plan, and the phrases that it is made of.
 
-import { describePosition, type History, type Position } from '../../archive/format/index.js'
+import {
+  type Abandonment,
+  describePosition,
+  type History,
+  newUrlOf,
+  type Position,
+} from '../../archive/format/index.js'
 import { shellWord } from '../../base/encoding/quoting.js'
 import type { AuthContents } from '../../store/mvcc/index.js'
 import { hasWritesOf } from '../ancestry/compare.js'
@@ -126,6 +132,11 @@ export function claimLosses(facts: RecoveryFacts): string[] {
   return [
     `the recovery that member ${claim.name} began. To join that instead, omit --from and --to`,
   ]
+}
+
+export function movedLosses(moved: Abandonment | undefined): string[] {
+  if (moved === undefined) return []
+  return [`any later writes at ${newUrlOf(moved)}, for which the cluster has abandoned this backup`]
 }
 
 export function damageLosses({ local }: RecoveryFacts): string[] {

@@ -1,5 +1,7 @@
 import { vi } from 'vitest'
+import * as succession from '../../../src/archive/format/catalogue/succession.js'
 import * as compare from '../../../src/member/ancestry/compare.js'
+import * as backupUrls from '../../../src/member/backup/backup-urls.js'
 import * as actions from '../../../src/member/recover/actions.js'
 import * as access from '../../../src/member/recover/plan-access.js'
 import * as planner from '../../../src/member/recover/plan-recovery.js'
@@ -64,7 +66,28 @@ export const recoveryBugs: readonly RecoveryBug[] = [
     violation: 'rule 7, --keep-access widens access',
     inject: ignoreAccess,
   },
+  {
+    name: 'a restore ignores the mark of an abandoned backup',
+    steps: '3 backup auto: move-backup',
+    violation: 'rule 9, an abandoned backup is restored unasked',
+    inject: () => vi.spyOn(succession, 'findAbandonment').mockResolvedValue(undefined),
+  },
+  {
+    name: 'a clone inherits the backup URLs of its original',
+    steps: '1 backup auto: blackout, clone-own-url a 1',
+    violation: 'rule 9, a backup that is in use counts as abandoned',
+    inject: ignoreHolder,
+  },
 ]
+
+function ignoreHolder(): Disposable {
+  const { nextUrls } = backupUrls
+  return vi
+    .spyOn(backupUrls, 'nextUrls')
+    .mockImplementation((last, now, dateMs) =>
+      nextUrls(last && { ...last, holder: now.holder }, now, dateMs),
+    )
+}
 
 /** Sets the data aside at once, and keeps no record of the copy. */
 function trustStoppedSeed(): Disposable {

@@ -40,6 +40,8 @@ export class Site {
   readonly names: readonly string[]
   /** When the network or the access to the backup last changed. */
   changedMs = 0
+  /** Where the members archive from their next start on. */
+  backupUrl = bucketUrl
   readonly launches = new Map<string, { atMs: number; logged: number }>()
   /** Called at the moment that a member opens its client port. */
   onOpen: (name: string) => void = () => {}
@@ -101,7 +103,7 @@ export class Site {
     if (!this.has('backup')) return flags
     if (this.has('auto')) flags.push('--restore-if-empty')
     if (this.has('keys')) flags.push(`--backup-key-file=${keyFile}`)
-    flags.push(`--backup-directory=${bucketUrl}`, '--backup-continuous')
+    flags.push(`--backup-directory=${this.backupUrl}`, '--backup-continuous')
     return [...flags, '--backup-segment-interval=1s']
   }
 

@@ -7,6 +7,7 @@ import type { MachineDisk } from '../world/machine-disk.js'
 import { restrict } from './access.js'
 import { keyFile } from './backup.js'
 import type { DiskRecord } from './ledger.js'
+import { cloneWithOwnUrl, moveBackup } from './moved-backup.js'
 import type { Operator } from './operator.js'
 import type { Oracle } from './oracle.js'
 import type { Feature, Site } from './site.js'
@@ -83,6 +84,8 @@ export const steps: Record<string, Step> = {
   'backup-up': step(2, [], ({ site }) => site.setBackupAccess('working'), 'backup'),
   'backup-old': step(1, [], ({ site }) => site.backup.revert(), 'backup'),
   'backup-damage': step(1, ['count'], ({ site }, at) => site.backup.damage(Number(at)), 'backup'),
+  'move-backup': step(1, [], moveBackup, 'backup'),
+  'clone-own-url': step(1, ['one', 'count'], cloneWithOwnUrl, 'backup'),
   'change-key': step(20, ['some'], changeKey, 'keys'),
 
   recover: step(8, ['one', 'source'], (stage, name, source) =>

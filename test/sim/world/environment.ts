@@ -35,6 +35,8 @@ export interface World {
   readonly network: SimulatedNetwork
   /** Where backups to an S3 URL go. */
   readonly bucket?: SimulatedBucket
+  /** The URLs that lead elsewhere. */
+  readonly otherBuckets?: ReadonlyMap<string, SimulatedBucket>
 }
 
 export interface EnvironmentOptions {
@@ -68,10 +70,13 @@ export function simulatedEnvironment(
     restoreArchive: restoreSeed,
     recoverySteps: { reportStrandedWrites, resumeRecovery },
     openBackupTarget: async (location, directory) => {
-      const { bucket } = world
+      const other = world.otherBuckets?.get(location)
+      const bucket = other ?? world.bucket
       if (!isS3Url(location)) return openTarget(location, directory)
       if (bucket === undefined) throw new Error('this simulation has no bucket')
-      return asArchive(bucket.connect(options.name, options.process), directory ?? {})
+      const raw = bucket.connect(options.name, options.process)
+      const locate = (name = '') => (name === '' ? location : `${location}/${name}`)
+      return asArchive(other ? { ...raw, locate } : raw, directory ?? {})
     },
   }
 }

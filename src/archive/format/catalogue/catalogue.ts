@@ -1,5 +1,6 @@
 import { hasCode, type MetastoreError } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
+import { abandonedKey } from '../files/abandoned.js'
 import { claimKey, type RecoveryClaim, readClaim } from '../files/claim.js'
 import { type CurrentRecord, currentKey, readCurrent } from '../files/current.js'
 import { type Lineage, readLineage, timelineLineageKey } from '../files/lineage.js'
@@ -41,6 +42,8 @@ export interface Timeline {
   readonly fork?: History | undefined
   /** Undefined unless a parent is recorded. */
   readonly lineage?: Lineage | undefined
+  /** Set if it has the mark of an abandoned timeline, which may be void. */
+  readonly isMarked?: true
   /** Set if one of its files could not be read, so that it may hold more than is shown. */
   readonly unreadable?: MetastoreError | undefined
 }
@@ -124,7 +127,8 @@ async function listOnce(
       const fork = histories.length === 1 ? undefined : history
       const name = fork === undefined ? id : `${id}.${forkName(fork, histories)}`
       const timeline = describeTimeline(name, survey, contentsOf(survey, history), listing)
-      timelines.push({ ...timeline, fork, lineage, unreadable })
+      const isMarked = listing.keys.has(abandonedKey(id))
+      timelines.push({ ...timeline, fork, lineage, unreadable, ...(isMarked && { isMarked }) })
     }
     problems.push(...survey.problems, ...missingSnapshots(survey, listing))
     const bases = unreadable

@@ -1,3 +1,5 @@
+import type { Target } from '../../target/index.js'
+import { type Abandonment, readAbandoned } from '../files/abandoned.js'
 import type { RecoveryClaim } from '../files/claim.js'
 import type { Lineage } from '../files/lineage.js'
 import { snapshotDateMs } from '../files/names.js'
@@ -123,6 +125,16 @@ export function pendingClaim(
       ? each.end.term > claim.term || each.end.timeMs > claim.dateMs
       : each.periods.length > 0
   return latestTimelines(catalogue).some(isLater) ? undefined : claim
+}
+
+/** Returns undefined unless the timeline's cluster has moved to another archive. */
+export async function findAbandonment(
+  target: Target,
+  timeline: Timeline,
+  signal?: AbortSignal,
+): Promise<Abandonment | undefined> {
+  if (!timeline.isMarked) return undefined
+  return readAbandoned(target, unforkedId(timeline), timeline.end.index, signal)
 }
 
 export function succeeds({ periods, lineage }: Timeline, id: string): boolean {

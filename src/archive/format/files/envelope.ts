@@ -21,6 +21,7 @@ const magics = {
   archiveMembers: 'MSARCMEM',
   archiveCurrent: 'MSARCCUR',
   archiveClaim: 'MSARCREC',
+  archiveAbandoned: 'MSARCABA',
   recoveryOffer: 'MSARCOFR',
   ancestry: 'MSARCANC',
 } as const

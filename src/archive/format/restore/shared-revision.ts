@@ -29,6 +29,16 @@ export async function findSharedRevision(
   return Math.max(coarse.revision, (await bisect(ends, revisionAt)).revision)
 }
 
+/** Whether a cluster has the revision of a position, from the same millisecond. Undefined if it cannot tell. */
+export async function sharesRevision(
+  { revision, timeMs }: Position,
+  revisionAt: RevisionAt,
+): Promise<boolean | undefined> {
+  const own = timeMs > 1 ? await revisionAt(timeMs) : 0
+  if (own === 0) return undefined
+  return own >= revision && (await revisionAt(timeMs - 1)) < revision
+}
+
 /** Returns the last revision that the cluster has, and the first position that it lacks. */
 async function bisect(
   positions: readonly Position[],
@@ -39,11 +49,9 @@ async function bisect(
   while (low < high) {
     const middle = Math.floor((low + high) / 2)
     const position = timed[middle] as Position
-    const own = await revisionAt(position.timeMs)
-    const isShared =
-      own >= position.revision && (await revisionAt(position.timeMs - 1)) < position.revision
+    const isShared = await sharesRevision(position, revisionAt)
     if (isShared) revision = position.revision
-    if (isShared || own === 0) low = middle + 1
+    if (isShared !== false) low = middle + 1
     else high = middle
   }
   return { revision, parted: timed[high] }
