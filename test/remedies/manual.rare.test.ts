@@ -50,7 +50,7 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   await run('etcdctl put key early')
   await shows('metastore export k --from backups', 'early')
 
-  const files = 'cksum backups/continuous/current'
+  const files = 'cksum backups/continuous/current; ls backups'
   const before = await shell.run(files, timeout)
   await run('moment=$(date -u +%FT%T.%3NZ); mkdir rehearsal; cd rehearsal')
   await run((await example(/trial=/)).replace('/mnt/backups', '../backups'))
@@ -60,9 +60,9 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
     'metastore recover --yes --config-file copy/metastore.yaml',
     timeout,
   )
-  await run(
-    `metastore ${remedyIn(output, 'to rehearse, restore a separate copy').command('snapshot restore')}`,
-  )
+  const advice = remedyIn(output, 'to rehearse, create a separate cluster').part(/: (metastore .*)/)
+  await run('mkdir again; cd again')
+  await run(`${advice.replace('.31', '.32')} --yes; cd ..`)
   await run('cd ..; . admin/env')
   expect(await shell.run(files, timeout)).toEqual(before)
   await run('etcdctl put key late')

@@ -2,33 +2,17 @@
 
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
-import { GetObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { prefix } from '../cluster/bystanders/bystanders.js'
 import { names, patience } from '../cluster/bystanders/operator.js'
 import { Incident, incidentTimeoutMs as timeout } from '../cluster/recover/incident.js'
 import { read } from '../docs/pages.js'
 import { block } from '../guest/manual.js'
+import { download } from './download.js'
 import { newS3Url } from './s3-url.js'
 
 const example = (pattern: RegExp) => block('operations/encrypted-backups', pattern)
 const secret = { key: 'vault/database', value: 'correct-horse-battery' }
-
-/** What someone sees who can read the bucket. */
-async function download(url: string): Promise<Map<string, Buffer>> {
-  const client = new S3Client({ region: 'us-east-1', forcePathStyle: true })
-  onTestFinished(() => client.destroy())
-  const { host: Bucket, pathname } = new URL(url)
-  const listing = await client.send(
-    new ListObjectsV2Command({ Bucket, Prefix: `${pathname.slice(1)}/` }),
-  )
-  const objects = new Map<string, Buffer>()
-  for (const { Key } of listing.Contents) {
-    const { Body } = await client.send(new GetObjectCommand({ Bucket, Key }))
-    objects.set(Key, Buffer.from(await Body.transformToByteArray()))
-  }
-  return objects
-}
 
 test('a cluster changes its key, loses all volumes, and comes back', { timeout }, async () => {
   const url = newS3Url()

@@ -1,4 +1,4 @@
-export { finishKeyChange } from './key-change.js'
+export { beginKeyChange, checkKeys, finishKeyChange } from './key-change.js'
 export {
   type Backup,
   type BackupOwner,

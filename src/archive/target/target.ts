@@ -1,4 +1,5 @@
 import type { FileHandle } from '../../base/disk/file-system.js'
+import type { BackupKeys } from './encryption/keys.js'
 
 export interface TargetOptions {
   /** Cancels the operation, which then rejects with the signal's reason. */
@@ -29,21 +30,25 @@ export interface KeyUsage {
   readonly example?: string
 }
 
-/** What a key change needs. */
+/** What a key change needs. Without it, a write uses a key that the archive already has. */
 export interface Encryption {
   /** Reads the key file, and returns the IDs of its keys. */
   keyIds(): Promise<readonly string[]>
-  /** Rejects unless the key file has every key in use, and returns their IDs. Writes nothing. */
+  /** Rejects unless the key file has every key of the timelines. Returns the IDs of all keys in use. Writes nothing. */
   check(options?: TargetOptions): Promise<readonly string[]>
+  /** The keys of the file, with a recorded one first if there is any. Writes nothing. */
+  keysToWrite(options?: TargetOptions): Promise<BackupKeys>
+  /** Puts the first key of the file in use. Only for the member that writes the backup. */
+  addFirstKey(options?: TargetOptions): Promise<void>
   /** The position of an object's key in the file. Undefined if the object is missing or damaged. */
   keyIndexOf(name: string, options?: TargetOptions): Promise<number | undefined>
   /** Reads every object's header. Returns one row per key, in the order of the key file. */
   usage(options?: TargetOptions): Promise<KeyUsage[]>
   /**
-   * Encrypts every intact object that has a later key with the first one, and stops requiring
-   * the other keys of writers. Only for the member that writes the backup. Returns how many changed.
+   * Encrypts the caller's own intact objects with the first key, if that is in use, and retires the later
+   * keys that no other object has. Only for the member that writes the backup. Returns how many changed.
    */
-  reencrypt(options?: TargetOptions): Promise<number>
+  reencrypt(isOwn: (name: string) => boolean, options?: TargetOptions): Promise<number>
 }
 
 /**

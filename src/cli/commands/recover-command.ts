@@ -28,6 +28,7 @@ import type { CommandProcess } from '../serve/serve.js'
 import { keyFileOf } from './archive/key-file.js'
 import { archivePointOf } from './archive/open-archive.js'
 import { confirm } from './prompts.js'
+import { isOwnBackup, isSourceKey } from './recover-keys.js'
 import { withSnapshotFiles } from './snapshot-objects.js'
 
 /** Runs `metastore recover`. Exit code 0 means that the member can be started. */
@@ -38,16 +39,22 @@ export async function runRecover(
   const { flags } = command
   if (flags.json && !flags.yes && !flags['dry-run'])
     throw configurationError('recover: --json requires --yes or --dry-run')
-  const settings = Object.entries(flags).filter(
+  const given = Object.entries(flags).filter(
     (each): each is [string, string] =>
       typeof each[1] === 'string' && serverFlags.some((flag) => flag.name() === each[0]),
   )
-  const setup = readConfiguration({
-    // An empty key file is meant for --from, and leaves the member its own.
-    flags: new Map(settings.filter(([name, text]) => name !== 'backup-key-file' || text !== '')),
-    environment: process.env,
-    readFile: readConfigText,
-  })
+  const read = (entries: [string, string][]) =>
+    readConfiguration({
+      flags: new Map(entries),
+      environment: process.env,
+      readFile: readConfigText,
+    })
+  const withoutKey = given.filter(([name]) => name !== 'backup-key-file')
+  const own = read(withoutKey).configuration.backups
+  const named = await sourceOf(flags.from)
+  const settings = isSourceKey(flags, named, own) ? withoutKey : given
+  const setup = read(settings)
+  const { backups } = setup.configuration
   const dataDirectory = setup.hasDefaultDataDirectory
     ? await chooseDefaultDirectory(setup.configuration, silentLogger)
     : setup.configuration.dataDirectory
@@ -57,6 +64,7 @@ export async function runRecover(
     to: archivePointOf(pointOf(command, 'to')),
     timeline: flags.timeline,
     keepsAccess: flags['keep-access'],
+    startKeyFile: own?.keyFile === backups?.keyFile ? undefined : own?.keyFile,
     isDryRun: flags['dry-run'],
     command: printedCommand(
       'recover',
@@ -82,14 +90,18 @@ export async function runRecover(
       { ...request, from },
     )
   const keyFile = keyFileOf(flags, process, setup.configuration)
-  const named = await sourceOf(flags.from)
   const from = typeof named === 'object' ? { ...named, keyFile } : named
-  const { backups } = setup.configuration
-  const given = flags['backup-key-file']
-  if (typeof from !== 'object' && backups && given && resolve(given) !== backups.keyFile) {
+  const flagged = flags['backup-key-file']
+  if (typeof from !== 'object' && backups && flagged && resolve(flagged) !== backups.keyFile) {
     printProblem(
       process.stderr,
       "--backup-key-file has no effect on the member's own backup; set backup-key-file in its configuration file",
+    )
+  }
+  if (own && own.keyFile !== backups?.keyFile && !isOwnBackup(from, own)) {
+    printProblem(
+      process.stderr,
+      "--backup-key-file also applies to the member's own backup, so start the member with the same file",
     )
   }
   progress.show('reading the local data, the backup and the peers')
@@ -104,6 +116,7 @@ export async function runRecover(
   // A member's sockets and timers do not keep the process alive.
   const recovery = await new ProcessRef().during(running).finally(() => progress.clear())
   await report(recovery, wasShown, command, process)
+  if (recovery.start?.obstacle !== undefined) return 1
   return ['nothing', 'seed', 'join'].includes(recovery.plan.action) ? 0 : 1
 }
 
@@ -120,20 +133,22 @@ async function sourceOf(text: string | undefined): Promise<RecoveryRequest['from
 }
 
 function report(
-  { facts, plan, isDone, result }: Recovery,
+  { facts, plan, isDone, result, start }: Recovery,
   wasShown: boolean,
   command: Subcommand<'recover'>,
   process: CommandProcess,
 ): Promise<void> {
   const { action, reason, givesUp } = plan
   const dryRun = command.flags['dry-run']
-  const next = [...plan.next]
+  const obstacle = start?.obstacle
+  const next = [...plan.next, ...(obstacle?.split('\n') ?? [])]
   if (isDone || action === 'nothing') next.push(`start member ${facts.name} as usual`)
   if (isDone && action === 'seed')
     next.push('on each other machine in turn: run metastore recover, and start the member')
   if (isDone) next.push('when all have started: metastore status --check')
   const lines = wasShown ? [] : findingLines(facts)
-  if (isDone) lines.push(`Member ${facts.name} is ready to start.`)
+  const state = obstacle === undefined ? 'ready to start' : 'prepared, but cannot start yet'
+  if (isDone) lines.push(`Member ${facts.name} is ${state}.`)
   else
     lines.push(
       ...planLines(facts, plan),
@@ -144,13 +159,15 @@ function report(
   }
   const old = hasUnusedRestore(facts) ? "The earlier run's unused restore" : 'Its old data'
   if (result?.setAside) lines.push(`${old} is in ${result.setAside}`)
-  for (const warning of result?.warnings ?? []) printProblem(process.stderr, warning)
+  for (const warning of [...(result?.warnings ?? []), ...(start?.warnings ?? [])])
+    printProblem(process.stderr, warning)
   const source = plan.action === 'seed' ? plan.source : undefined
   const json = {
     action,
     source,
     reason,
     done: isDone,
+    obstacle,
     sources: sourceRows(facts),
     givesUp,
     access: accessJson(plan),

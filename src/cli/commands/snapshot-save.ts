@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import {
+  type BackupKeys,
   encrypt,
   isS3Url,
   openDecrypted,
@@ -52,9 +53,8 @@ export async function saveSnapshot(
   const progress = new ProgressLine(process.stderr)
   const [endpoints, options] = [flags.endpoints(), flags.connectOptions()]
   const keyFile = keyFileOf(command.flags, process)
-  const keys = keyFile === undefined ? undefined : await readBackupKeys(systemFileSystem, keyFile)
+  const keys = await keysForFolder(path, keyFile)
   const key = keys && { keyId: keys.ids[0], keyFile }
-  await checkFolder(path, keyFile)
   if (command.flags['dry-run']) return printPreview(await previewSave(path, key), command, process)
   const signal = stopSignal(process)
   const store = command.flags['include-records']
@@ -95,15 +95,20 @@ export async function saveSnapshot(
   printWarnings(saved, path, process)
 }
 
-/** An archive is encrypted as a whole or not at all, so a snapshot that is saved into one must match. */
-async function checkFolder(path: string, keyFile: string | undefined): Promise<void> {
+/** An archive is encrypted as a whole or not at all, so a snapshot that is saved into one gets its key. */
+async function keysForFolder(
+  path: string,
+  keyFile: string | undefined,
+): Promise<BackupKeys | undefined> {
+  const keys = keyFile === undefined ? undefined : await readBackupKeys(systemFileSystem, keyFile)
   const { folder } = splitLocation(path)
   const target = await openTarget(isS3Url(path) ? folder : resolve(folder), { keyFile })
   try {
     await target.list('')
+    return await target.encryption?.keysToWrite()
   } catch (cause) {
     // Saving needs no permission to list, and has its own errors for an unusable folder.
-    if (hasCode(cause, 'backup-denied', 'backup-failed')) return
+    if (hasCode(cause, 'backup-denied', 'backup-failed')) return keys
     if (!hasCode(cause, 'backup-key')) throw cause
     const message = `cannot save the snapshot in this folder: ${messageOf(cause)}`
     throw new MetastoreError('backup-key', message, { cause })

@@ -1,10 +1,11 @@
+import { checkKeys } from '../../archive/snapshots/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { startJob } from '../../base/async/jobs.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
 import type { OpenedData } from '../open/open-data.js'
 
-/** A check costs one listing. */
+/** A check usually costs one listing. */
 const intervalMs = 15_000
 /** A writer retries within this time, and may fail at a file that the check does not read. */
 const quietMs = 5000
@@ -61,7 +62,9 @@ export class KeyCheck {
     if (this.#fault === undefined && clock.nowMs() < this.#dueMs) return
     this.#dueMs = this.#ifEncrypted(clock.nowMs() + intervalMs)
     try {
-      await (this.#target.encryption?.check({ signal }) ?? this.#target.list('', { signal }))
+      const [target, owner] = [this.#target, this.#data.peers.directory]
+      if (target.encryption === undefined) await target.list('', { signal })
+      else await checkKeys({ target, owner, dateMs: clock.dateMs, signal })
       if (clock.nowMs() >= (this.#fault?.atMs ?? 0) + quietMs) this.#fault = undefined
     } catch (error) {
       this.onFailure(error)

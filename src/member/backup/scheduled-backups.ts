@@ -7,6 +7,7 @@ import {
 import {
   type Backup,
   type BackupOwner,
+  beginKeyChange,
   finishKeyChange,
   listBackups,
   markSaved,
@@ -196,6 +197,7 @@ export class ScheduledBackups {
   ): Promise<BaseManifest | undefined> {
     const { store, dateMs } = this.#options
     const retention = this.#retention
+    await this.#beginKeyChange(origin)
     await retention.beforeAttempt()
     const startMs = dateMs()
     // The linearizable read ensures that a follower has every write acknowledged before the file's
@@ -273,6 +275,18 @@ export class ScheduledBackups {
         }, reject)
         .finally(() => timer.cancel())
     })
+  }
+
+  async #beginKeyChange(origin: Origin | undefined): Promise<void> {
+    const timelines = await beginKeyChange(this.#options, origin?.timeline)
+    if (timelines.length === 0) return
+    this.#options.logger.warn(
+      'the backup keeps its old key, because a new one would lock out another cluster',
+      {
+        timelines,
+        hint: 'give this cluster its own --backup-directory, or remove those timelines if their clusters are gone',
+      },
+    )
   }
 
   /** Never rejects. */

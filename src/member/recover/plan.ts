@@ -104,8 +104,8 @@ export function keyFlag({ keyFile }: RecoveryFacts): string {
 
 export function rehearsal(facts: RecoveryFacts): string {
   const { backup } = facts
-  const source = backup?.kind === 'data' ? `--from ${shellWord(backup.location)}` : 'FILE'
-  return `to rehearse, restore a separate copy: metastore snapshot restore ${source}${keyFlag(facts)} --data-dir rehearsal`
+  const source = backup?.kind === 'data' ? shellWord(backup.location) : 'FILE'
+  return `to rehearse, create a separate cluster in an empty directory: metastore init trial=127.0.0.31 && metastore recover --config-file trial/metastore.yaml --from ${source}${keyFlag(facts)}`
 }
 
 export function describeEnd({ point, position }: NamedSource): string {

@@ -136,13 +136,15 @@ export function withFork(
     .filter(({ clusterId }) => clusterId === seed.clusterId)
     .flatMap(namesOf)
     .concat(started.flatMap(({ id, replaces }) => [id, ...replaces]))
+  // Other recoveries from that source are recorded in other backups.
+  const isNewBackup = facts.named?.kind === 'backup' && facts.backup?.kind === 'empty'
   const fork = {
     id: seed.id,
     dateMs,
     revision: Math.max(
       least.revision,
       raisedRevision(source.end.revision, defaultRaise, highest.revision),
-      seed.isClaimed ? 0 : revisionByClock(source, dateMs),
+      seed.isClaimed && !isNewBackup ? 0 : revisionByClock(source, dateMs),
     ),
     parent: extentOf(withKnownCommit(facts, source)),
     givenUp: least.givenUp,

@@ -9,6 +9,7 @@ import type { MemberConfiguration } from '../configuration/index.js'
 import { locationOf } from '../data-directory/location.js'
 import { CleanupStack } from '../startup.js'
 import { carryOut, finishInterrupted, type Prepared } from './actions.js'
+import { checkStart, type StartCheck } from './check-start.js'
 import { ownOffer } from './copies.js'
 import type { RecoveryFacts } from './facts.js'
 import { look, type Run } from './look.js'
@@ -33,6 +34,8 @@ export interface RecoveryRequest {
   readonly timeline?: string | undefined
   /** Keeps the newest users, roles and authentication state that can be read. */
   readonly keepsAccess?: boolean | undefined
+  /** The key file that the member starts with, if this run has another for its backup. */
+  readonly startKeyFile?: string | undefined
   readonly isDryRun?: boolean
   /** How the next steps spell this member's command. */
   readonly command?: string
@@ -47,6 +50,8 @@ export interface Recovery {
   /** Whether the member was prepared to seed or join. */
   readonly isDone: boolean
   readonly result?: Prepared
+  /** Set if the member is prepared, by this run or an earlier one. */
+  readonly start?: StartCheck
 }
 
 /** @throws MetastoreError if the member could not start with this configuration, or a named source is unusable */
@@ -101,7 +106,12 @@ export async function recover(
       ),
     }
     await finishInterrupted(locationOf(configuration, disk))
-    return await lookAndAct(run, request)
+    const recovery = await lookAndAct(run, request)
+    const { isDone, plan } = recovery
+    if (!isDone && (plan.action !== 'nothing' || plan.start !== 'seed')) return recovery
+    const { startKeyFile } = request
+    const own = backups && startKeyFile ? await open(backups.directory, startKeyFile) : configured
+    return { ...recovery, start: await checkStart({ ...run, configured: own }) }
   } finally {
     await cleanup.close()
   }

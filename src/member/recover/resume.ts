@@ -177,7 +177,7 @@ function runOf({ configuration, environment, tls, backupTarget }: ConnectedStart
 }
 
 /** A call to a hung file system cannot be canceled, so it is left behind. */
-async function readBackup(run: Run, own: OwnFacts): Promise<RecoveryFacts['backup']> {
+export async function readBackup(run: Run, own: OwnFacts): Promise<RecoveryFacts['backup']> {
   const { prepared } = own
   const { clock, signal } = run.environment
   const isNeeded = prepared?.kind === 'seed' ? prepared.isClaimed : prepared?.awaitsSeed

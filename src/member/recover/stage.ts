@@ -1,6 +1,7 @@
 // Restores a seed's source beside the member's data, which stays in place until the restore is complete.
 
-import type { History } from '../../archive/format/index.js'
+import { type History, type Timeline, unforkedId } from '../../archive/format/index.js'
+import type { Target } from '../../archive/target/index.js'
 import { invariant } from '../../base/errors/errors.js'
 import { extentAt } from '../ancestry/infer.js'
 import { locationOf } from '../data-directory/location.js'
@@ -50,6 +51,7 @@ export async function stageRestore(
     highest,
     isSeed: true,
     raisedBy: defaultRaise,
+    recordIn: (source: Target, parent: Timeline) => ownBackup(run, facts, source, parent),
   }
   const source = run.source ?? latestOf(run, facts)
   if (source.kind === 'snapshot') {
@@ -84,6 +86,18 @@ export async function stageRestore(
     revision: restored.revision,
     warnings,
   }
+}
+
+/** Only the member's own backup learns of the restore, so a rehearsal leaves its source as it was. */
+function ownBackup(
+  { configured }: Run,
+  { backup }: RecoveryFacts,
+  source: Target,
+  parent: Timeline,
+): Target | undefined {
+  if (backup?.timelines?.includes(unforkedId(parent))) return configured
+  // The source may have been given a key that the member lacks so far.
+  return configured?.locate() === source.locate() ? source : undefined
 }
 
 function latestOf({ configured: target }: Run, { backup }: RecoveryFacts): RestoreSource {

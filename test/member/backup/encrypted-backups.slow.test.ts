@@ -71,7 +71,7 @@ test.for(
 })
 
 test.for([continuous, scheduled])(
-  'an idle cluster stops needing its old key, even for its earlier life (%s)',
+  'an idle cluster stops needing its old key, even for what it has restored (%s)',
   async (mode) => {
     const restoring = mode === continuous ? ['--restore-if-empty'] : []
     const { cluster, giveKeys, problemsOf } = await encryptedCluster(
@@ -96,7 +96,8 @@ test.for([continuous, scheduled])(
       )
     const passes = () =>
       cluster.logs('a', 're-encrypted the rest of the backup with the first key').length
-    await loseVolume(oldKey)
+    // Without a restore, the earlier snapshots would be another cluster's.
+    if (mode === continuous) await loseVolume(oldKey)
     giveKeys('a', oldKey, newKey)
     await cluster.advance(settleMs)
     giveKeys('a', newKey, oldKey)

@@ -2,7 +2,9 @@ import { vi } from 'vitest'
 import * as succession from '../../../src/archive/format/catalogue/succession.js'
 import * as compare from '../../../src/member/ancestry/compare.js'
 import * as backupUrls from '../../../src/member/backup/backup-urls.js'
+import * as parents from '../../../src/member/install/restore/restore-parent.js'
 import * as actions from '../../../src/member/recover/actions.js'
+import * as startCheck from '../../../src/member/recover/check-start.js'
 import * as access from '../../../src/member/recover/plan-access.js'
 import * as planner from '../../../src/member/recover/plan-recovery.js'
 import * as records from '../../../src/member/recover/records.js'
@@ -78,7 +80,26 @@ export const recoveryBugs: readonly RecoveryBug[] = [
     violation: 'rule 9, a backup that is in use counts as abandoned',
     inject: ignoreHolder,
   },
+  {
+    name: 'a rehearsal records itself in its source',
+    steps: '1 backup keys: rehearse, rebuild 2',
+    violation: 'rule 8, a reader changes the backup',
+    inject: recordInSource,
+  },
+  {
+    name: 'recover skips the checks of the start',
+    steps: '1 backup keys: rebuild 1',
+    violation: 'rule 10, a member that is ready does not start',
+    inject: () => vi.spyOn(startCheck, 'checkStart').mockResolvedValue({ warnings: [] }),
+  },
 ]
+
+function recordInSource(): Disposable {
+  const { recordParent } = parents
+  return vi
+    .spyOn(parents, 'recordParent')
+    .mockImplementation(({ target }, ...rest) => recordParent({ target }, ...rest))
+}
 
 function ignoreHolder(): Disposable {
   const { nextUrls } = backupUrls

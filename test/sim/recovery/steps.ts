@@ -1,15 +1,14 @@
 // Everything that can happen. Each step must be possible in any state, so that a list can shrink.
 
 import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
-import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, type SimulatedMachine } from '../world/machine.js'
 import type { MachineDisk } from '../world/machine-disk.js'
 import { restrict } from './access.js'
-import { keyFile } from './backup.js'
 import type { DiskRecord } from './ledger.js'
 import { cloneWithOwnUrl, moveBackup } from './moved-backup.js'
 import type { Operator } from './operator.js'
 import type { Oracle } from './oracle.js'
+import { rebuild, rehearse } from './second-cluster.js'
 import type { Feature, Site } from './site.js'
 
 export interface Stage {
@@ -116,6 +115,7 @@ export const steps: Record<string, Step> = {
   }),
 
   rehearse: step(1, [], rehearse, 'backup'),
+  rebuild: step(4, ['count'], rebuild, 'keys'),
   clone: step(1, ['one'], ({ site }, name) =>
     runTrial(site, site.addMachine('trial', site.machine(name).disk), { from: 'local' }),
   ),
@@ -161,11 +161,6 @@ async function killAfter(site: Site, name: string, count: number): Promise<void>
   const last = changes() + count
   await site.wait(20_000, () => !machine.process || !!machine.member || changes() >= last)
   machine.kill(count % 2 === 0 ? 'power' : 'process')
-}
-
-function rehearse({ site }: Stage): Promise<void> {
-  const from = { url: bucketUrl, keyFile: site.has('keys') ? keyFile : undefined }
-  return runTrial(site, site.addMachine('trial'), { from })
 }
 
 /** Recovers a separate cluster of one member, which must not affect production. */

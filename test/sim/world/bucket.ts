@@ -54,6 +54,8 @@ export class SimulatedBucket {
   readonly requests = new Map<string, number>()
   /** Called after an upload or deletion has changed {@link objects}. */
   onChange: (change: 'put' | 'delete', name: string) => void = () => {}
+  /** Called when a machine asks for a change, whatever becomes of it. */
+  onChangeRequest: (machine: string, change: 'put' | 'delete', name: string) => void = () => {}
   readonly #clock: Clock
   readonly #random: Random
 
@@ -92,11 +94,15 @@ export class SimulatedBucket {
         yield* target.stream(readable(name), options)
       },
       put: (...args) => {
+        this.onChangeRequest(machine, 'put', args[0])
         if (this.rejects('put', args[0])) return rejected()
         if (this.snapshotUploadMs === 0 || !args[0].endsWith('.db')) return target.put(...args)
         return pause(process, this.snapshotUploadMs).then(() => target.put(...args))
       },
-      delete: (...args) => (this.rejects('delete', args[0]) ? rejected() : target.delete(...args)),
+      delete: (...args) => {
+        this.onChangeRequest(machine, 'delete', args[0])
+        return this.rejects('delete', args[0]) ? rejected() : target.delete(...args)
+      },
     }
   }
 

@@ -11,9 +11,23 @@ import {
 } from '../target.js'
 import { openDecrypted } from './decrypted-file.js'
 import { type Header, maxHeaderBytes, openHeader } from './header.js'
-import type { BackupKeys } from './keys.js'
-import { guardOf, isSegment, listContents, storedName, visibleNames } from './layout.js'
-import { admitReader, admitWriter, markerOf, readMarkers, requireAllKeys } from './markers.js'
+import { type BackupKeys, withFirstKey } from './keys.js'
+import {
+  guardOf,
+  isSegment,
+  listContents,
+  restoresFolder,
+  storedName,
+  visibleNames,
+} from './layout.js'
+import {
+  admitReader,
+  admitWriter,
+  checkWriter,
+  markerOf,
+  readKeyId,
+  readMarkers,
+} from './markers.js'
 import { type Ciphertext, decrypt, encrypt, plaintextSize } from './payload.js'
 
 /** Smaller contents are stored with one write, and larger ones are encrypted as they are written. */
@@ -26,7 +40,7 @@ export class EncryptedTarget implements Target, Encryption {
   readonly inspect?: NonNullable<Target['inspect']>
   readonly #raw: Target
   readonly #readKeys: () => Promise<BackupKeys>
-  /** The keys that the archive last accepted for each purpose. */
+  /** The keys that the archive last accepted for each purpose. A writer's first is one that it uses. */
   #admitted: { read?: BackupKeys; write?: BackupKeys } = {}
   /** Orders the changes to each object, so that re-encrypting it undoes none. */
   readonly #changing = new Map<string, { mutex: Mutex; users: number }>()
@@ -108,7 +122,19 @@ export class EncryptedTarget implements Target, Encryption {
   }
 
   async check(options: TargetOptions = {}): Promise<readonly string[]> {
-    return requireAllKeys(this.#raw, await this.#readKeys(), options)
+    return (await checkWriter(this.#raw, await this.#readKeys(), options)).marked
+  }
+
+  async keysToWrite(options: TargetOptions = {}): Promise<BackupKeys> {
+    const keys = await this.#readKeys()
+    const { marked, used = '' } = await admitReader(this.#raw, keys, options)
+    return marked.length === 0 ? keys : withFirstKey(keys, used)
+  }
+
+  async addFirstKey(options: TargetOptions = {}): Promise<void> {
+    const keys = await this.#readKeys()
+    await admitWriter(this.#raw, keys, options)
+    await this.#raw.put(markerOf(keys.ids[0] as string), new Uint8Array(), options)
   }
 
   async keyIndexOf(name: string, options: TargetOptions = {}): Promise<number | undefined> {
@@ -122,10 +148,16 @@ export class EncryptedTarget implements Target, Encryption {
       const used = usage[index]
       if (used) usage[index] = { example: name, ...used, objects: used.objects + 1 }
     }
+    const headerOf = (name: string) =>
+      this.#header(name, keys, options).catch((error: unknown) => {
+        // A restore of 0.8.0 may have used a key that the archive never had.
+        if (!hasCode(error, 'backup-key') || !name.startsWith(`${restoresFolder}/`)) throw error
+        return undefined
+      })
     for await (const names of listContents(this.#raw, options)) {
       while (names.length > 0) {
         const batch = names.splice(0, concurrentHeaders)
-        const headers = await Promise.all(batch.map((name) => this.#header(name, keys, options)))
+        const headers = await Promise.all(batch.map(headerOf))
         for (const [at, name] of batch.entries()) count(headers[at]?.keyIndex ?? -1, name)
       }
     }
@@ -134,17 +166,19 @@ export class EncryptedTarget implements Target, Encryption {
     return usage
   }
 
-  async reencrypt(options: TargetOptions = {}): Promise<number> {
-    if ((await this.#readKeys()).ids.length === 1) return 0
-    const keys = await this.#admit('write', '', options)
+  async reencrypt(isOwn: (name: string) => boolean, options: TargetOptions = {}): Promise<number> {
+    const keys = await this.#readKeys()
+    if (keys.ids.length === 1 || (await this.#admit('write', '', options)) !== keys) return 0
     let rewritten = 0
+    const unused = new Set(keys.ids.slice(1))
     for await (const names of listContents(this.#raw, options)) {
       for (const name of names) {
-        if (await this.#change(name, () => this.#rewrite(name, keys, options))) rewritten++
+        if (!isOwn(name)) unused.delete((await readKeyId(this.#raw, name, options)) ?? '')
+        else if (await this.#change(name, () => this.#rewrite(name, keys, options))) rewritten++
       }
     }
     for (const id of await readMarkers(this.#raw, options)) {
-      if (keys.ids.indexOf(id) > 0) await this.#raw.delete(markerOf(id), options)
+      if (unused.has(id)) await this.#raw.delete(markerOf(id), options)
     }
     return rewritten
   }
@@ -198,9 +232,11 @@ export class EncryptedTarget implements Target, Encryption {
     try {
       const keys = await this.#readKeys()
       if (purpose === 'write') {
-        await admitWriter(this.#raw, keys, { signal })
-        this.#admitted = { read: keys, write: keys }
-      } else if (keys !== last || name === '') {
+        const write = await admitWriter(this.#raw, keys, { signal })
+        this.#admitted = { read: keys, write }
+        return write
+      }
+      if (keys !== last || name === '') {
         await admitReader(this.#raw, keys, { signal })
         this.#admitted = { read: keys }
       }

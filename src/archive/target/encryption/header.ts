@@ -44,6 +44,12 @@ export function wrongKey(label: string, keys: BackupKeys, id: string | undefined
   )
 }
 
+/** The ID of the key that a header names. Needs no key, and so proves nothing. */
+export function keyIdOf(start: Buffer): string | undefined {
+  const end = Math.min(start.length, nonceOffset(start))
+  return isCiphertext(start) ? idPattern.exec(start.toString('latin1', 0, end))?.[1] : undefined
+}
+
 export async function createHeader(keys: BackupKeys): Promise<Header> {
   const age = await loadAge()
   const nonce = randomBytes(nonceBytes)
@@ -74,7 +80,7 @@ export async function openHeader(start: Buffer, keys: BackupKeys, label: string)
   const bytes = Buffer.from(start.subarray(0, end + nonceBytes))
   const last = lastOpened.get(keys)
   if (last?.bytes.equals(bytes)) return last
-  const id = idPattern.exec(bytes.toString('latin1', 0, end))?.[1]
+  const id = keyIdOf(bytes)
   const named = keys.ids.indexOf(id ?? '')
   for (const keyIndex of named < 0 ? keys.ids.keys() : [named]) {
     const fileKey = await keys.unwrap(keyIndex, bytes.subarray(0, end)).catch(() => {

@@ -84,6 +84,19 @@ export async function parseBackupKeys(
   return { origin, recipients, ids: recipients.map(idOf), unwrap }
 }
 
+/** Returns the same keys, with the one that has `id` first. */
+export function withFirstKey(keys: BackupKeys, id: string): BackupKeys {
+  const first = keys.ids.indexOf(id)
+  if (first <= 0) return keys
+  const order = [first, ...[...keys.ids.keys()].filter((index) => index !== first)]
+  return {
+    origin: keys.origin,
+    recipients: order.flatMap((index) => keys.recipients[index] ?? []),
+    ids: order.flatMap((index) => keys.ids[index] ?? []),
+    unwrap: (index, header) => keys.unwrap(order[index] ?? -1, header),
+  }
+}
+
 /** Returns a function that reads the file, and returns the same object until the file changes. */
 export function keyFileReader(
   files: Pick<FileSystem, 'open'>,

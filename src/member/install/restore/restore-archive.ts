@@ -15,7 +15,7 @@ import { type CreateDirectories, installData } from '../../data-directory/instal
 import type { MemberIdentity } from '../../data-directory/member-identity.js'
 import { checkedTarget, type Restored, type RestoreOptions, restore } from './restore.js'
 import { contentsToRestore } from './restore-contents.js'
-import { recordParent } from './restore-parent.js'
+import { type ParentOptions, recordParent } from './restore-parent.js'
 import {
   joinedTimeline,
   type PlannedPoint,
@@ -26,7 +26,10 @@ import {
 import { type ArchivedRecords, fetchRecords, savedRecordsBytes } from './restore-records.js'
 import { explainSpace } from './space-error.js'
 
-export interface ArchiveRestoreOptions extends Omit<RestoreOptions, 'onRestored'>, PointRequest {
+export interface ArchiveRestoreOptions
+  extends Omit<RestoreOptions, 'onRestored'>,
+    PointRequest,
+    Pick<ParentOptions, 'recordIn'> {
   readonly onProgress: (
     step: 'verifying' | 'loading' | 'replaying' | 'scanning' | 'restoring',
     done: number,

@@ -22,7 +22,7 @@ import {
   type RestoreOptions,
   restoreDataDirectory,
 } from './restore.js'
-import { recordParent } from './restore-parent.js'
+import { type ParentOptions, recordParent } from './restore-parent.js'
 
 export interface RestoredFile extends Restored {
   readonly warnings: readonly string[]
@@ -44,14 +44,15 @@ const maxOpened = 100
  * beside the file show them.
  */
 export async function restoreFromFile(
-  options: RestoreOptions & {
-    readonly path: string
-    /** Opens the backups beside the file. `files` decrypts the file itself. */
-    readonly keyFile?: string | undefined
-  },
+  options: RestoreOptions &
+    Pick<ParentOptions, 'recordIn'> & {
+      readonly path: string
+      /** Opens the backups beside the file. `files` decrypts the file itself. */
+      readonly keyFile?: string | undefined
+    },
   files: Pick<FileSystem, 'open'>,
 ): Promise<RestoredFile> {
-  const { path, raisedBy, configuration, isSeed, keyFile } = options
+  const { path, raisedBy, configuration, isSeed, keyFile, recordIn } = options
   const { clock, disk, random } = options.environment
   const { folder, name } = splitLocation(path)
   const target =
@@ -80,7 +81,9 @@ export async function restoreFromFile(
     const parent = catalogue.timelines.find(({ periods }) =>
       periods.some(({ bases }) => bases.some(({ snapshot }) => snapshot === name)),
     )
-    const unrecorded = parent ? await recordParent({ target }, catalogue, parent, restored) : []
+    const unrecorded = parent
+      ? await recordParent({ target, recordIn }, catalogue, parent, restored)
+      : []
     return {
       ...restored,
       warnings: [...reuseWarnings(siblings, restored, raisedBy), ...unrecorded],

@@ -9,16 +9,25 @@ import type { Target } from '../../../archive/target/index.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { defaultRaise, type Restored } from './restore.js'
 
+export interface ParentOptions {
+  readonly target: Target
+  /** Returns the archive that gets the record, if any. Default: the source. */
+  readonly recordIn?: ((source: Target, parent: Timeline) => Target | undefined) | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
 /**
  * Records a restore in the archive, for its cluster's first writer and for later restores. Returns
  * warnings: the restore does not depend on the record, so the archive may be read-only.
  */
 export async function recordParent(
-  { target, signal }: { readonly target: Target; readonly signal?: AbortSignal | undefined },
+  { target: source, recordIn = () => source, signal }: ParentOptions,
   catalogue: Catalogue,
   parent: Timeline,
   restored: Restored,
 ): Promise<string[]> {
+  const target = recordIn(source, parent)
+  if (target === undefined) return []
   try {
     await writeLineage(target, restoreLineageKey(restored), lineageFrom(catalogue, parent), signal)
     return []

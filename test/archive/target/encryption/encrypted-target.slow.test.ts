@@ -107,13 +107,31 @@ test.each([undefined, newKey])(
   },
 )
 
-test('the marker of a rival that crashed stops writes until its key is added', async () => {
-  const { target, raw } = await written(oldKey)
-  await raw.put(`encryption/v1-${ids[1]}`, Buffer.of())
-  await expect(target.put(current, secret)).rejects.toThrow(/add that key$/)
-  expect(await target.get(current)).toEqual(secret)
+test('a write adds no key to an archive, even if the marker is lost', async () => {
+  const { open, raw, target } = await written(oldKey)
+  for (const name of ['restores/lineage-3-4', current]) {
+    await open(newKey + oldKey).put(name, secret)
+    expect(await raw.list('encryption')).toEqual([`v1-${ids[0]}`])
+    expect(await target.get(name)).toEqual(secret)
+    rmSync(raw.locate('encryption'), { recursive: true })
+  }
+})
+
+test.each([
+  ['restores/lineage-3-4', 'ok'],
+  [snapshot.replace('2026', '2027'), 'ok'],
+  [current, 'backup-key'],
+  [`${run}/run`, 'backup-key'],
+  [`${run}.members`, 'backup-key'],
+])('once another key has encrypted %s, a write without it gives %s', async (name, outcome) => {
+  const { target, open } = await written(oldKey)
+  const other = open(newKey + oldKey)
+  await other.encryption.addFirstKey()
+  if (name !== `${run}/run`) await target.put('a', secret)
+  await other.put(name, secret)
+  expect(await outcomeOf(target.put('a', secret))).toBe(outcome)
   writeFileSync(target.keyFile, oldKey + newKey)
-  expect(await outcomeOf(target.put(current, secret))).toBe('ok')
+  expect(await outcomeOf(target.put('a', secret))).toBe('ok')
 })
 
 test.each([undefined, oldKey])(
@@ -138,12 +156,13 @@ test('the key changes one member at a time, without a restart', async () => {
   const { target, open } = await written(oldKey)
   const counts = async () => (await target.encryption.usage()).map(({ objects }) => objects)
   writeFileSync(target.keyFile, newKey + oldKey)
+  await target.encryption.addFirstKey()
   await target.put(current, secret)
   const midway = open(oldKey + newKey)
   await midway.put(segment, await midway.get(current))
   expect(await outcomeOf(open(oldKey).delete(snapshot))).toBe('backup-key')
   expect(await counts()).toEqual([2, 5])
-  expect(await target.encryption.reencrypt()).toBe(4)
+  expect(await target.encryption.reencrypt(() => true)).toBe(4)
   expect(await counts()).toEqual([6, 0])
   rmSync(target.keyFile)
   expect(await outcomeOf(target.list(''))).toBe('backup-key')
@@ -156,6 +175,7 @@ test('the key changes one member at a time, without a restart', async () => {
 test('re-encryption does not bring back a deleted object', async () => {
   const { open, raw } = await written(oldKey, [segment])
   const target = open(newKey + oldKey)
+  await target.encryption.addFirstKey()
   await target.put(current, secret)
   const put = raw.put.bind(raw)
   const remove = vi.spyOn(raw, 'delete')
@@ -169,7 +189,7 @@ test('re-encryption does not bring back a deleted object', async () => {
       },
     }),
   )
-  await target.encryption.reencrypt()
+  await target.encryption.reencrypt(() => true)
   await deleting
   expect(await target.size(segment)).toBeUndefined()
 })

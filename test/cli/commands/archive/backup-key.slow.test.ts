@@ -1,11 +1,17 @@
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { brotliDecompressSync } from 'node:zlib'
 import { beforeEach, expect, test, vi } from 'vitest'
-import { snapshotName } from '../../../../src/archive/format/index.js'
-import { generateBackupKey, openTarget } from '../../../../src/archive/target/index.js'
+import { readCatalogue, snapshotName } from '../../../../src/archive/format/index.js'
+import {
+  generateBackupKey,
+  openRawTarget,
+  openTarget,
+  parseBackupKeys,
+} from '../../../../src/archive/target/index.js'
 import { systemFileSystem } from '../../../../src/base/disk/file-system.js'
 import { ArchivedState } from '../../../archive/archived-state.js'
+import { filesIn } from '../../../archive/target/encryption/site.js'
 import { operation } from '../../../store/mvcc/state-harness.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
@@ -15,6 +21,7 @@ import { temporaryFolder } from '../../../support/temporary-folder.js'
 const fixture = `${import.meta.dirname}/../../../topics/backup/fixtures/format-1.db`
 const snapshot = brotliDecompressSync(await readFile(`${fixture}.br`))
 const [oldKey, newKey] = [await generateBackupKey(), await generateBackupKey()]
+const [oldId, newId] = (await parseBackupKeys(oldKey + newKey, 'keys')).ids
 
 let root: string
 const at = (name: string) => join(root, name)
@@ -72,6 +79,83 @@ test.each([...archiveReaders, ...fileReaders])('%s asks for its key', async (tem
     code: 0,
     err: '',
   })
+})
+
+test.each([...archiveReaders, ...fileReaders])('%s adds no key', async (template) => {
+  const line = template.replace('FILE', await writeArchive('archive', at('old.key')))
+  const before = filesIn(at('archive'))
+  expect(await run(line, admin('both.key'))).toMatchObject({ code: 0 })
+  const after = filesIn(at('archive'))
+  // etcd's procedure cannot know where its cluster will back up, and leaves its record in the source.
+  for (const name of line.startsWith('snapshot restore') ? Object.keys(after) : []) {
+    if (!name.startsWith('restores/')) continue
+    expect(after[name]).toContain(`metastore-key ${oldId}`)
+    delete after[name]
+  }
+  expect(after).toEqual(before)
+})
+
+test('the key that a rehearsal of 0.8.0 has left is not needed', async () => {
+  await writeArchive('archive', at('old.key'))
+  await (await openRawTarget(at('archive'))).put(`encryption/v1-${newId}`, Buffer.of())
+  await (await openTarget(at('archive'), { keyFile: at('both.key') })).put(
+    'restores/lineage-1-2',
+    snapshot,
+  )
+  expect(filesIn(at('archive'))['restores/lineage-1-2']).toContain(newId)
+  expect(await run('snapshot list @archive --verify', admin())).toMatchObject(prints('no problems'))
+  expect(await run(`recover --yes ${await memberWith('archive', 'old.key')}`)).toMatchObject(
+    prints('ready to start'),
+  )
+})
+
+/** Returns the flag for a configuration file like that of `init`, which flags override. */
+async function memberWith(directory: string, key?: string): Promise<string> {
+  await mkdir(at(directory), { recursive: true })
+  const settings = {
+    'flags-override-file': true,
+    'data-dir': at('data'),
+    'backup-directory': at(directory),
+    'backup-continuous': true,
+    'backup-key-file': key && at(key),
+  }
+  await writeFile(at('member.yaml'), JSON.stringify(settings))
+  return '--config-file @member.yaml'
+}
+
+test.each([
+  ['@archive', 'new.key'],
+  ['@archive', undefined],
+  ['@archive/FILE', 'new.key'],
+])("the key for %s stays out of the member's new backup (%s)", async (source, key) => {
+  const from = source.replace('FILE', await writeArchive('archive', at('old.key')))
+  const line = `recover ${await memberWith('own', key)} --from ${from} --backup-key-file @old.key --yes`
+  const result = await run(line)
+  expect(result).toMatchObject({ ...prints('ready to start'), err: '' })
+  expect(JSON.stringify(filesIn(at('own')))).not.toContain(oldId)
+  const own = await openTarget(at('own'), { keyFile: key && at(key) })
+  expect((await readCatalogue(own)).claim).toBeDefined()
+  // Another recovery from this source would not see this one, so time orders them.
+  const { ancestry } = JSON.parse(await readFile(at('data/recovery.json'), 'utf8'))
+  if (source === '@archive')
+    expect(
+      Number(/"revision":(\d+)/.exec(JSON.stringify(ancestry).replaceAll('\\', ''))[1]),
+    ).toBeGreaterThan(1e12)
+})
+
+test('a member whose own key does not open its backup is not ready until it does', async () => {
+  await writeArchive('archive', at('old.key'))
+  const line = `recover ${await memberWith('archive', 'new.key')} --backup-key-file @old.key --yes`
+  for (const _ of ['first run', 'second run']) {
+    const { code, out } = await run(line)
+    expect([code, out]).toEqual([
+      1,
+      expect.stringContaining(`not in ${at('new.key')}; add that key`),
+    ])
+    expect(out).not.toContain('ready to start')
+  }
+  await appendFile(at('new.key'), oldKey)
+  expect(await run(line)).toMatchObject(prints('start member default as usual'))
 })
 
 test.each(archiveReaders)('%s reads plaintext with admin/env only if told to', async (line) => {
@@ -158,7 +242,8 @@ test('save does not mix modes or keys in an archive', async () => {
   expect(await save('@archive/a.db', admin('new.key'))).toMatchObject(fails('add that key'))
   expect(await save('@plain/a.db', admin())).toMatchObject(fails('unencrypted'))
   expect(await readdir(root, { recursive: true })).toEqual(before)
-  expect(await save('@archive/a.db --json', admin())).toMatchObject(prints('"keyId"'))
+  expect(await save('@archive/a.db --json', admin('both.key'))).toMatchObject(prints(oldId))
+  expect(await run('snapshot status @archive/a.db', admin())).toMatchObject({ code: 0 })
   expect(await save('@plain/a.db --backup-key-file=', admin())).toMatchObject(prints('saved'))
 })
 
@@ -169,6 +254,7 @@ test('--verify shows when scheduled backups no longer need the old key', async (
     run(`snapshot list @archive --verify${flags}`, admin(key))
   await (await open('old.key')).put(older, snapshot)
   const target = await open('both.key')
+  await target.encryption.addFirstKey()
   await target.put(newer, snapshot)
   expect((await verify('both.key')).out).toMatch(new RegExp(`key 2 .*still needed.*${older}`))
   const early = await verify('new.key')
@@ -176,7 +262,7 @@ test('--verify shows when scheduled backups no longer need the old key', async (
   expect(early.out).not.toContain('problem')
 
   await rm(target.locate(older))
-  await target.encryption?.reencrypt()
+  await target.encryption?.reencrypt(() => true)
   expect((await verify('both.key')).out).toMatch(/key 1 .*current.*\nkey 2 .*not needed/)
   expect(JSON.parse((await verify('both.key', ' --json')).out).verified.keys[1].objects).toBe(0)
   expect(await verify('new.key')).toMatchObject(prints('no problems'))

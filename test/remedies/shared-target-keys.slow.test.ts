@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest'
+import { parseBackupKeys } from '../../src/archive/target/index.js'
+import {
+  encryptedCluster,
+  keyFile,
+  newKey,
+  oldKey,
+  settleMs,
+} from '../sim/archive/encrypted-cluster.js'
+import { bucketUrl } from '../sim/world/bucket.js'
+import { clusterFlags } from '../sim/world/machine.js'
+import { remedyIn } from './printed.js'
+
+const [oldId, newId] = (await parseBackupKeys(oldKey + newKey, 'keys')).ids
+const often = '--backup-every=4s'
+const reencrypted = 're-encrypted the rest of the backup with the first key'
+const postponed = 'the backup keeps its old key, because a new one would lock out another cluster'
+
+/** The clusters `a` and `z` have one member each, the same target and the same key. */
+async function sharedTarget(...flags: string[]) {
+  const started = await encryptedCluster('a', often, ...flags)
+  const { cluster, giveKeys } = started
+  const other = cluster.addIsolatedMachine('z')
+  giveKeys('z', oldKey)
+  const backup = [`--backup-directory=${bucketUrl}`, `--backup-key-file=${keyFile}`]
+  other.start([...clusterFlags('z', ['z']), '--engine=memory', ...backup, often, ...flags])
+  const saved = (name: string) =>
+    cluster
+      .logs(name, 'saved backup')
+      .map(({ fields }) => `${fields.path}`.replace(`${bucketUrl}/`, ''))
+  const saveMore = (name: string, count: number) => {
+    const total = saved(name).length + count
+    return cluster.until(() => saved(name).length >= total)
+  }
+  const keysOf = (name: string) => {
+    const files = saved(name).flatMap((file) => cluster.bucket.objects.get(file) ?? [])
+    return [oldId, newId].filter((id) => files.some((bytes) => bytes.includes(id)))
+  }
+  const hasKeyProblem = (name: string) =>
+    started.problemsOf(name).some(({ id }) => id === 'backup-key')
+  await saveMore('z', 1)
+  return { ...started, other, saveMore, keysOf, hasKeyProblem }
+}
+
+test("a cluster changes its key beside another's snapshots, and each needs only its own", async () => {
+  const { cluster, giveKeys, saveMore, keysOf, hasKeyProblem } =
+    await sharedTarget('--backup-keep=2')
+  giveKeys('a', newKey, oldKey)
+  await saveMore('a', 4)
+  giveKeys('a', newKey)
+  await saveMore('a', 2)
+  await saveMore('z', 1)
+  expect([keysOf('a'), keysOf('z')]).toEqual([[newId], [oldId]])
+  expect([hasKeyProblem('a'), hasKeyProblem('z')]).toEqual([false, false])
+  expect(cluster.logs('z', 'backup failed')).toEqual([])
+
+  // The other cluster's key does not do for a member that has missed the change.
+  giveKeys('a', oldKey)
+  await cluster.until(() => hasKeyProblem('a'))
+  await cluster.advance(settleMs)
+  expect([hasKeyProblem('a'), keysOf('a')]).toEqual([true, [newId]])
+})
+
+test('a key change leaves the snapshots of a stopped cluster as they are', async () => {
+  const { giveKeys, other, saveMore, keysOf } = await sharedTarget('--backup-keep=2')
+  other.kill()
+  giveKeys('a', newKey, oldKey)
+  await saveMore('a', 4)
+  expect([keysOf('a'), keysOf('z')]).toEqual([[newId], [oldId]])
+})
+
+test("a key change waits until another cluster's timeline is removed", async () => {
+  const { cluster, giveKeys, other, saveMore, keysOf, hasKeyProblem } = await sharedTarget(
+    '--backup-continuous',
+    '--backup-retention=4s',
+  )
+  giveKeys('a', newKey, oldKey)
+  await saveMore('a', 2)
+  await saveMore('z', 1)
+  expect([keysOf('a'), keysOf('z'), hasKeyProblem('z')]).toEqual([[oldId], [oldId], false])
+
+  other.kill()
+  await cluster.advance(100)
+  const { objects } = cluster.bucket
+  const { hint, timelines } = cluster.logs('a', postponed).at(-1).fields
+  const remedy = remedyIn(String(hint), 'give this cluster its own --backup-directory')
+  expect(remedy.text).toContain('remove those timelines')
+  const timeline = String(timelines)
+  for (const name of objects.keys())
+    if (name.startsWith(`continuous/${timeline}-`)) objects.delete(name)
+  await cluster.until(() => cluster.logs('a', reencrypted).length > 0)
+  expect([keysOf('a'), keysOf('z')]).toEqual([[newId], [oldId]])
+})
