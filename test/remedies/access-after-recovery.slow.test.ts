@@ -1,6 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { decodeAncestry, encodeAncestry } from '../../src/archive/format/index.js'
-import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { asProgram } from '../../src/base/caller.js'
 import { toHexId } from '../../src/base/ids.js'
 import { recover } from '../../src/member/recover/recover.js'
@@ -69,11 +67,6 @@ async function goneBack(later) {
   )
   await cluster.start('a')
   await cluster.advance(3000)
-  if (later === enable) {
-    const mark = (text) =>
-      encodeAncestry(decodeAncestry(text).map((fork) => ({ ...fork, turnedAuthOff: true })))
-    await cluster.complete(cluster.store('a').cluster.amendAncestry(mark, new CancelSource()))
-  }
   await recoverAndStart(cluster, 'b', `${command} --from cluster`)
   return cluster
 }
