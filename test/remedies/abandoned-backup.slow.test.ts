@@ -186,6 +186,17 @@ test('a later write makes a mark void that its writer cannot delete or does not 
   await expectOneCluster(cluster, 'back', ['a'])
 })
 
+test('a member that is killed at its first snapshot still marks that backup', async () => {
+  const cluster = new SimulatedCluster({ names: ['a'], flags })
+  cluster.addBucket(newUrl)
+  cluster.launch('a')
+  await cluster.until(() => cluster.logs('a', 'saved backup').length > 0)
+  cluster.kill('a')
+  await cluster.start('a', moved)
+  await cluster.advance(4000)
+  expect(marksIn(cluster.bucket)).toHaveLength(1)
+})
+
 test('a second move updates the first mark', async () => {
   const { cluster } = await movedCluster(['a'])
   cluster.addBucket('s3://simulation/third')

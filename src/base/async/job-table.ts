@@ -76,7 +76,7 @@ export const jobTable = {
   // Only the writer reads the backup, every 10 seconds.
   'clearing the mark of an abandoned backup': { everyMs: 500 },
   // Reads backups only for 30 days after a change of the URL, less and less often.
-  'marking abandoned backups': { everyMs: 500 },
+  'marking abandoned backups': { everyMs: 500, firstMs: 0 },
   // Rehearses a restore only after a change or a failure, and every 30 minutes.
   'checking that the backup restores': { everyMs: 500, firstMs: 0 },
   // Reads the backup every 15 seconds if it is encrypted, and on each run while the key is in doubt.

@@ -29,6 +29,7 @@ export class AbandonedMarks {
   /** The warnings that this process has logged. */
   readonly #warned = new Set<string>()
   #urls: BackupUrls | undefined
+  #hasLooked = false
   #clearAtMs = 0
   #check = { isWriter: false, count: 0, atMs: 0 }
 
@@ -74,10 +75,12 @@ export class AbandonedMarks {
     const { configuration, environment } = this.#data
     const { clock } = environment
     const { dataDirectory } = configuration
+    if (dataDirectory === undefined) return
+    if (!this.#hasLooked) await this.#recordFirst(dataDirectory)
     const { archivedIndex } = this.#backup.status()
     // Until then, the member may still be replaying an earlier history.
     const hasCaughtUp = archivedIndex > 0 && this.#log.last.index >= archivedIndex
-    if (dataDirectory === undefined || (!hasCaughtUp && this.#urls === undefined)) return
+    if (!hasCaughtUp && this.#urls === undefined) return
     const isWriter = this.#backup.origin() !== undefined && archivedIndex > 0
     if (isWriter !== this.#check.isWriter) this.#check = { isWriter, count: 0, atMs: 0 }
     if (clock.nowMs() < this.#check.atMs) return
@@ -89,15 +92,9 @@ export class AbandonedMarks {
   }
 
   async #record(dataDirectory: string): Promise<BackupUrls> {
-    const { configuration, environment, store } = this.#data
-    const { disk, clock, logger } = environment
+    const { disk, logger } = this.#data.environment
     const last = this.#urls ?? (await readUrls(disk.fileSystem, dataDirectory))
-    const holder = {
-      dataDirectory,
-      hosts: advertisedPeerUrls(configuration).map(hostOf).sort(),
-      forkId: decodeAncestry(store.recorded.ancestry)?.at(-1)?.id ?? '',
-    }
-    const urls = nextUrls(last, { holder, url: this.#target.locate() }, clock.dateMs())
+    const urls = this.#urlsAfter(last)
     if (urls !== last) await this.#store(dataDirectory, urls)
     if (last !== undefined && last.url !== urls.url && urls.earlier.length === 0) {
       logger.info(
@@ -109,6 +106,24 @@ export class AbandonedMarks {
     }
     this.#urls = urls
     return urls
+  }
+
+  #urlsAfter(last: BackupUrls | undefined): BackupUrls {
+    const { configuration, environment, store } = this.#data
+    const holder = {
+      dataDirectory: configuration.dataDirectory ?? '',
+      hosts: advertisedPeerUrls(configuration).map(hostOf).sort(),
+      forkId: decodeAncestry(store.recorded.ancestry)?.at(-1)?.id ?? '',
+    }
+    return nextUrls(last, { holder, url: this.#target.locate() }, environment.clock.dateMs())
+  }
+
+  /** A first record replaces nothing, so it need not wait, and precedes the archive's first snapshot. */
+  async #recordFirst(dataDirectory: string): Promise<void> {
+    const files = this.#data.environment.disk.fileSystem
+    this.#hasLooked = true
+    if ((await readUrls(files, dataDirectory)) !== undefined) return
+    await writeUrls(files, dataDirectory, this.#urlsAfter(undefined))
   }
 
   async #store(dataDirectory: string, urls: BackupUrls): Promise<void> {

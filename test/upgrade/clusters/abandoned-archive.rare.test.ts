@@ -1,5 +1,5 @@
 // 0.8.0 is the last release that knows nothing of abandoned archives.
-import { existsSync, mkdirSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { archivedThrough } from '../../support/archive-progress.js'
 import { startMember } from '../../support/member-process.js'
@@ -31,7 +31,6 @@ test('0.8.0 continues an abandoned archive, which is then restored automatically
     await client.put('key', value)
     await archivedThrough(member.endpoint)
     await waitFor(logged, () => member.process.output.includes(logged))
-    await waitFor('the record', () => existsSync(`${folder.path}/data/backup-urls.json`))
     await member.process.stop()
   }
   await run('old', 'first', 'saved backup')
