@@ -244,6 +244,19 @@ describe('no mark is left', () => {
     await expectUnmarked(cluster)
   })
 
+  test('by a member that has kept a URL to which the writer has not returned', async () => {
+    const { cluster } = await archived()
+    cluster.bucket.isUnreachable = () => true
+    await roll(cluster, moved)
+    await stopAll(cluster)
+    cluster.bucket.isUnreachable = () => false
+    for (const name of ['b', 'c']) cluster.launch(name)
+    await cluster.converged()
+    await write(cluster, 'back')
+    await cluster.start('a', moved)
+    await expectUnmarked(cluster)
+  })
+
   test('while the new backup has no snapshot', async () => {
     const { cluster, newBucket } = await archived(['a'])
     newBucket.rejects = (_, name) => name.endsWith('.db')
