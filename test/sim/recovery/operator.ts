@@ -1,4 +1,5 @@
 import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import { enableAuth } from '../../../src/store/index.js'
 import type { Oracle } from './oracle.js'
 import type { CommandResult, Site } from './site.js'
 
@@ -104,7 +105,7 @@ export class Operator {
         oracle.report(5, 'the status passes, and then asks for another recovery', obstacle)
       if (waitMs > 4000 && needsChoice) return this.#keep(group.names).then(() => obstacle)
       if (findings.some(({ id }) => id === 'recovery-disabled-auth'))
-        await site.attempt(site.store('a').auth.change({ enable: {} }), 10_000)
+        await site.attempt(enableAuth(site.store('a'), { users: {} }), 10_000)
       // The next round starts them with the current list.
       if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))
         return site.stop(site.names).then(() => obstacle)
