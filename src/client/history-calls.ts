@@ -14,7 +14,7 @@ export type PointInTime = Date | number | string
 
 /** @throws MetastoreError `unimplemented` if the server has no History service */
 export async function callHistory<Request, Response>(
-  { rpc }: Pick<ClientConnection, 'rpc'>,
+  { rpc }: { readonly rpc: Pick<ClientConnection['rpc'], 'call'> },
   method: Method<Request, Response>,
   request: Partial<Request>,
   { signal, reason }: Pick<RpcOptions, 'signal' | 'reason'>,

@@ -2,7 +2,7 @@
 
 import { toByteString } from '../../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { callHistory } from '../../../client/index.js'
 import {
   defaultTransactionLimits,
   planUndo,
@@ -12,10 +12,10 @@ import {
 } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { RevisedKey as RevisedKeyMessage } from '../../../wire/index.js'
-import { entryOf, transferStoreOf } from '../stored-entries.js'
+import { entryOf, type ImportStore, transferStoreOf } from '../stored-entries.js'
 
 /** @throws UndoError; MetastoreError `unimplemented`, and the errors of `History.Revision` */
-export async function readUndoPlan(store: RemoteStore, revision: number): Promise<UndoPlan> {
+export async function readUndoPlan(store: ImportStore, revision: number): Promise<UndoPlan> {
   const { changes, hasTopicMetadata } = await callHistory(
     { rpc: store },
     HistoryService.revision,

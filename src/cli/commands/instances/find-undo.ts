@@ -5,16 +5,16 @@ import { toByteString } from '../../../base/encoding/bytes.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
 import type { InstanceReport, Rejection } from '../../../base/instances/instance-report.js'
 import { belongsToClient } from '../../../base/keys/client-keys.js'
-import type { RemoteStore } from '../../../client/index.js'
 import { type ByteString, fromText, UndoError } from '../../../transfer/index.js'
 import { printedCommand } from '../../output/printed-command.js'
 import { readUndoPlan } from '../history/undo-reading.js'
+import type { InstancesStore } from './follow-instances.js'
 
 /** A command line for a shell, or else what to do instead. */
 export type Undo = { readonly command: string } | { readonly advice: string }
 
 export interface UndoOptions {
-  readonly store: RemoteStore
+  readonly store: InstancesStore
   readonly endpoints: string | undefined
 }
 
@@ -68,7 +68,7 @@ export async function findUndo(
 
 /** Whether the changes bring back the values of `goodAt`, as far as the history shows. */
 async function restores(
-  store: RemoteStore,
+  store: InstancesStore,
   changes: readonly { readonly key: ByteString; readonly after?: ByteString | undefined }[],
   goodAt: number,
 ): Promise<boolean> {
@@ -98,7 +98,7 @@ function rollbackAdvice(
 
 /** Returns the key as it was at `goodAt`, or else why no undo can restore that. */
 async function readGoodValue(
-  store: RemoteStore,
+  store: InstancesStore,
   key: string,
   cause: number,
   goodAt: number,

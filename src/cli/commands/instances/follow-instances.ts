@@ -12,14 +12,19 @@ import {
   type Scope,
   Surveyor,
 } from '../../../base/instances/survey.js'
-import { systemClock as clock } from '../../../base/time/clock.js'
+import type { Clock } from '../../../base/time/clock.js'
+import type { StoreCalls } from '../../../client/concurrency/index.js'
 import { PrefixesSession } from '../../../client/config/prefixes-session.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { isOutage, keepReloading } from '../../../client/live/reloads.js'
 import { rangeOf } from '../../parsing/request-flags.js'
 
+/** `call` serves only undos. It may fail with `unimplemented`, as it does on etcd. */
+export type InstancesStore = StoreCalls & Pick<RemoteStore, 'call'>
+
 export interface FollowOptions {
-  readonly store: RemoteStore
+  readonly clock: Clock
+  readonly store: InstancesStore
   /** The prefix of the reports. */
   readonly prefix: string
   readonly signal: CancelSignal
@@ -37,7 +42,7 @@ type Scopes = ReadonlyMap<string, Scope>
  * @throws on an error that waiting would not fix
  */
 export function followInstances(options: FollowOptions): Promise<void> {
-  const { signal, onSurvey, onOutage } = options
+  const { clock, signal, onSurvey, onOutage } = options
   let scopes: Scopes = new Map()
   return withLinkedSource(signal, (closed) => {
     const deliver = (survey: InstanceSurvey): void => {
@@ -73,7 +78,7 @@ export function followInstances(options: FollowOptions): Promise<void> {
 async function followScopes(
   scopes: Scopes,
   source: CancelSource,
-  { store, prefix }: FollowOptions,
+  { store, clock, prefix }: FollowOptions,
   deliver: (survey: InstanceSurvey) => void,
 ): Promise<{ readonly scopes: Scopes } | { readonly error: unknown }> {
   checkScopeCount(scopes)
@@ -110,7 +115,7 @@ function rangeOfScope({ prefix, exact }: Scope): Range {
 }
 
 /** Any other failure is left to the load that follows. */
-function isDenied(store: RemoteStore, range: Range, signal: CancelSignal): Promise<boolean> {
+function isDenied(store: InstancesStore, range: Range, signal: CancelSignal): Promise<boolean> {
   return store.range({ ...range, countOnly: true }, { signal }).then(
     () => false,
     (error: unknown) => hasCode(error, 'permission-denied'),
