@@ -22,7 +22,7 @@ import {
 } from '../data-directory/swap.js'
 import { checkVersions } from '../data-directory/version-check.js'
 import { identityFromFlags } from '../decide/facts.js'
-import { ownOffer } from './copies.js'
+import { ownOffer, waivedOffers } from './copies.js'
 import type { RecoveryFacts } from './facts.js'
 import type { Run } from './look.js'
 import type { JoinPlan, SeedPlan } from './plan.js'
@@ -51,6 +51,7 @@ export function carryOut(
     // A seed that has yet to start may never do so, and then this data may be needed.
     const setAside = await commit(location, file, record, plan.isRunning ? {} : undefined)
     await run.register.offer(facts, offerOf(facts, record, record.own?.history))
+    for (const offer of waivedOffers(facts)) await run.register.withdraw(facts, offer)
     return { setAside, warnings: [] }
   })
 }

@@ -54,6 +54,16 @@ export function waivesLocal({ from, prepared }: RecoveryFacts): boolean {
   return from === 'cluster' || (prepared?.kind === 'join' && prepared.isDeliberate)
 }
 
+/** What this member has offered from former addresses, if the operator is giving that data up. */
+export function waivedOffers(facts: RecoveryFacts): Offer[] {
+  const { local, name } = facts
+  if (local.kind !== 'data' || !waivesLocal(facts)) return []
+  return otherOffers(facts).filter(
+    (each) =>
+      each.name === name && !each.seed && each.history && covers(local.history, each.history),
+  )
+}
+
 /** What a running member says replaces what its machine has left in the backup. */
 function otherOffers(facts: RecoveryFacts): Offer[] {
   const { peers, backup } = facts

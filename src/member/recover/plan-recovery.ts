@@ -112,7 +112,7 @@ export function liveMembers(facts: RecoveryFacts): RunningPeer[] {
 function planWithoutCluster(facts: RecoveryFacts): RecoveryPlan {
   const { from, prepared } = facts
   const seed = chosenSeed(facts)
-  if (!seed?.isStarting && !seed?.isNamed && needsOnlyStart(facts)) {
+  if (!seed?.isStarting && !seed?.isNamed && !mayBeNamedSeed(facts) && needsOnlyStart(facts)) {
     return nothing('restart', 'the cluster has a quorum once this member starts')
   }
   if (seed !== undefined && !seed.isOwn) return planFollowing(facts, seed)
@@ -139,6 +139,12 @@ function planWithoutCluster(facts: RecoveryFacts): RecoveryPlan {
     'to finish it, repeat its --from or --to',
     ...choices(facts),
   ])
+}
+
+/** Only a readable backup can show that the operator's choice for this member has lapsed. */
+function mayBeNamedSeed({ prepared, backup }: RecoveryFacts): boolean {
+  const isUnreadable = backup?.kind === 'unreachable' || backup?.kind === 'locked'
+  return isUnreadable && prepared?.kind === 'seed' && prepared.isDeliberate
 }
 
 function planPrepared(facts: RecoveryFacts, seed: Seed): RecoveryPlan {

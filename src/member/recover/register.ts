@@ -7,6 +7,7 @@ import {
 } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { hasCode } from '../../base/errors/errors.js'
+import type { Machine } from '../ancestry/offers.js'
 import type { SeedRecord } from '../data-directory/recovery-record.js'
 import type { MemberEnvironment } from '../environment.js'
 import type { RecoveryFacts } from './facts.js'
@@ -39,8 +40,8 @@ export class Register {
     await this.#write(facts, (target, signal) => writeOffer(target, offer, signal))
   }
 
-  async withdraw(facts: RecoveryFacts): Promise<void> {
-    await this.#write(facts, (target, signal) => target.delete(offerKey(facts), { signal }))
+  async withdraw(facts: RecoveryFacts, machine: Machine = facts): Promise<void> {
+    await this.#write(facts, (target, signal) => target.delete(offerKey(machine), { signal }))
   }
 
   /** The claim lapses if a cluster has run since `facts` were read. */

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
+import { readOffers } from '../../../src/archive/format/index.js'
 import { put, read } from '../scenarios/requests.js'
 import { dataDirectory } from '../simulated-cluster.js'
+import { readerOf } from '../world/bucket.js'
 import { backupFlags, Site, settleMs } from './site.js'
 
 /** Every member has a write that the backup lacks. */
@@ -88,4 +90,26 @@ test('of two seeds that share only the backup, one serves', async () => {
   expect(['a', 'b'].filter((name) => cluster.machine(name).port)).toHaveLength(1)
   cluster.heal()
   await site.expectVoters(['a', 'b'])
+})
+
+test.each([
+  ['its disk', []],
+  ['an empty disk', ['b']],
+])('a member that joins with %s at a new address leaves the offers %j', async (disk, left) => {
+  const site = await aheadOfBackup()
+  const { cluster } = site
+  const holders = async () =>
+    (await readOffers(readerOf(cluster.bucket.objects)))
+      .filter(({ history }) => history)
+      .map(({ name }) => name)
+  cluster.wipeDisk('a')
+  await site.seed('a', 'backup')
+  await site.serve('a')
+  await cluster.advance(settleMs)
+  expect(await site.recover('b')).toMatchObject({ action: 'choose' })
+  expect(await holders()).toEqual(['b'])
+  if (disk === 'its disk') cluster.machine('b2').disk = cluster.machine('b').disk
+  const { plan } = await cluster.complete(site.begin('b', { from: 'cluster' }, 'b2'))
+  expect(plan.action, plan.reason).toBe('join')
+  expect(await holders()).toEqual(left)
 })

@@ -146,10 +146,12 @@ export class Site {
     return [...clusterFlags(name, this.names), ...this.flags]
   }
 
-  begin(name: string, request: RecoveryRequest = {}) {
-    const configuration = configurationOf(this.#flagsOf(name))
+  begin(name: string, request: RecoveryRequest = {}, host = name) {
+    const members = this.names.map((each) => `${each}=${peerUrlOf(each === name ? host : each)}`)
+    const identity = [`--name=${name}`, `--initial-cluster=${members}`]
+    const configuration = configurationOf([...this.#flagsOf(host), ...identity])
     return this.cluster
-      .machine(name)
+      .machine(host)
       .runCommand((environment) => recover(configuration, environment, request))
   }
 }

@@ -5,6 +5,7 @@ import { formatScenario, parseScenario, shrink } from './scenario.js'
 
 const scenarios = new Set([
   '3 backup auto: blackout, wipe bc, race',
+  '1 backup auto: old-disk a, blackout, prepare a local, backup-down, race',
   ...recoveryBugs.map(({ steps }) => steps),
 ])
 
