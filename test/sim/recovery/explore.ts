@@ -1,36 +1,14 @@
+import { type ExploreOptions, explore } from '../run/exploration.js'
 import { addUsers } from './access.js'
 import { Operator } from './operator.js'
 import { Oracle } from './oracle.js'
-import { drawScenario, formatScenario, parseScenario, type Scenario, shrink } from './scenario.js'
+import { drawScenario, parseScenario, type Scenario } from './scenario.js'
 import { Site } from './site.js'
 import { type Stage, steps } from './steps.js'
 
-export interface ExploreOptions {
-  readonly members?: number
-  /** Replaces the seed's scenario. The seed still decides the timing. */
-  readonly steps?: string
-  readonly shrink?: boolean
-  readonly note?: (line: string) => void
-}
-
-/** `kinds` names each kind of violation, and is empty if the seed passes. */
-export async function runRecoverySeed(
-  seed: number,
-  options: ExploreOptions = {},
-): Promise<{ failure?: string; kinds: string[] }> {
-  const scenario = options.steps
-    ? parseScenario(options.steps)
-    : drawScenario(seed, options.members)
-  const violations = await play(seed, scenario, options.note)
-  const lines = [formatScenario(scenario)]
-  for (const [kind, detail] of violations) {
-    lines.push(`  ${kind}: ${detail.replaceAll('\n', ' ')}`)
-    if (!options.shrink) continue
-    const least = await shrink(scenario, async (fewer) => (await play(seed, fewer)).has(kind))
-    lines.push(`    shrunk: --seed ${seed} --steps '${formatScenario(least)}'`)
-  }
-  const kinds = [...violations.keys()]
-  return { kinds, failure: kinds.length > 0 ? lines.join('\n') : undefined }
+export function runRecoverySeed(seed: number, options: ExploreOptions = {}) {
+  const { steps, members } = options
+  return explore(play, seed, steps ? parseScenario(steps) : drawScenario(seed, members), options)
 }
 
 async function play(seed: number, scenario: Scenario, note = (_: string) => {}) {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
+import { formatScenario, shrink } from '../run/exploration.js'
 import { runRecoverySeed } from './explore.js'
 import { recoveryBugs } from './planted-bugs.js'
-import { formatScenario, parseScenario, shrink } from './scenario.js'
+import { parseScenario } from './scenario.js'
 
 const scenarios = new Set([
   '3 backup auto: blackout, wipe bc, race',

@@ -1,6 +1,7 @@
 // What a seed does, as text that can be edited and replayed: `3 backup auto: blackout, recover a local`.
 
 import { seededRandom } from '../../support/seeded-random.js'
+import { parseWith } from '../run/exploration.js'
 import { type Feature, features, namesOf, type Setup } from './site.js'
 import { steps } from './steps.js'
 
@@ -43,39 +44,11 @@ export function drawScenario(seed: number, members?: number): Scenario {
   return { size, features: chosen, steps: drawn }
 }
 
-export function formatScenario({ size, features, steps }: Scenario): string {
-  return `${[size, ...features].join(' ')}: ${steps.join(', ')}`
-}
-
 export function parseScenario(text: string): Scenario {
-  const [setup, list = ''] = text.split(':')
-  const [size, ...chosen] = setup.trim().split(' ') as [string, ...Feature[]]
-  if (!/^[1-5]$/.test(size) || chosen.some((each) => !features.includes(each)))
-    throw new Error(`invalid setup "${setup}": give 1 to 5, then any of ${features.join(', ')}`)
-  const machine = `[${namesOf(Number(size)).join('')}]`
-  const source = '(any|local|cluster|backup|to)'
-  const patterns = { one: machine, some: `${machine}+`, source, count: '\\d+' }
-  const given = list.split(',').flatMap((step) => step.trim() || [])
-  for (const step of given) {
-    const [name] = step.split(' ')
-    if (!Object.hasOwn(steps, name))
-      throw new Error(`unknown step "${name}": use ${Object.keys(steps).join(', ')}`)
-    const pattern = [name, ...steps[name].takes.map((kind) => patterns[kind])].join(' ')
-    if (!new RegExp(`^${pattern}$`).test(step))
-      throw new Error(`invalid step "${step}": it must match ${pattern}`)
+  const patterns = (size: number) => {
+    const machine = `[${namesOf(size).join('')}]`
+    const source = '(any|local|cluster|backup|to)'
+    return { one: machine, some: `${machine}+`, source, count: '\\d+' }
   }
-  return { size: Number(size), features: chosen, steps: given }
-}
-
-/** Removes steps until each one is needed for the failure. */
-export async function shrink(
-  scenario: Scenario,
-  fails: (scenario: Scenario) => Promise<boolean>,
-): Promise<Scenario> {
-  let least = scenario
-  for (let at = scenario.steps.length - 1; at >= 0; at--) {
-    const fewer = { ...least, steps: least.steps.toSpliced(at, 1) }
-    if (await fails(fewer)) least = fewer
-  }
-  return least === scenario ? least : shrink(least, fails)
+  return parseWith({ maxSize: 5, features, steps, patterns }, text)
 }
