@@ -92,6 +92,8 @@ const storedFormats = {
   instanceReport: { name: 'instance report', introducedIn: { 1: '0.7.0', 2: '0.8.0' } },
   /** A leased key of `run --on-change rolling`. Any other version counts as no verdict. */
   rolloutVerdict: { name: 'rollout verdict', introducedIn: { 1: '0.8.0' } },
+  /** A key of `run --on-change rolling`. Earlier releases ignore it, and its absence needs no migration. */
+  rolloutRecord: { name: 'rollout record', introducedIn: { 1: '0.9.0' } },
 } as const satisfies Record<string, StoredFormat>
 
 export type FormatKind = keyof typeof storedFormats

@@ -149,7 +149,7 @@ function isRejection(json: unknown, prefixCount: number): boolean {
   )
 }
 
-function isState(json: unknown, prefixCount: number): json is Fields {
+export function isState(json: unknown, prefixCount: number): json is Fields {
   return (
     isObject(json) &&
     isCount(json.revision) &&
@@ -159,10 +159,10 @@ function isState(json: unknown, prefixCount: number): json is Fields {
   )
 }
 
-function isObject(json: unknown): json is Fields {
+export function isObject(json: unknown): json is Fields {
   return typeof json === 'object' && json !== null
 }
 
-function isCount(json: unknown): json is number {
+export function isCount(json: unknown): json is number {
   return Number.isSafeInteger(json) && (json as number) >= 0
 }

@@ -9,3 +9,10 @@ export function rolloutFolder(reportFolder: string, digest: string): string {
 export function isRolloutKey(key: string): boolean {
   return /\.rollout\/[\da-f]{16}\//.test(key)
 }
+
+/** The key of a fleet's record, in its {@link rolloutFolder}. */
+export const recordName = 'record'
+
+export function isRecordKey(key: string): boolean {
+  return /\.rollout\/[\da-f]{16}\/record$/.test(key)
+}

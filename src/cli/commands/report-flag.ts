@@ -1,8 +1,9 @@
 import { configurationError } from '../../base/errors/errors.js'
-import { systemClock } from '../../base/time/clock.js'
+import { type Clock, systemClock } from '../../base/time/clock.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
-import { Reporter } from '../../client/config/reporter.js'
-import type { RemoteStore } from '../../client/index.js'
+import type { StoreCalls } from '../../client/concurrency/index.js'
+import { type Identity, Reporter } from '../../client/config/reporter.js'
+import type { Rpc } from '../../client/transport/rpc.js'
 import { printProblem } from '../output/printing.js'
 import type { CommandProcess } from '../serve/serve.js'
 
@@ -12,19 +13,29 @@ import type { CommandProcess } from '../serve/serve.js'
  */
 export function reporterOf(
   under: string | undefined,
-  store: RemoteStore,
+  store: StoreCalls & Rpc,
   watched: { readonly prefixes: readonly string[]; readonly exact?: boolean },
   stderr: CommandProcess['stderr'],
+  { clock, identity }: { readonly clock: Clock; readonly identity?: Identity } = {
+    clock: systemClock,
+  },
 ): Reporter | undefined {
   if (under === undefined) return undefined
   if (under === '') throw configurationError('--report: must not be empty')
   const connection = {
     calls: store,
     rpc: store,
-    clock: systemClock,
+    clock,
     processRef: new ProcessRef(),
     close: async () => {},
   }
   const onWarning = (message: string) => printProblem(stderr, `warning: ${message}`)
-  return new Reporter({ ...watched, connection, under, optionName: '--report', onWarning })
+  return new Reporter({
+    ...watched,
+    connection,
+    identity,
+    under,
+    optionName: '--report',
+    onWarning,
+  })
 }

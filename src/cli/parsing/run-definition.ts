@@ -30,6 +30,10 @@ export const runDefinition = {
       'Shell command that succeeds once the program is ready (default: ready after running for 3s)',
     ),
     flag('--ready-timeout <duration>', 'Time for --ready to succeed (default: 30s)'),
+    flag(
+      '--min-ready <duration>',
+      'Time that the program must stay ready before it counts as ready (default: none)',
+    ),
     flag('--schema <file>', 'JSON Schema that the merged keys must match'),
     flag(
       '--kill-timeout <duration>',

@@ -25,7 +25,7 @@ import { PrefixesSession } from './prefixes-session.js'
 import { ProvisionalCache } from './provisional-cache.js'
 import type { Objection } from './report-tracker.js'
 import type { Reporter } from './reporter.js'
-import { SnapshotCache } from './snapshot-cache.js'
+import { type CacheStorage, cacheFileAt, SnapshotCache } from './snapshot-cache.js'
 
 /** How long the first load may take before the cache is used. */
 const cacheAfterMs = 2000
@@ -43,7 +43,7 @@ export interface LivePrefixesOptions {
   readonly required?: readonly Buffer[] | undefined
   /** Rejects the deletion of the last key, for a consumer that has no defaults to return to. */
   readonly keepsLastKeys?: boolean | undefined
-  readonly cacheFile?: string | undefined
+  readonly cacheFile?: string | CacheStorage | undefined
   /** An accepted snapshot is cached only through {@link LivePrefixes.works} or `undecided`. */
   readonly awaitsVerdict?: boolean | undefined
   /** Aborting cancels the first load, or closes. */
@@ -96,7 +96,8 @@ export class LivePrefixes {
   private constructor(options: LivePrefixesOptions) {
     const { cacheFile, prefixes, onError } = options
     this.#options = options
-    if (cacheFile !== undefined) this.#cache = new SnapshotCache(cacheFile, prefixes, onError)
+    const storage = typeof cacheFile === 'string' ? cacheFileAt(cacheFile) : cacheFile
+    this.#cache = storage && new SnapshotCache(storage, prefixes, onError)
     this.#provisional = this.#cache && new ProvisionalCache(this.#cache, options.clock)
     this.#cached = this.#cache?.read().then((snapshot) => {
       this.#lastGood = snapshot

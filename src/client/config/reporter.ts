@@ -19,7 +19,20 @@ const recheckMs = 5000
 /** How long a failure outlasts its instance. It is less than the default timeout of a wait. */
 const exitedTtlSeconds = 30
 
+export interface Identity {
+  readonly host: string
+  readonly pid: number
+  /** Random. Containers can share a host name and a process ID, and one process can have several reports. */
+  readonly nonce: string
+}
+
+export function newIdentity(): Identity {
+  return { host: hostname(), pid: process.pid, nonce: randomBytes(4).toString('hex') }
+}
+
 export interface ReporterOptions {
+  /** Defaults to {@link newIdentity}. */
+  readonly identity?: Identity | undefined
   readonly connection: ClientConnection
   /** The stored prefix of the report's key. `instances` means `instances/`. */
   readonly under: string
@@ -74,11 +87,10 @@ export class Reporter {
         `${optionName}: ${quote(under)} overlaps the watched ${exact ? 'key' : 'prefix'} ${quote(clash)}; keep reports and settings under separate prefixes`,
       )
     }
-    const [host, pid] = [hostname(), process.pid]
+    const { host, pid, nonce } = options.identity ?? newIdentity()
     this.#options = options
     this.#clock = options.connection.clock
-    // Containers can share a host name and a process ID, and one process can have several reports.
-    this.#key = `${under}${host}-${pid}-${randomBytes(4).toString('hex')}`
+    this.#key = `${under}${host}-${pid}-${nonce}`
     this.#identity = { host, pid, prefixes, exact }
   }
 

@@ -20,18 +20,42 @@ interface CachedData {
   readonly layers: readonly CachedEntry[][]
 }
 
+/** Where a cache keeps its text. */
+export interface CacheStorage {
+  readonly path: string
+  /** Resolves with undefined if nothing is stored. */
+  read(): Promise<string | undefined>
+  /** Replaces the text atomically. */
+  write(text: string): Promise<void>
+}
+
+export function cacheFileAt(file: string): CacheStorage {
+  const path = resolve(file)
+  let mayReplace = false
+  return {
+    path,
+    read: () => readCacheText(path),
+    async write(text: string): Promise<void> {
+      // A mistaken path, such as the service's own settings file, must not destroy that file.
+      if (!mayReplace) await readCacheText(path)
+      mayReplace = true
+      await systemFileSystem.makeDirectory(dirname(path))
+      await publishFile(path, text, { mode: 0o600 })
+    },
+  }
+}
+
 /** The file with the last good snapshot. Its failures are reported, and never thrown. */
 export class SnapshotCache {
-  readonly #path: string
+  readonly #storage: CacheStorage
   readonly #prefixes: readonly string[]
   readonly #onError: (error: Error) => void
   #pending: PrefixSnapshot | undefined
   #writing: Promise<void> | undefined
   #hasFailed = false
-  #mayReplace = false
 
-  constructor(path: string, prefixes: readonly Buffer[], onError: (error: Error) => void) {
-    this.#path = resolve(path)
+  constructor(storage: CacheStorage, prefixes: readonly Buffer[], onError: (error: Error) => void) {
+    this.#storage = storage
     this.#prefixes = prefixes.map((prefix) => prefix.toString('latin1'))
     this.#onError = onError
   }
@@ -43,7 +67,7 @@ export class SnapshotCache {
 
   async read(): Promise<PrefixSnapshot | undefined> {
     try {
-      const text = await readCacheText(this.#path)
+      const text = await this.#storage.read()
       return text === undefined ? undefined : decode(text, this.#prefixes)
     } catch (error) {
       this.reportIgnored(error)
@@ -69,11 +93,7 @@ export class SnapshotCache {
     for (let snapshot = this.#pending; snapshot !== undefined; snapshot = this.#pending) {
       this.#pending = undefined
       try {
-        // A mistaken path, such as the service's own settings file, must not destroy that file.
-        if (!this.#mayReplace) await readCacheText(this.#path)
-        this.#mayReplace = true
-        await systemFileSystem.makeDirectory(dirname(this.#path))
-        await publishFile(this.#path, encode(snapshot, this.#prefixes), { mode: 0o600 })
+        await this.#storage.write(encode(snapshot, this.#prefixes))
         this.#hasFailed = false
       } catch (error) {
         if (!this.#hasFailed) this.#report('cannot write', error)
@@ -84,7 +104,7 @@ export class SnapshotCache {
   }
 
   #report(action: string, cause: unknown): void {
-    const message = `${action} the cache file ${quote(this.#path)}: ${messageOf(cause)}`
+    const message = `${action} the cache file ${quote(this.#storage.path)}: ${messageOf(cause)}`
     this.#onError(configurationError(message, cause))
   }
 }

@@ -1,6 +1,6 @@
 import { type Clock, pause } from '../../../base/time/clock.js'
-import { type HookError, runHook } from '../transfer/shell-hook.js'
-import type { Readiness } from './supervisor.js'
+import type { HookError } from '../transfer/shell-hook.js'
+import type { Environment, Readiness } from './supervisor.js'
 
 /** Without `--ready`, a program is ready once it has run for this long. */
 const survivalMs = 3000
@@ -9,34 +9,52 @@ const defaultTimeoutMs = 30_000
 const probePauseMs = 250
 const overduePauseMs = 5000
 
+/** Runs `--ready` once. Rejects with a {@link HookError} if it fails, or once `signal` aborts. */
+export type Probe = (environment: Environment, signal: AbortSignal) => Promise<void>
+
 export interface ReadinessOptions {
   readonly clock: Clock
-  readonly command: string | undefined
+  readonly probe: Probe | undefined
+  /** How long the program must stay ready. */
+  readonly minReadyMs?: number | undefined
   readonly timeoutMs: number | undefined
   readonly report: (message: string) => void
 }
 
 export function readinessOf(options: ReadinessOptions): Readiness {
-  const { clock, command, timeoutMs = defaultTimeoutMs, report } = options
-  if (command === undefined) return (_environment, signal) => pause(clock, survivalMs, signal)
+  const { clock, probe, timeoutMs = defaultTimeoutMs, minReadyMs = 0, report } = options
+  if (probe === undefined) {
+    return (_environment, signal) => pause(clock, survivalMs + minReadyMs, signal)
+  }
   return async (environment, signal, onOverdue) => {
-    const hook = { name: 'ready', command, env: Object.fromEntries(environment), clock } as const
-    let pauseMs = probePauseMs
     let last: HookError | undefined
-    const timer = clock.schedule(timeoutMs, () => {
-      if (signal.aborted) return
-      pauseMs = overduePauseMs
+    let readySinceMs: number | undefined
+    let problem = `--ready did not succeed within ${timeoutMs / 1000} s`
+    let hasTimedOut = false
+    let isOverdue = false
+    // The timeout limits the time until the program is ready, and not the time that it stays so.
+    const checkOverdue = (): void => {
+      if (!hasTimedOut || isOverdue || readySinceMs !== undefined || signal.aborted) return
+      isOverdue = true
       // The output may quote a value, so it goes only to the log.
       if (last !== undefined) report([last.message, last.output].filter(Boolean).join(': '))
-      onOverdue(`--ready did not succeed within ${timeoutMs / 1000} s`)
+      onOverdue(problem)
+    }
+    const timer = clock.schedule(timeoutMs, () => {
+      hasTimedOut = true
+      checkOverdue()
     })
-    do {
-      await pause(clock, pauseMs, signal)
-      last = await runHook(hook, undefined, signal).then(
+    while (!signal.aborted) {
+      await pause(clock, isOverdue ? overduePauseMs : probePauseMs, signal)
+      last = await probe(environment, signal).then(
         () => undefined,
         (error: HookError) => error,
       )
-    } while (last !== undefined && !signal.aborted)
+      readySinceMs = last === undefined ? (readySinceMs ?? clock.nowMs()) : undefined
+      if (readySinceMs === undefined) checkOverdue()
+      else if (clock.nowMs() - readySinceMs >= minReadyMs) break
+      else problem = `the program did not stay ready for ${minReadyMs / 1000} s`
+    }
     timer.cancel()
   }
 }

@@ -1,0 +1,227 @@
+import { quote } from '../../../base/encoding/quoting.js'
+import { messageOf } from '../../../base/errors/errors.js'
+import { stateOf } from '../../../base/instances/instance-report.js'
+import type { Clock } from '../../../base/time/clock.js'
+import type { StoreCalls } from '../../../client/concurrency/index.js'
+import type { Objection } from '../../../client/config/report-tracker.js'
+import { type Identity, objectionOf } from '../../../client/config/reporter.js'
+import { Rollout } from '../../../client/config/rollout.js'
+import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
+import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
+import type { Rpc } from '../../../client/transport/rpc.js'
+import { fromText, neighborWarning } from '../../../transfer/index.js'
+import {
+  caseWarnings,
+  describeProblems,
+  type FlatOptions,
+  forgottenTyped,
+  type NameStyle,
+  splitsValues,
+} from '../../../transfer/keys/index.js'
+import { printProblem } from '../../output/printing.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { reporterOf } from '../report-flag.js'
+import { exitCodeOf } from './child-program.js'
+import {
+  buildEnvironment,
+  type EnvironmentOptions,
+  type Layer,
+  layersOf,
+  VariableError,
+} from './environment.js'
+import { type Probe, readinessOf } from './readiness.js'
+import { SchemaError } from './settings-schema.js'
+import { type Environment, type OnChange, type Program, Supervisor } from './supervisor.js'
+
+const defaultKillTimeoutMs = 10_000
+
+/** These end the command while there is no program yet. */
+export const fatalSignals: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM']
+
+/** The flags of `run`. What is absent has the flag's default. */
+export interface InstanceSettings {
+  readonly prefixes: readonly string[]
+  readonly required: readonly string[]
+  readonly onChange: OnChange
+  /** The prefix of the reports. */
+  readonly under?: string | undefined
+  readonly variables: EnvironmentOptions
+  /** Throws to reject the keys. */
+  readonly checkSchema?: ((layers: readonly Layer[]) => void) | undefined
+  readonly readyTimeoutMs?: number | undefined
+  readonly minReadyMs?: number | undefined
+  readonly killTimeoutMs?: number | undefined
+}
+
+/** Everything outside an instance, so that a simulation can replace it. */
+export interface InstanceHost {
+  readonly clock: Clock
+  readonly identity: Identity
+  readonly cache?: CacheStorage | undefined
+  readonly spawn: (environment: Environment) => Program
+  readonly probe?: Probe | undefined
+  readonly stderr: CommandProcess['stderr']
+}
+
+/** The whole life of one `metastore run`. */
+export class Instance {
+  readonly #settings: InstanceSettings
+  readonly #host: InstanceHost
+  readonly #loading = new AbortController()
+  #started: Supervisor | undefined
+  #interruption: NodeJS.Signals | undefined
+
+  constructor(settings: InstanceSettings, host: InstanceHost) {
+    this.#settings = settings
+    this.#host = host
+  }
+
+  /** Handles a signal that this process received. */
+  receive(signal: NodeJS.Signals): void {
+    if (this.#started) this.#started.receive(signal)
+    else if (fatalSignals.includes(signal)) {
+      this.#interruption ??= signal
+      this.#loading.abort()
+    }
+  }
+
+  /** Resolves with the exit code. Call it once. It uses only the {@link StoreCalls}. */
+  async run(calls: StoreCalls & Rpc): Promise<number> {
+    const { prefixes, required, onChange, under, variables: options } = this.#settings
+    const { readyTimeoutMs, minReadyMs, killTimeoutMs } = this.#settings
+    const { clock, identity, cache, spawn, probe, stderr } = this.#host
+    const report = (message: string) => printProblem(stderr, message)
+    const warn = (message: string) => report(`warning: ${message}`)
+    const onError = (error: unknown): void => {
+      report(`${this.#started ? 'keeping the current environment: ' : ''}${messageOf(error)}`)
+    }
+    const { environmentOf, sourceOf, fallbackOf } = environmentsOf(this.#settings, warn)
+    let live: LivePrefixes | undefined
+    const reporter = reporterOf(under, calls, { prefixes }, stderr, { clock, identity })
+    const idOf = (environment: Environment) => JSON.stringify(stateOf(sourceOf(environment)).marks)
+    const rollout =
+      onChange === 'rolling' && under !== undefined
+        ? new Rollout({ calls, clock, under: under, prefixes, idOf, onWarning: warn })
+        : undefined
+    const needsVerdict = (reporter ?? cache ?? probe ?? minReadyMs) !== undefined
+    // Without an action, a change is meant for the next start, which may fall in an outage.
+    let cachesUntried = false
+    const supervisor = new Supervisor({
+      clock,
+      onChange,
+      killTimeoutMs: killTimeoutMs ?? defaultKillTimeoutMs,
+      killsAfterStop: killTimeoutMs !== undefined,
+      report,
+      rollout,
+      readiness: needsVerdict
+        ? readinessOf({ probe, timeoutMs: readyTimeoutMs, minReadyMs, clock, report })
+        : undefined,
+      spawn,
+      onRestart: () => reporter?.stop(),
+      onApplied: (environment) => {
+        live?.works(sourceOf(environment))
+        cachesUntried = onChange === 'none'
+        if (cachesUntried) live?.keep(live.snapshot)
+      },
+      onFailed: (environment, reason) => {
+        const snapshot = sourceOf(environment)
+        if (needsVerdict) report(`rejecting revision ${snapshot.revision}: ${reason}`)
+        live?.failed(snapshot, { reason })
+      },
+    })
+    try {
+      live = await LivePrefixes.open({
+        calls,
+        clock,
+        prefixes: prefixes.map((prefix) => Buffer.from(prefix)),
+        required: required.map((prefix) => Buffer.from(prefix)),
+        keepsLastKeys: true,
+        cacheFile: cache,
+        signal: this.#loading.signal,
+        reporter,
+        awaitsVerdict: true,
+        accept: (snapshot) => supervisor.offer(environmentOf(snapshot)),
+        onCurrent: (snapshot) => {
+          reporter?.accept(snapshot)
+          if (cachesUntried) live?.keep(snapshot)
+        },
+        onRejected: (error, snapshot) => {
+          reporter?.reject(snapshot, objectionTo(error, options.names))
+          supervisor.withdraw()
+          onError(error)
+        },
+        onWarning: warn,
+        onError,
+      })
+      this.#loading.signal.throwIfAborted()
+      const { snapshot } = live
+      if (snapshot.fromCache)
+        report(`starting from the cache file, at revision ${snapshot.revision}`)
+      for (const layer of layersOf(snapshot, prefixes)) warnAbout(layer, options, warn)
+      this.#started = supervisor
+      const exited = supervisor.run(rollout && fallbackOf(live.lastGood))
+      const followsChanges = onChange !== 'none' || cache !== undefined || reporter !== undefined
+      if (!followsChanges) await live.close()
+      return await exited
+    } catch (error) {
+      if (this.#interruption === undefined) throw error
+      return exitCodeOf(this.#interruption)
+    } finally {
+      await Promise.all([live?.close(), reporter?.close(), rollout?.close()])
+    }
+  }
+}
+
+/** Turns snapshots into checked environments, and remembers which came from which. */
+function environmentsOf(
+  { prefixes, variables: options, checkSchema }: InstanceSettings,
+  warn: (message: string) => void,
+) {
+  const sources = new WeakMap<Environment, PrefixSnapshot>()
+  const sourceOf = (environment: Environment) => sources.get(environment) as PrefixSnapshot
+  const environmentOf = (snapshot: PrefixSnapshot): Environment => {
+    const layers = layersOf(snapshot, prefixes)
+    const environment = buildEnvironment(layers, options)
+    checkSchema?.(layers)
+    sources.set(environment, snapshot)
+    return environment
+  }
+  const fallbackOf = (cached: PrefixSnapshot | undefined): Environment | undefined => {
+    try {
+      return cached && environmentOf(cached)
+    } catch (error) {
+      warn(`the cache file cannot serve as a fallback: ${messageOf(error)}`)
+      return undefined
+    }
+  }
+  return { environmentOf, sourceOf, fallbackOf }
+}
+
+function warnAbout(
+  { prefix, entries }: Layer,
+  { names, isTyped }: FlatOptions,
+  warn: (message: string) => void,
+): void {
+  const keys = entries.map(([name]) => ({ key: fromText(prefix + name) }))
+  const warning =
+    keys.length === 0 ? `no keys under ${quote(prefix)}` : neighborWarning(fromText(prefix), keys)
+  if (warning !== undefined) warn(warning)
+  const renamed = caseWarnings(
+    entries.map(([key]) => key),
+    names,
+  )
+  if (renamed.length > 0) warn(describeProblems(renamed, prefix))
+  const texts = entries.map(([name, value]) => [name, value.toString()] as const)
+  const quoted = isTyped ? [] : forgottenTyped(texts)
+  if (quoted.length > 0) warn(describeProblems(quoted, prefix))
+}
+
+function objectionTo(error: unknown, names: NameStyle): Objection {
+  if (error instanceof SchemaError) return { reason: 'the keys do not match --schema; see the log' }
+  if (!(error instanceof VariableError)) return objectionOf(error)
+  // Such a style makes names from the fields inside a value, and the problems quote those names.
+  if (splitsValues(names)) return { reason: 'the keys cannot be made into variables; see the log' }
+  const [problem] = error.problems
+  if (problem?.keys.length !== 1) return objectionOf(error)
+  return { key: Buffer.from(problem.keys[0] ?? ''), reason: problem.reason }
+}
