@@ -19,8 +19,10 @@ Runs are deterministic: the same seed gives the same run.
                 up to --seeds N (default 200)
   --plant TEXT  inject only bugs whose names contain TEXT
   --recovery    run faults and \`recover\` in any order instead; ignores --twice
-  --shrink      with --recovery, reduce each failure to the steps that it needs
-  --steps TEXT  with --recovery, run these steps, such as '3 backup: blackout, recover a local'
+  --rollout     roll good and bad settings out to instances of \`run\` instead; --members is
+                their number; ignores --twice
+  --shrink      with either of those, reduce each failure to the steps that it needs
+  --steps TEXT  with either, run these steps, such as '3 backup: blackout, recover a local'
   --topics      append to a topic instead, during moves, crashes, full disks and file damage;
                 takes only --seeds, --seed, --twice, --trace and --plant
   --volumes     lose any number of volumes instead, and start the members in any order;
@@ -49,6 +51,7 @@ const { values } = parseArgs({
     volumes: { type: 'boolean', default: false },
     drill: { type: 'boolean', default: false },
     recovery: { type: 'boolean', default: false },
+    rollout: { type: 'boolean', default: false },
     shrink: { type: 'boolean', default: false },
     steps: { type: 'string' },
     ageing: { type: 'boolean', default: false },

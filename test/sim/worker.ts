@@ -1,50 +1,61 @@
 import { messageOf } from '../../src/base/errors/errors.js'
-import { TopicsRun } from '../topics/controller/topics-run.js'
-import { runAgeingSeed } from './ageing/ageing.js'
-import { runDrillSeed } from './drill/drill.js'
-import { runRecoverySeed } from './recovery/explore.js'
-import { runSeed } from './run/run-seed.js'
 import type { Outcome, Simulation } from './run/simulation.js'
-import { volumeBugs } from './volumes/planted-bugs.js'
-import { runVolumeSeed } from './volumes/volume-run.js'
 
 const { mode, members, twice, trace, plant, steps, shrink }: Simulation = JSON.parse(
   process.argv[2],
 )
 const note = (line: string) => trace && process.stdout.write(`${line}\n`)
 
-for (const { name, inject } of volumeBugs) if (plant && name.includes(plant)) inject()
+const loaded = load()
 
 process.on('message', async (seed: number) => {
+  const run = await loaded
   const outcome = await run(seed).catch((error) => ({ failure: messageOf(error) }))
   // An unhandled rejection must surface, and the trace be written, before the seed is reported.
-  setImmediate(() => process.stdout.write('', () => process.send?.(outcome)))
+  setImmediate(() => process.stdout.write('', () => process.send?.(outcome ?? {})))
 })
 
-async function run(seed: number): Promise<Outcome> {
+/** Imports only what the mode needs, because every failure costs a new worker. */
+async function load(): Promise<(seed: number) => Promise<Outcome | undefined>> {
+  if (plant) {
+    const { volumeBugs } = await import('./volumes/planted-bugs.js')
+    for (const { name, inject } of volumeBugs) if (name.includes(plant)) inject()
+  }
+  // These modes create an error for every request that fails.
+  if (!trace && ['drill', 'recovery', 'rollout'].includes(mode)) Error.stackTraceLimit = 0
   switch (mode) {
-    case 'ageing':
-      await runAgeingSeed(seed, { note })
-      return {}
-    case 'drill':
-      // Waiting members create an error for every request that fails.
-      if (!trace) Error.stackTraceLimit = 0
-      await runDrillSeed(seed, {}, note)
-      return {}
-    case 'recovery':
-      if (!trace) Error.stackTraceLimit = 0
-      return runRecoverySeed(seed, { members, steps, shrink, note })
-    case 'topic-changes':
-      await new TopicsRun(seed).play()
-      return {}
-    case 'volumes':
-      await runVolumeSeed(seed, note)
-      return {}
+    case 'ageing': {
+      const { runAgeingSeed } = await import('./ageing/ageing.js')
+      return async (seed) => void (await runAgeingSeed(seed, { note }))
+    }
+    case 'drill': {
+      const { runDrillSeed } = await import('./drill/drill.js')
+      return async (seed) => void (await runDrillSeed(seed, {}, note))
+    }
+    case 'recovery': {
+      const { runRecoverySeed } = await import('./recovery/explore.js')
+      return async (seed) => runRecoverySeed(seed, { members, steps, shrink, note })
+    }
+    case 'rollout': {
+      const { runRolloutSeed } = await import('./rollout/explore.js')
+      return async (seed) => runRolloutSeed(seed, { members, steps, shrink, note })
+    }
+    case 'topic-changes': {
+      const { TopicsRun } = await import('../topics/controller/topics-run.js')
+      return async (seed) => void (await new TopicsRun(seed).play())
+    }
+    case 'volumes': {
+      const { runVolumeSeed } = await import('./volumes/volume-run.js')
+      return async (seed) => void (await runVolumeSeed(seed, note))
+    }
     default: {
-      const options = { members, twice, keepsLines: trace }
-      const { failure, kind, counts, lines } = await runSeed(seed, options)
-      for (const line of lines) note(line)
-      return { failure: failure === undefined ? undefined : `${failure}\n  ${kind}`, counts }
+      const { runSeed } = await import('./run/run-seed.js')
+      return async (seed) => {
+        const options = { members, twice, keepsLines: trace }
+        const { failure, kind, counts, lines } = await runSeed(seed, options)
+        for (const line of lines) note(line)
+        return { failure: failure === undefined ? undefined : `${failure}\n  ${kind}`, counts }
+      }
     }
   }
 }

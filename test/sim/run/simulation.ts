@@ -1,6 +1,6 @@
 import type { RunCounts } from './cluster-run.js'
 
-export const modes = ['volumes', 'drill', 'recovery', 'ageing', 'topic-changes'] as const
+export const modes = ['volumes', 'drill', 'recovery', 'rollout', 'ageing', 'topic-changes'] as const
 
 /** What `npm run sim` does with each seed. The fields are named after its flags. */
 export interface Simulation {

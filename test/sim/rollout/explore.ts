@@ -1,0 +1,64 @@
+import { SystemRandom } from '../../../src/base/random.js'
+import { seededRandom } from '../../support/seeded-random.js'
+import { patch } from '../check/patch.js'
+import { type ExploreOptions, explore, type Scenario } from '../run/exploration.js'
+import { SimulatedClock } from '../simulated-clock.js'
+import { Fleet } from './fleet.js'
+import { checkFleet } from './fleet-rules.js'
+import { provenMs } from './ledger.js'
+import { Operator } from './operator.js'
+import { drawScenario, parseScenario } from './scenario.js'
+import { Server } from './server.js'
+import { type Feature, Setup } from './setup.js'
+import { steps } from './steps.js'
+
+export function runRolloutSeed(seed: number, options: ExploreOptions = {}) {
+  const { steps, members } = options
+  return explore(play, seed, steps ? parseScenario(steps) : drawScenario(seed, members), options)
+}
+
+/** Passes `work` a fleet that serves good values. */
+export async function withFleet<T>(
+  seed: number,
+  { size, features }: Omit<Scenario<Feature>, 'steps'>,
+  work: (fleet: Fleet) => Promise<T>,
+  note = (_: string) => {},
+): Promise<T> {
+  const clock = new SimulatedClock()
+  const random = seededRandom(seed)
+  const setup = new Setup(features)
+  // The client's backoff has jitter.
+  const restore = patch(SystemRandom.prototype, 'below', () => random.below)
+  try {
+    const server = await Server.open(clock, random, setup.has('etcd'))
+    const fleet = new Fleet(server, setup, (line) =>
+      note(`${(clock.nowMs() / 1000).toFixed(2)} ${line}`),
+    )
+    await fleet.write({ a: 'good', b: 'good', x: 'good' })
+    while (fleet.pods.length < size) fleet.add()
+    await fleet.settle(setup.has('young') ? 5000 : provenMs)
+    return await work(fleet)
+  } finally {
+    restore()
+  }
+}
+
+function play(seed: number, scenario: Scenario<Feature>, note?: (line: string) => void) {
+  const perform = async (fleet: Fleet) => {
+    const stage = { fleet, operator: new Operator(fleet) }
+    try {
+      for (const step of scenario.steps) {
+        fleet.note(step)
+        const [name, ...operands] = step.split(' ')
+        await steps[name].run(stage, ...operands)
+      }
+      fleet.note('the faults stop')
+      await stage.operator.finish()
+      checkFleet(fleet.ledger)
+    } catch (error) {
+      fleet.ledger.violate('the run fails', error.stack)
+    }
+    return fleet.ledger.violations
+  }
+  return withFleet(seed, scenario, perform, note)
+}

@@ -1,0 +1,159 @@
+// The rules about the programs, checked once a run is over. ./wait-rules.ts has those about the commands.
+
+import { describe, hasFailed, type Ledger, type PodRecord, type Run, seconds } from './ledger.js'
+import { behaviourOf, brokenVersion } from './values.js'
+
+/** The time for news to reach every instance, and for a restart that is under way to start. */
+const newsMs = 2000
+
+export function checkFleet(ledger: Ledger): void {
+  for (const run of ledger.runs) {
+    if (run.behaviour !== 'good' && run.pod.version !== brokenVersion) checkAttempt(ledger, run)
+  }
+  checkCapacity(ledger)
+  checkSpeed(ledger)
+  for (const pod of ledger.pods) {
+    checkOfflineStarts(ledger, pod)
+    checkDowntime(ledger, pod)
+  }
+}
+
+/** The earlier failures with the same values, unless something has since justified a new attempt. */
+function failuresBefore(ledger: Ledger, run: Run): Run[] {
+  const same = ledger.runs.filter(({ id, startMs }) => id === run.id && startMs <= run.startMs)
+  const successes = same.filter(({ behaviour }) => behaviour === 'good')
+  const sinceMs = Math.max(
+    ledger.storedAt(run.startMs).atMs,
+    ...ledger.retries.filter((atMs) => atMs <= run.startMs),
+    ...successes.map(({ endMs }) => endMs),
+  )
+  return same.filter((each) => each !== run && each.startMs > sinceMs && hasFailed(each))
+}
+
+function checkAttempt(ledger: Ledger, run: Run): void {
+  const { pod, startMs, behaviour } = run
+  const failures = failuresBefore(ledger, run)
+  const isEarly = behaviour === 'hang' || (behaviour === 'crash' && ledger.setup.seesReadiness)
+  const knownExit = failures.find(
+    (each) =>
+      each.ending === 'exited' &&
+      each.endMs <= startMs &&
+      (each.life === run.life ||
+        (each.endMs < startMs - newsMs &&
+          !ledger.wasOffline(each.pod, each.startMs, each.endMs + newsMs) &&
+          !ledger.wasOffline(pod, each.endMs, startMs))),
+  )
+  if (ledger.hasFallback(pod, startMs)) {
+    const needless = failures.filter((each) => ledger.hasFallback(each.pod, each.startMs))
+    if (isEarly && needless.length >= 2)
+      ledger.violate('rule 1, a bad change is tried a third time', describe(run))
+    if (!isEarly && knownExit) {
+      const detail = `${describe(run)}, after ${knownExit.pod.name} exited at ${seconds(knownExit.endMs)}`
+      ledger.violate('rule 2, a late exit does not stop the change', detail)
+    }
+  } else if (knownExit && knownExit.life !== run.life && pod.runs[0] === run) {
+    const isCompacted = ledger.hasHistory(pod, 0) && !ledger.hasHistory(pod, startMs - newsMs)
+    if (isCompacted && !run.life.log.some((line) => line.includes('compacted')))
+      ledger.violate('rule 3, a start does not mention the compaction', describe(run))
+  }
+}
+
+/** The periods in which a pod does not serve, each with the run that served before it. */
+function gapsOf(ledger: Ledger, pod: PodRecord) {
+  const served = pod.runs.filter(({ readyMs }) => readyMs < Infinity)
+  const endMs = Math.min(pod.toMs, ledger.nowMs())
+  return [undefined, ...served].map((after, at) => ({
+    after,
+    fromMs: after?.endMs ?? pod.fromMs,
+    toMs: Math.min(served[at]?.readyMs ?? endMs, endMs),
+  }))
+}
+
+/** Restarts take down at most a quarter of the fleet, or one instance. */
+function checkCapacity(ledger: Ledger): void {
+  if (!ledger.setup.seesReadiness) return
+  const restarts = ledger.pods.flatMap((pod) =>
+    gapsOf(ledger, pod)
+      .filter(({ after }) => after?.ending === 'stopped' && after.behaviour === 'good')
+      .map(({ fromMs, toMs }) => {
+        const signals = ledger
+          .disturbancesIn(fromMs, toMs)
+          .filter((each) => each.pod === pod && each.kind === 'signal')
+        // An instance without good values to return to must not hold up their successors.
+        const isStuck = !ledger.hasFallback(pod, toMs)
+        return { pod, fromMs, toMs: isStuck ? fromMs : (signals[0]?.fromMs ?? toMs) }
+      }),
+  )
+  for (const { fromMs: atMs } of restarts) {
+    const down = restarts.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
+    if (down.length < 2 || ledger.wasOffline(undefined, down[0].fromMs - 20_000, atMs)) continue
+    const sizes = ledger.pods.map(({ fromMs }) =>
+      fromMs > atMs ? 0 : ledger.podsAt(fromMs).length,
+    )
+    if (down.length <= Math.max(...sizes) / 4) continue
+    const detail = `${down.map(({ pod }) => pod.name)} at ${seconds(atMs)}`
+    ledger.violate('rule 1, too many instances are down at once', detail)
+  }
+}
+
+/** A good change in a calm fleet takes no longer than its turns. */
+function checkSpeed(ledger: Ledger): void {
+  for (const [at, { atMs, id, values }] of ledger.changes.entries()) {
+    const pods = ledger.podsAt(atMs)
+    if (at === 0 || pods.some(({ version }) => behaviourOf(values, version) !== 'good')) continue
+    // One turn may still belong to the previous change.
+    const turns = 2 + Math.ceil((pods.length - 1) / Math.max(1, Math.floor(pods.length / 4)))
+    const dueMs = atMs + turns * ledger.setup.turnMs + ledger.setup.startMs + newsMs
+    const isCalm =
+      dueMs < (ledger.changes[at + 1]?.atMs ?? ledger.nowMs()) &&
+      ledger.disturbancesIn(atMs - 60_000, dueMs).length === 0 &&
+      !ledger.runs.some(
+        (run) => run.behaviour !== 'good' && run.endMs > atMs - 60_000 && run.startMs < dueMs,
+      )
+    const late = pods.find((pod) => !pod.runs.some((run) => run.id === id && run.readyMs < dueMs))
+    if (isCalm && late)
+      ledger.violate(
+        'rule 2, a good change is delayed',
+        `${late.name} lacks "${id}" at ${seconds(dueMs)}`,
+      )
+  }
+}
+
+function checkOfflineStarts(ledger: Ledger, pod: PodRecord): void {
+  for (const [at, run] of pod.runs.entries()) {
+    const last = pod.runs[at - 1]
+    if (last?.ending !== 'fault' || !ledger.hasWorked(last) || ledger.setup.has('uncached'))
+      continue
+    const isOffline = ledger.disturbances.some(
+      ({ kind, pod: cut = pod, fromMs, toMs }) =>
+        kind === 'network' && cut === pod && fromMs <= run.life.fromMs && toMs >= run.startMs,
+    )
+    const isDoubted = ledger.runs.some(
+      ({ id, ending, endMs }) =>
+        id === last.id && endMs < run.startMs && ['exited', 'killed'].includes(ending),
+    )
+    if (isOffline && !isDoubted && run.id !== last.id) {
+      const detail = `${describe(run)}, although "${last.id}" worked`
+      ledger.violate('rule 2, a start during an outage gets older values', detail)
+    }
+  }
+}
+
+/** Allows for two hanging attempts, and then a good start. */
+function checkDowntime(ledger: Ledger, pod: PodRecord): void {
+  const limitMs = 2 * 35_000 + 2 * ledger.setup.startMs + 10_000
+  const isExcused = (fromMs: number, toMs: number) =>
+    ledger.storedAt(toMs).atMs > fromMs ||
+    ledger.retries.some((atMs) => fromMs < atMs && atMs < toMs) ||
+    ledger
+      .disturbancesIn(fromMs, toMs)
+      .some((each) => !['arrival', 'probe'].includes(each.kind) && (each.pod ?? pod) === pod)
+  for (const gap of gapsOf(ledger, pod)) {
+    for (let fromMs = gap.fromMs + 1; fromMs + limitMs < gap.toMs; fromMs += 10_000) {
+      const toMs = fromMs + limitMs
+      if (isExcused(fromMs, toMs) || !ledger.canServe(pod, toMs)) continue
+      const detail = `${pod.name} does not serve from ${seconds(gap.fromMs)} to ${seconds(gap.toMs)}`
+      ledger.violate('rule 3, an instance cannot start', detail)
+    }
+  }
+}

@@ -1,0 +1,158 @@
+// What happened, as seen from outside. Nothing here comes from a report, a record or a cache file.
+
+import type { Setup } from './setup.js'
+import { behaviourOf, idOf, type Kind, type Values } from './values.js'
+
+/** A program that lasts this long has outlived the minute in which an exit counts. */
+export const provenMs = 75_000
+
+/** A revision that changed the settings. */
+export interface Change {
+  readonly revision: number
+  readonly atMs: number
+  readonly keys: readonly string[]
+  /** All settings after it. */
+  readonly values: Values
+  readonly id: string
+}
+
+export interface PodRecord {
+  readonly name: string
+  readonly version: number
+  readonly fromMs: number
+  toMs: number
+  readonly runs: Run[]
+}
+
+/** One start of the program. A time is infinite until it has come. */
+export interface Run {
+  readonly pod: PodRecord
+  readonly values: Values
+  readonly id: string
+  readonly behaviour: Kind
+  /** When its `run` process started, and what that printed. */
+  readonly life: { readonly fromMs: number; readonly log: string[] }
+  readonly startMs: number
+  readyMs: number
+  endMs: number
+  /** `stopped` is by `run`, `killed` hits only the program, and `fault` hits `run`. */
+  ending?: 'exited' | 'stopped' | 'probed' | 'killed' | 'fault'
+}
+
+export interface Disturbance {
+  readonly kind: 'network' | 'signal' | 'probe' | 'crash' | 'arrival'
+  /** Absent if it concerns all. */
+  readonly pod?: PodRecord
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+export class Ledger {
+  readonly changes: Change[] = []
+  readonly pods: PodRecord[] = []
+  readonly runs: Run[] = []
+  readonly disturbances: Disturbance[] = []
+  readonly compactions: number[] = []
+  readonly retries: number[] = []
+  /** The first of each kind. */
+  readonly violations = new Map<string, string>()
+
+  constructor(
+    readonly setup: Setup,
+    readonly nowMs: () => number,
+  ) {}
+
+  get stored(): Change {
+    return this.changes.at(-1)
+  }
+
+  violate(kind: string, detail: string): void {
+    if (!this.violations.has(kind)) this.violations.set(kind, detail)
+  }
+
+  change(revision: number, key: string, value: string | undefined): void {
+    const values = { ...this.stored?.values, [key]: value }
+    const others = this.stored?.revision === revision ? this.changes.pop().keys : []
+    const keys = [...others, key]
+    this.changes.push({ revision, atMs: this.nowMs(), keys, values, id: idOf(values) })
+  }
+
+  disturb(kind: Disturbance['kind'], pod?: PodRecord, durationMs = 0): void {
+    this.disturbances.push({ kind, pod, fromMs: this.nowMs(), toMs: this.nowMs() + durationMs })
+  }
+
+  disturbancesIn(fromMs: number, toMs: number): Disturbance[] {
+    return this.disturbances.filter((each) => each.fromMs <= toMs && each.toMs >= fromMs)
+  }
+
+  /** Allows 5 s for reconnecting. Without a pod, any cut counts. */
+  wasOffline(pod: PodRecord | undefined, fromMs: number, toMs: number): boolean {
+    return this.disturbancesIn(fromMs - 5000, toMs).some(
+      (each) => each.kind === 'network' && (!pod || (each.pod ?? pod) === pod),
+    )
+  }
+
+  podsAt(atMs: number): PodRecord[] {
+    return this.pods.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
+  }
+
+  storedAt(atMs: number): Change {
+    return this.changes.findLast((change) => change.atMs <= atMs) ?? this.changes[0]
+  }
+
+  /** How long a run had served by then. */
+  servedMs({ readyMs, endMs }: Run, byMs = this.nowMs()): number {
+    return Math.min(endMs, byMs) - readyMs
+  }
+
+  /** Whether `run` must have seen it become ready by then. */
+  hasWorked(run: Run, byMs?: number): boolean {
+    return run.behaviour === 'good' && this.servedMs(run, byMs) > this.setup.minReadyMs + 4000
+  }
+
+  hasCache(pod: PodRecord, atMs: number): boolean {
+    return !this.setup.has('uncached') && pod.runs.some((run) => this.hasWorked(run, atMs))
+  }
+
+  /** Whether the history still has the last values that were good beyond doubt for this pod. */
+  hasHistory({ version }: PodRecord, atMs: number): boolean {
+    const proven = this.runs.filter((run) => this.servedMs(run, atMs) >= provenMs)
+    const at = this.changes.findLastIndex(
+      ({ id, atMs: writtenMs }, index) =>
+        index === 0 || proven.some((run) => run.id === id && run.startMs >= writtenMs),
+    )
+    const replacedMs = this.changes[at + 1]?.atMs ?? Infinity
+    return (
+      behaviourOf(this.changes[at].values, version) === 'good' &&
+      !this.compactions.some((each) => each >= replacedMs && each <= atMs)
+    )
+  }
+
+  /** Whether a pod could have found good values other than the stored ones. */
+  hasFallback(pod: PodRecord, atMs: number): boolean {
+    if (this.hasCache(pod, atMs)) return true
+    return this.hasHistory(pod, atMs) && !this.wasOffline(pod, atMs - 10_000, atMs)
+  }
+
+  canServe(pod: PodRecord, atMs: number): boolean {
+    const isStoredGood = behaviourOf(this.storedAt(atMs).values, pod.version) === 'good'
+    return isStoredGood || this.hasFallback(pod, atMs)
+  }
+
+  /** Whether faults since then could pass for a failure: a crash, or two unfinished attempts. */
+  mayLookBad(sinceMs: number, untilMs = this.nowMs()): boolean {
+    const faults = this.disturbancesIn(sinceMs, untilMs).filter(({ kind }) => kind !== 'arrival')
+    return faults.length > 1 || faults[0]?.kind === 'crash'
+  }
+}
+
+/** Whether the values ended it, or made something end it. */
+export function hasFailed({ ending, behaviour }: Run): boolean {
+  return ending === 'exited' || (behaviour === 'hang' && ['stopped', 'probed'].includes(ending))
+}
+
+export const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`
+
+export function describe({ pod, id, startMs }: Run): string {
+  return `${pod.name} starts with "${id}" at ${seconds(startMs)}`
+}

@@ -1,0 +1,176 @@
+import { messageOf } from '../../../src/base/errors/errors.js'
+import { Instance, type InstanceHost } from '../../../src/cli/commands/run/instance.js'
+import { HookError } from '../../../src/cli/commands/transfer/shell-hook.js'
+import { SimulatedProcess } from '../world/process.js'
+import { Connection } from './connection.js'
+import type { Fleet } from './fleet.js'
+import type { PodRecord, Run } from './ledger.js'
+import { SimulatedProgram } from './program.js'
+import { prefixes, reportPrefix } from './values.js'
+
+const notReady = new HookError('--ready exited with code 1', '')
+
+/** One process of `metastore run`. */
+interface Life {
+  readonly process: SimulatedProcess
+  readonly connection: Connection
+  readonly instance: Instance
+  program?: SimulatedProgram
+}
+
+/** A place for one instance, under a supervisor that restarts it and has a liveness probe. */
+export class Pod {
+  readonly record: PodRecord
+  private life: Life | undefined
+  private cacheText: string | undefined
+  private cutUntilMs = 0
+  /** The exits since the program last served, which lengthen the pause before a restart. */
+  private exits = 0
+
+  constructor(
+    private readonly fleet: Fleet,
+    readonly version: number,
+  ) {
+    const { ledger, clock } = fleet
+    const name = `pod-${ledger.pods.length}`
+    this.record = { name, version, fromMs: clock.nowMs(), toMs: Infinity, runs: [] }
+    ledger.pods.push(this.record)
+    this.start()
+  }
+
+  get program(): SimulatedProgram | undefined {
+    return this.life?.program
+  }
+
+  get isServing(): boolean {
+    return this.program?.isServing === true
+  }
+
+  /** Signals `run`, which the supervisor then restarts. SIGKILL also hits the program. */
+  signal(signal: 'SIGTERM' | 'SIGKILL', ending: Run['ending'] = 'fault'): void {
+    const { life } = this
+    if (life === undefined) return
+    this.note(`gets ${signal}`)
+    life.program?.end(ending)
+    if (signal === 'SIGKILL') this.exited(life, 137)
+    else life.instance.receive(signal)
+  }
+
+  remove(): void {
+    this.record.toMs = this.fleet.clock.nowMs()
+    this.signal('SIGTERM')
+  }
+
+  cut(durationMs: number): void {
+    const { clock, server } = this.fleet
+    this.cutUntilMs = Math.max(this.cutUntilMs, clock.nowMs() + durationMs)
+    server.networkChanged()
+    clock.schedule(durationMs, () => server.networkChanged())
+  }
+
+  private start(): void {
+    if (this.record.toMs < Infinity) return
+    const { clock, server, setup } = this.fleet
+    const pid = ++this.fleet.processes
+    const process = new SimulatedProcess(clock, pid)
+    const isCut = () => clock.nowMs() < this.cutUntilMs
+    const settings = {
+      prefixes,
+      required: [],
+      onChange: 'rolling',
+      under: reportPrefix,
+      variables: { inherited: {}, allowed: [] },
+      minReadyMs: setup.minReadyMs || undefined,
+    } as const
+    const life: Life = {
+      process,
+      connection: new Connection(server, process, 'service', isCut),
+      instance: new Instance(settings, this.hostOf(process, pid)),
+    }
+    this.life = life
+    this.probeLiveness(life, clock.nowMs())
+    life.instance.run(life.connection).then(
+      (code) => this.exited(life, code),
+      (error) => {
+        // Without the store and a cache, `run` has nothing to start with.
+        if (error.code === undefined) this.fleet.ledger.violate('run throws', error.stack)
+        this.note(messageOf(error))
+        this.exited(life, 1)
+      },
+    )
+  }
+
+  private hostOf(process: SimulatedProcess, pid: number): InstanceHost {
+    const { clock, ledger, random, setup } = this.fleet
+    const output = { fromMs: clock.nowMs(), log: [] }
+    const afterDisk = <T>(work: () => T) =>
+      new Promise<T>((resolve) => process.schedule(1 + random.below(20), () => resolve(work())))
+    const cache = {
+      path: 'run.cache',
+      read: () => afterDisk(() => this.cacheText),
+      write: (text: string) =>
+        afterDisk(() => {
+          this.cacheText = text
+        }),
+    }
+    const spawn = (environment) => {
+      const program = new SimulatedProgram(
+        environment,
+        this.record,
+        output,
+        ledger,
+        process,
+        random,
+      )
+      this.note(`starts version ${this.version} with "${program.run.id}"`)
+      void program.exited.then((code) => this.note(`its program exits with ${code}`))
+      this.life.program = program
+      return program
+    }
+    const write = (line: string) => {
+      output.log.push(line)
+      this.note(line.trimEnd())
+    }
+    const probe = () => (this.isServing ? Promise.resolve() : Promise.reject(notReady))
+    return {
+      clock: process,
+      identity: { host: this.record.name, pid, nonce: random.below(2 ** 32).toString(16) },
+      cache: setup.has('uncached') ? undefined : cache,
+      probe: setup.has('ready') ? probe : undefined,
+      spawn,
+      stderr: { write },
+    }
+  }
+
+  /** Acts once the program has not served for too long, counted from the start of `run`. */
+  private probeLiveness(life: Life, bornMs: number): void {
+    const { clock, setup, ledger } = this.fleet
+    const servedMs = this.record.runs.findLast(({ readyMs }) => readyMs < Infinity)?.endMs ?? 0
+    const leftMs = Math.max(bornMs, servedMs) + setup.livenessMs - clock.nowMs()
+    if (leftMs > 0) {
+      const delayMs = Math.ceil(Math.min(leftMs, setup.livenessMs))
+      life.process.schedule(delayMs, () => this.probeLiveness(life, bornMs))
+      return
+    }
+    this.note('fails its liveness probe')
+    // The probe can also hit a good start that follows a bad one.
+    if (life.program?.run.behaviour !== 'hang') ledger.disturb('probe', this.record)
+    this.signal(setup.has('brutal') ? 'SIGKILL' : 'SIGTERM', 'probed')
+  }
+
+  private exited(life: Life, code: number): void {
+    if (this.life !== life) return
+    const { clock, random } = this.fleet
+    this.note(`exits with ${code}`)
+    life.program?.end('stopped')
+    life.process.end()
+    life.connection.close()
+    this.life = undefined
+    this.exits = life.program?.run.readyMs < Infinity ? 0 : this.exits + 1
+    clock.schedule(Math.min(1000 * 2 ** this.exits, 8000) - random.below(900), () => this.start())
+  }
+
+  private note(line: string): void {
+    this.fleet.note(`${this.record.name} ${line}`)
+  }
+}

@@ -1,0 +1,72 @@
+import type { Random } from '../../../src/base/random.js'
+import type { Environment, Program } from '../../../src/cli/commands/run/supervisor.js'
+import type { SimulatedProcess } from '../world/process.js'
+import type { Ledger, PodRecord, Run } from './ledger.js'
+import { behaviourOf, idOf, keys } from './values.js'
+
+/** The service, which does what its values say and tells the ledger. */
+export class SimulatedProgram implements Program {
+  readonly hasStarted = true
+  readonly hasOrphans = false
+  readonly hasUnsignaled = false
+  readonly exited: Promise<number>
+  readonly run: Run
+  private exit: (code: number) => void
+
+  constructor(
+    environment: Environment,
+    pod: PodRecord,
+    life: Run['life'],
+    private readonly ledger: Ledger,
+    private readonly process: SimulatedProcess,
+    private readonly random: Random,
+  ) {
+    const { setup, nowMs } = ledger
+    const values = Object.fromEntries(keys.map((key) => [key, environment.get(key.toUpperCase())]))
+    const behaviour = behaviourOf(values, pod.version)
+    const times = { startMs: nowMs(), readyMs: Infinity, endMs: Infinity }
+    this.run = { pod, values, id: idOf(values), behaviour, life, ...times }
+    for (const { runs } of [ledger, pod]) runs.push(this.run)
+    this.exited = new Promise((resolve) => {
+      this.exit = resolve
+    })
+    const startMs = setup.startMs - random.below(500)
+    const lifeMs = { crash: startMs, soon: startMs + 2000, late: 45_000 }[behaviour]
+    if (lifeMs !== undefined) process.schedule(lifeMs, () => this.end('exited', 1))
+    if (behaviour === 'crash' || behaviour === 'hang') return
+    process.schedule(startMs, () => {
+      if (this.run.ending === undefined) this.run.readyMs = nowMs()
+    })
+  }
+
+  get isServing(): boolean {
+    return this.run.readyMs < Infinity && this.run.ending === undefined
+  }
+
+  /** It stops serving at once. Only the first cause counts. */
+  end(ending: Run['ending'], code?: number): void {
+    if (this.run.ending === undefined)
+      Object.assign(this.run, { ending, endMs: this.ledger.nowMs() })
+    if (code !== undefined) this.exit(code)
+  }
+
+  forward(): void {
+    this.signal()
+  }
+
+  signal(): void {
+    this.end('stopped')
+    this.process.schedule(this.random.below(300), () => this.exit(143))
+  }
+
+  async terminate(): Promise<void> {
+    this.signal()
+    await this.exited
+  }
+
+  terminateDescendants(): void {}
+
+  kill(): void {
+    this.end('stopped', 137)
+  }
+}

@@ -1,0 +1,58 @@
+// What a seed does, as text that can be edited and replayed: `4 ready eager: set a hang, sleep 5, kill last`.
+
+import { seededRandom } from '../../support/seeded-random.js'
+import { parseWith, type Scenario } from '../run/exploration.js'
+import { type Feature, features } from './setup.js'
+import { steps } from './steps.js'
+import { kinds } from './values.js'
+
+/** The percentage of the seeds that have each. */
+const shares: Record<Feature, number> = {
+  ready: 75,
+  'min-ready': 30,
+  slow: 30,
+  eager: 40,
+  brutal: 20,
+  uncached: 15,
+  young: 30,
+  restricted: 30,
+  etcd: 10,
+}
+
+export function drawScenario(seed: number, members?: number): Scenario<Feature> {
+  const { below } = seededRandom(seed)
+  const pick = <T>(items: readonly T[]): T => items[below(items.length)]
+  const size = () => (below(12) === 0 ? 6 + below(15) : pick([1, 2, 2, 3, 3, 4, 4, 4, 5]))
+  const operands = {
+    keys: () => pick(['a', 'a', 'a', 'b', 'x', 'x', 'y', 'ab', 'ax']),
+    kind: () => pick(['good', 'good', 'good', ...kinds]),
+    pod: () => pick(['last', 'last', '0', '1', '2']),
+    seconds: () => pick([1, 1, 2, 3, 5, 8, 13, 20, 35, 70]),
+    size,
+  }
+  const pool = Object.entries(steps).flatMap(([name, { weight }]) => Array(weight).fill(name))
+  const draw = (name: string) => [
+    [name, ...steps[name].takes.map((kind) => operands[kind]())].join(' '),
+    ...(below(4) > 0 ? [`sleep ${operands.seconds()}`] : []),
+  ]
+  const any = (count: number) => Array.from({ length: count }, () => draw(pick(pool))).flat()
+  // Most faults are harmless unless a change is under way.
+  const incident = () =>
+    below(10) === 0
+      ? [...draw('prepare'), ...any(below(2)), ...draw(pick(['upgrade', 'migrate', 'migrate']))]
+      : [...draw('set'), ...any(below(5))]
+  const drawn = [...any(below(2)), ...incident(), ...(below(3) === 0 ? incident() : [])]
+  const chosen = features.filter((feature) => below(100) < shares[feature])
+  return { size: members ?? size(), features: chosen, steps: drawn }
+}
+
+export function parseScenario(text: string): Scenario<Feature> {
+  const patterns = () => ({
+    keys: '[abxy]+',
+    kind: `(${kinds.join('|')})`,
+    pod: '(last|\\d+)',
+    seconds: '\\d+',
+    size: '[1-9]\\d*',
+  })
+  return parseWith({ maxSize: 200, features, steps, patterns }, text)
+}

@@ -1,0 +1,99 @@
+import { prefixRange } from '../../../src/base/encoding/bytes.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import type { Random } from '../../../src/base/random.js'
+import type { ReplicatedStore } from '../../../src/store/index.js'
+import { HistoryService, KeysService } from '../../../src/wire/generated/services.js'
+import { PermissionType, UserAddOptions } from '../../../src/wire/index.js'
+import { unbound } from '../../support/bound-store.js'
+import { openMemberStore } from '../../support/member-store.js'
+import type { SimulatedClock } from '../simulated-clock.js'
+import { prefixes, reportPrefix } from './values.js'
+
+const { READ, READWRITE } = PermissionType
+
+/** The permissions that the manual gives to each. */
+const users = {
+  service: { [prefixes[0]]: READ, [prefixes[1]]: READ, [reportPrefix]: READWRITE },
+  restricted: { [prefixes[0]]: READWRITE, [reportPrefix]: READ },
+}
+
+export type User = keyof typeof users | 'root'
+
+/** The real store, in memory and without peers. An outage only makes it unreachable. */
+export class Server {
+  /** Each is called when a connection may have been lost or restored. */
+  readonly onNetwork = new Set<() => void>()
+  /** The requests that could have changed something. */
+  writes = 0
+  private outages = 0
+
+  private constructor(
+    readonly store: ReplicatedStore,
+    readonly clock: SimulatedClock,
+    readonly random: Random,
+    private readonly isEtcd: boolean,
+  ) {}
+
+  static async open(clock: SimulatedClock, random: Random, isEtcd: boolean): Promise<Server> {
+    const opening = openMemberStore(
+      {
+        clock,
+        leaseClock: clock,
+        random,
+        wallClocks: { ownMs: () => 1.8e12 + Math.floor(clock.nowMs()) },
+        nextTurn: () => new Promise((resolve) => clock.defer(resolve)),
+      },
+      // A lone voter needs no heartbeats, which would take most of the CPU time.
+      { tickMs: 20_000, defer: clock.defer },
+    )
+    const store = await clock.complete(opening)
+    const self = { id: 7n, name: 'one', peerUrls: [], clientUrls: [] }
+    await clock.complete(store.publish(self).then(() => addUsers(store)))
+    return new Server(unbound(store), clock, random, isEtcd)
+  }
+
+  get isUp(): boolean {
+    return this.outages === 0
+  }
+
+  /** As after a restart, every lease then has its whole TTL again. */
+  goDown(durationMs: number): void {
+    this.outages++
+    this.store.pauseLeaseExpiry()
+    this.networkChanged()
+    this.clock.schedule(durationMs, () => {
+      if (--this.outages === 0) this.store.resumeLeaseExpiry()
+      this.networkChanged()
+    })
+  }
+
+  networkChanged(): void {
+    for (const listener of [...this.onNetwork]) listener()
+  }
+
+  /** Serves the methods that etcd lacks. */
+  async call({ path }: { path: string }, request, options): Promise<unknown> {
+    if (this.isEtcd) throw new MetastoreError('unimplemented')
+    const { history, imports } = this.store
+    for (const [name, method] of Object.entries(HistoryService))
+      if (method.path === path) return history[name](request, options)
+    if (path === KeysService.changes.path) return this.store.changes(request, options)
+    if (path === KeysService.import.path) return imports.apply(request, options)
+    if (path === KeysService.importLimits.path) return imports.limits()
+    throw new Error(`the simulated server lacks ${path}`)
+  }
+}
+
+async function addUsers({ auth }): Promise<void> {
+  const options = UserAddOptions.create({ noPassword: true })
+  for (const name of ['root', ...Object.keys(users)]) {
+    await auth.change({ userAdd: { name, password: '', hashedPassword: '', options } })
+    await auth.change({ roleAdd: { name } })
+    await auth.change({ userGrantRole: { user: name, role: name } })
+    for (const [prefix, permType] of Object.entries(users[name] ?? {}))
+      await auth.change({
+        roleGrantPermission: { name, perm: { permType, ...prefixRange(prefix) } },
+      })
+  }
+  await auth.change({ enable: {} })
+}

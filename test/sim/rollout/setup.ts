@@ -1,0 +1,55 @@
+export const features = [
+  /** `--ready`. Without it, nothing could detect a hang, so such values crash instead. */
+  'ready',
+  /** `--min-ready 10s` */
+  'min-ready',
+  /** The program needs 12 s to start, or 4 s without `--ready`. Otherwise it needs 1 s. */
+  'slow',
+  /** The liveness probe acts before `--ready-timeout`. */
+  'eager',
+  /** The liveness probe sends SIGKILL. */
+  'brutal',
+  /** No `--cache-file`. */
+  'uncached',
+  /** The steps begin as soon as the fleet serves, instead of a minute later. */
+  'young',
+  /** The user of `instances --wait` cannot read the secrets. */
+  'restricted',
+  /** The server has only etcd's API. */
+  'etcd',
+] as const
+
+export type Feature = (typeof features)[number]
+
+/** The features of a run, and the timings that follow from them. */
+export class Setup {
+  constructor(private readonly chosen: readonly Feature[]) {}
+
+  has(feature: Feature): boolean {
+    return this.chosen.includes(feature)
+  }
+
+  get startMs(): number {
+    if (!this.has('slow')) return 1000
+    return this.has('ready') ? 12_000 : 4000
+  }
+
+  get minReadyMs(): number {
+    return this.has('min-ready') ? 10_000 : 0
+  }
+
+  /** The most that a good restart takes, from SIGTERM until the next instance may follow. */
+  get turnMs(): number {
+    return (this.has('ready') ? this.startMs : 3000) + this.minReadyMs + 1500
+  }
+
+  /** How long the liveness probe tolerates a program that does not serve. */
+  get livenessMs(): number {
+    return this.has('eager') ? this.startMs + 7000 : 60_000
+  }
+
+  /** Whether `run` can tell that a program does not serve yet. */
+  get seesReadiness(): boolean {
+    return this.has('ready') || !this.has('slow')
+  }
+}

@@ -1,0 +1,97 @@
+// Everything that can happen. Each step must be possible in any state, so that a list can shrink.
+// Time passes only in the steps that say so, so that changes and faults overlap.
+
+import type { Fleet } from './fleet.js'
+import type { Operator } from './operator.js'
+import { behaviourOf, brokenVersion, type Kind } from './values.js'
+
+export interface Stage {
+  readonly fleet: Fleet
+  readonly operator: Operator
+}
+
+interface Step {
+  readonly weight: number
+  readonly takes: readonly ('keys' | 'kind' | 'pod' | 'seconds' | 'size')[]
+  readonly run: (stage: Stage, ...operands: string[]) => unknown
+}
+
+function step(weight: number, takes: Step['takes'], run: Step['run']): Step {
+  return { weight, takes, run }
+}
+
+function signal(name: 'SIGTERM' | 'SIGKILL'): Step {
+  return step(4, ['pod'], ({ fleet }, which) => {
+    const pod = fleet.pod(which)
+    fleet.ledger.disturb('signal', pod.record)
+    pod.signal(name)
+  })
+}
+
+export const steps: Record<string, Step> = {
+  /** One revision. The first key gets a value of that kind, and the others good ones. */
+  set: step(10, ['keys', 'kind'], ({ fleet }, keys, kind: Kind) =>
+    fleet.write(Object.fromEntries([...keys].map((key, at) => [key, at === 0 ? kind : 'good']))),
+  ),
+  /** Deletes `b`. */
+  unset: step(1, [], ({ fleet }) => fleet.write({ b: undefined })),
+  /** Writes the value that only the later versions accept. */
+  prepare: step(1, [], ({ fleet }) => fleet.write({ n: 'next' })),
+  sleep: step(0, ['seconds'], ({ fleet }, seconds) => fleet.clock.advance(Number(seconds) * 1000)),
+  settle: step(3, [], ({ fleet }) => fleet.settle()),
+
+  term: signal('SIGTERM'),
+  kill: signal('SIGKILL'),
+  /** Kills only the program. */
+  crash: step(3, ['pod'], ({ fleet }, which) => {
+    const pod = fleet.pod(which)
+    fleet.ledger.disturb('crash', pod.record)
+    pod.program?.end('killed', 137)
+  }),
+  /** The new pod has no cache. */
+  replace: step(4, ['pod'], ({ fleet }, which) => {
+    fleet.remove(fleet.pod(which))
+    fleet.add()
+  }),
+  scale: step(3, ['size'], ({ fleet }, size) => {
+    while (fleet.pods.length < Number(size)) fleet.add()
+    while (fleet.pods.length > Number(size)) fleet.remove(fleet.pod('last'))
+  }),
+
+  /** To a version that works with or without the value of `prepare`. */
+  upgrade: step(1, [], ({ fleet }) => fleet.upgrade(2)),
+  /** To a version that needs the value of `prepare`, if the stored values suit it. */
+  migrate: step(0, [], async ({ fleet }) => {
+    if (behaviourOf(fleet.ledger.stored.values, 3) === 'good') await fleet.upgrade(3)
+  }),
+  /** Tries a version that never starts, in one more pod. */
+  botch: step(1, ['seconds'], async ({ fleet }, seconds) => {
+    const pod = fleet.add(brokenVersion)
+    fleet.ledger.disturb('crash', pod.record, Number(seconds) * 1000)
+    await fleet.clock.advance(Number(seconds) * 1000)
+    fleet.remove(pod)
+  }),
+
+  outage: step(4, ['seconds'], ({ fleet }, seconds) => {
+    fleet.ledger.disturb('network', undefined, Number(seconds) * 1000)
+    fleet.server.goDown(Number(seconds) * 1000)
+  }),
+  cut: step(2, ['pod', 'seconds'], ({ fleet }, which, seconds) => {
+    const pod = fleet.pod(which)
+    fleet.ledger.disturb('network', pod.record, Number(seconds) * 1000)
+    pod.cut(Number(seconds) * 1000)
+  }),
+  compact: step(3, [], ({ fleet }) => fleet.compact()),
+
+  /** Starts `instances --wait`, and goes on. */
+  wait: step(4, [], ({ operator }) => void operator.background.push(operator.wait(120_000))),
+  /** Waits, and runs the undo that is printed. */
+  undo: step(2, [], async ({ fleet, operator }) => {
+    await operator.undo(await fleet.clock.complete(operator.wait(60_000), 180_000))
+  }),
+  /** Waits with `--undo-on-reject`. */
+  guard: step(2, [], ({ fleet, operator }) =>
+    fleet.clock.complete(operator.wait(60_000, true), 180_000),
+  ),
+  retry: step(1, [], ({ operator }) => operator.retry()),
+}

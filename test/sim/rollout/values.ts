@@ -1,0 +1,37 @@
+// The settings of the simulated service, and what each value does to each version of its program.
+
+export const prefixes = ['app/settings/', 'app/secrets/']
+export const reportPrefix = 'app/instances/'
+
+/** `x` and `y` are secrets. Version 1 of the program crashes if `n` is set, and version 3 unless it is. */
+export const keys = ['a', 'b', 'n', 'x', 'y']
+
+/** `soon` exits 2 s after it is ready, and `late` 45 s after its start. */
+export const kinds = ['good', 'crash', 'hang', 'soon', 'late'] as const
+export type Kind = (typeof kinds)[number]
+
+/** Each value is a kind and a serial number, such as `hang-3`. */
+export type Values = Readonly<Record<string, string>>
+
+/** Crashes with any values. */
+export const brokenVersion = 0
+
+export const prefixOf = (key: string) => prefixes[key < 'x' ? 0 : 1]
+export const storedKey = (key: string) => `${prefixOf(key)}${key}`
+export const idOf = (values: Values) => keys.flatMap((key) => values[key] ?? []).join(' ')
+
+export function kindOf(values: Values, key: string, version: number): Kind {
+  if (key === 'n') return version === (values.n === undefined ? 3 : 1) ? 'crash' : 'good'
+  return (values[key]?.split('-')[0] ?? 'good') as Kind
+}
+
+export function badKeys(values: Values, version: number): string[] {
+  return keys.filter((key) => kindOf(values, key, version) !== 'good')
+}
+
+/** The earliest failure wins. */
+export function behaviourOf(values: Values, version: number): Kind {
+  if (version === brokenVersion) return 'crash'
+  const present = keys.map((key) => kindOf(values, key, version))
+  return kinds.slice(1).find((kind) => present.includes(kind)) ?? 'good'
+}

@@ -1,0 +1,199 @@
+// The rules about what `instances --wait` prints and returns.
+
+import { type Change, hasFailed, type Ledger, provenMs, type Run, seconds } from './ledger.js'
+import { badKeys, brokenVersion, keys, prefixes, prefixOf, storedKey } from './values.js'
+
+export interface WaitResult {
+  readonly fromMs: number
+  readonly timeoutMs: number
+  readonly expected: number
+  readonly exitCode: number
+  /** Both stdout and stderr. */
+  readonly text: string
+}
+
+/** How long the report of a killed process may last. */
+const leaseMs = 17_000
+
+export const isRejection = ({ text }: WaitResult) => /rejected/.test(text)
+
+/** Call when the wait returns. */
+export function checkWait(ledger: Ledger, result: WaitResult): void {
+  const nowMs = ledger.nowMs()
+  const violate = (kind: string) => ledger.violate(kind, `at ${seconds(nowMs)}: ${result.text}`)
+  if (result.exitCode === 0) {
+    if (countCurrent(ledger, result) < result.expected) violate('rule 6, the wait passes wrongly')
+  } else if (nowMs >= result.fromMs + result.timeoutMs && /timed out/.test(result.text)) {
+    if (hasLongBeenCurrent(ledger, result)) violate('rule 6, the wait times out wrongly')
+  } else if (!isRejection(result)) violate('rule 6, the wait gives up early')
+  else if (!mayBeRejected(ledger, result)) violate('rule 6, the wait invents a rejection')
+  for (const revision of undoneRevisions(result.text)) {
+    const change = ledger.changes.find((each) => each.revision === revision)
+    if (!change || !isGuilty(ledger, change)) violate('rule 5, the undo is of a good change')
+  }
+  for (const revision of [...undoneRevisions(result.text), ...candidatesOf(result.text)]) {
+    const change = ledger.changes.find((each) => each.revision === revision)
+    if (!change || ranWell(ledger, change, result)) violate('rule 5, a proven change is blamed')
+    else if (followsFailure(ledger, change)) violate('rule 5, a later change is blamed')
+  }
+}
+
+/** Call if the stored values are bad and the fleet has settled. */
+export function checkBlockedWait(ledger: Ledger, result: WaitResult, version: number): void {
+  const violate = (kind: string) => ledger.violate(kind, result.text)
+  if (!isRejection(result)) violate('rule 4, a blocked wait does not say why')
+  const { values } = ledger.stored
+  const culprits = badKeys(values, version).map((key) => lastChangeOf(ledger, key))
+  const candidates = candidatesOf(result.text)
+  const isListed = culprits.some(({ revision }) => candidates.includes(revision))
+  if (
+    candidates.length > 0 &&
+    !isListed &&
+    !ledger.mayLookBad(0) &&
+    ledger.compactions.length === 0
+  )
+    violate('rule 5, the culprit is not among the candidates')
+  for (const key of readableKeys(ledger)) {
+    const change = lastChangeOf(ledger, key)
+    const isNamed =
+      result.text.includes(storedKey(key)) ||
+      new RegExp(`\\b${change?.revision}\\b`).test(result.text)
+    if (values[key] && followsFailure(ledger, change) && !isNamed)
+      violate('rule 4, a held-up change is not named')
+  }
+}
+
+/** Call once a printed undo has made the newest revision. */
+export function checkUndo(ledger: Ledger, text: string): void {
+  const [before, after] = ledger.changes.slice(-2)
+  for (const key of after.keys.filter((each) => before.values[each] !== after.values[each])) {
+    const change = ledger.changes.slice(0, -1).findLast((each) => each.keys.includes(key))
+    if (!isGuilty(ledger, change))
+      ledger.violate('rule 5, an undo removes a good change', `${key}, after: ${text}`)
+  }
+}
+
+export function undoneRevisions(text: string): number[] {
+  return [...text.matchAll(/(?:To undo: metastore undo|[Uu]ndid revision) (\d+)/g)].map(
+    ([, each]) => Number(each),
+  )
+}
+
+function candidatesOf(text: string): number[] {
+  return [...text.matchAll(/^CANDIDATE (\d+)/gm)].map(([, each]) => Number(each))
+}
+
+function lastChangeOf({ changes }: Ledger, key: string): Change | undefined {
+  return changes.findLast((change) => change.keys.includes(key))
+}
+
+function readableKeys({ setup }: Ledger): string[] {
+  return keys.filter((key) => !setup.has('restricted') || prefixOf(key) === prefixes[0])
+}
+
+function includes(run: Run, change: Change): boolean {
+  return (
+    run.startMs >= change.atMs && change.keys.every((key) => run.values[key] === change.values[key])
+  )
+}
+
+/** Whether it wrote a bad value, or faults made it look so. */
+function isGuilty(ledger: Ledger, change: Change): boolean {
+  const runs = ledger.runs.filter(({ endMs }) => endMs >= change.atMs)
+  const isBad = runs.some(({ pod }) =>
+    badKeys(change.values, pod.version).some((key) => change.keys.includes(key)),
+  )
+  const failedOtherwise = runs.some(
+    (run) =>
+      includes(run, change) &&
+      run.endMs < Infinity &&
+      ['killed', 'probed', 'fault'].includes(run.ending),
+  )
+  const isFramed =
+    ledger.mayLookBad(change.atMs) &&
+    (failedOtherwise ||
+      !runs.some(
+        (run) => includes(run, change) && hasFailed(run) && run.pod.version !== brokenVersion,
+      ))
+  return isBad || isFramed
+}
+
+function ranWell(ledger: Ledger, change: Change, { fromMs }: WaitResult): boolean {
+  return ledger.runs.some(
+    (run) =>
+      includes(run, change) &&
+      ledger.servedMs(run, fromMs) >= provenMs &&
+      !ledger.wasOffline(run.pod, run.startMs, run.readyMs + provenMs),
+  )
+}
+
+/** Whether a value in another prefix, which is still stored, had failed before the change. */
+function followsFailure(ledger: Ledger, change: Change): boolean {
+  const isElsewhere = (key: string) => change.keys.every((each) => prefixOf(each) !== prefixOf(key))
+  return ledger.runs.some((run) => {
+    if (run.ending !== 'exited' || run.endMs > change.atMs - 2000) return false
+    if (ledger.wasOffline(run.pod, run.startMs, run.endMs + 2000)) return false
+    const bad = badKeys(run.values, run.pod.version)
+    const isKept = ledger.changes
+      .filter(({ atMs }) => atMs > run.startMs - 2000)
+      .every((later) => later.keys.every((key) => !bad.includes(key)))
+    const isStillBad = ledger.runs.every(({ pod }) => pod.version === 1) || !bad.includes('n')
+    return (
+      bad.length > 0 &&
+      bad.every(isElsewhere) &&
+      isKept &&
+      isStillBad &&
+      bad.every((key) => ledger.stored.values[key] === run.values[key])
+    )
+  })
+}
+
+/** The most pods that may have counted as current, with any settings stored during the wait. */
+function countCurrent(ledger: Ledger, { fromMs }: WaitResult): number {
+  const { setup } = ledger
+  const nowMs = ledger.nowMs()
+  const isCounted = (run: Run): boolean => {
+    const readyMs = setup.has('ready') ? run.readyMs : run.startMs
+    if (readyMs + setup.minReadyMs > Math.min(nowMs, run.endMs)) return false
+    const mayLinger = run.ending === 'fault' || run.ending === 'probed'
+    const lingerMs =
+      mayLinger || ledger.wasOffline(run.pod, run.endMs - leaseMs, nowMs) ? leaseMs : 1000
+    return nowMs <= run.endMs + lingerMs || ledger.wasOffline(run.pod, nowMs - leaseMs, nowMs)
+  }
+  const readable = readableKeys(ledger)
+  const counts = [ledger.storedAt(Math.max(fromMs, nowMs - 1000)), ledger.stored].map(
+    ({ values }) => {
+      const runs = ledger.runs.filter((run) =>
+        readable.every((key) => run.values[key] === values[key]),
+      )
+      return new Set(runs.filter(isCounted).map(({ life }) => life)).size
+    },
+  )
+  return Math.max(...counts)
+}
+
+function hasLongBeenCurrent(ledger: Ledger, { expected }: WaitResult): boolean {
+  const sinceMs = ledger.nowMs() - leaseMs - ledger.setup.minReadyMs
+  const runs = ledger.podsAt(sinceMs).map((pod) => pod.runs.at(-1))
+  return (
+    runs.length >= expected &&
+    ledger.stored.atMs < sinceMs &&
+    ledger.disturbancesIn(sinceMs - 10_000, Infinity).length === 0 &&
+    runs.every((run) => run?.id === ledger.stored.id && run.readyMs < sinceMs && !run.ending)
+  )
+}
+
+/** A rejection needs a failure with values that were stored during the wait, or faults. */
+function mayBeRejected(ledger: Ledger, { fromMs }: WaitResult): boolean {
+  const first = ledger.storedAt(fromMs)
+  const stored = ledger.changes.slice(ledger.changes.indexOf(first))
+  // Another attempt is unfinished while a killed process's lease has yet to expire.
+  if (ledger.mayLookBad(ledger.changes.find(({ id }) => id === first.id).atMs)) return true
+  // A user who cannot read the secrets does not see that they have changed since.
+  const readable = readableKeys(ledger)
+  return ledger.runs.some(
+    (run) =>
+      run.behaviour !== 'good' &&
+      stored.some(({ values }) => readable.every((key) => values[key] === run.values[key])),
+  )
+}
