@@ -3,15 +3,144 @@
 
 import type { SettingsState } from './instance-report.js'
 import { isSameMark } from './instance-state.js'
-import type { RolloutRecord, Verdict } from './rollout-record.js'
+import {
+  type Attempt,
+  type Candidate,
+  firstFailureOf,
+  type RolloutRecord,
+  ranWellOf,
+  recordLimits,
+  type Verdict,
+} from './rollout-record.js'
+
+/** This many unfinished attempts in a row reject a change. */
+const maxUnfinished = 2
+/** By how much a start may be slower than the first one before it looks stuck. */
+const slackMs = 1000
+
+/** What an instance has found out about a state. A *retrial* began although it was rejected. */
+export type RolloutEvent =
+  /** `running` is what the instance had until then. */
+  | {
+      readonly type: 'began'
+      readonly attempt: Attempt
+      readonly running?: SettingsState | undefined
+    }
+  /** The program was not started after all. */
+  | { readonly type: 'withdrawn'; readonly id: string }
+  | { readonly type: 'stopped'; readonly attempt: Attempt; readonly afterMs: number }
+  | { readonly type: 'ready'; readonly afterMs: number; readonly isRetrial: boolean }
+  /** The program is ready, and has run for a minute. */
+  | { readonly type: 'settled'; readonly isRetrial: boolean }
+  | { readonly type: 'failed'; readonly verdict: Verdict }
+
+/** What the leased keys beside the record say. */
+export interface Traffic {
+  /** The instances that wait for a turn, including the holder of the lock. */
+  readonly queued: number
+  /** The instances that are restarting. */
+  readonly turns: number
+  /** How many may restart at once, if the first instance has said so. */
+  readonly width: number | undefined
+  /** The reports under the prefix, which are at least those of the fleet. */
+  readonly reports: number
+}
 
 export function isSameState(a: SettingsState, b: SettingsState | undefined): boolean {
   return a.marks.every((mark, at) => isSameMark(mark, b?.marks[at]))
 }
 
 /** The rejection of this state, if it is the candidate. */
-export function verdictOn({ candidate }: RolloutRecord, state: SettingsState): Verdict | undefined {
-  return isSameState(state, candidate?.state) ? candidate?.verdict : undefined
+export function verdictOn(record: RolloutRecord, state: SettingsState): Verdict | undefined {
+  return candidateAt(record, state)?.verdict
+}
+
+/** What the holder of the lock does about a change that it needs. */
+export function decideTurn(
+  record: RolloutRecord,
+  state: SettingsState,
+  { turns, width, reports }: Traffic,
+): 'rejected' | 'outdated' | 'wait' | 'alone' | 'follow' {
+  if (verdictOn(record, state)) return 'rejected'
+  if (isOutdated(record, state)) return 'outdated'
+  if (width === undefined) return turns > 0 ? 'wait' : 'alone'
+  // The fleet may have shrunk since the width was set.
+  return turns >= Math.min(width, widthFor(reports)) ? 'wait' : 'follow'
+}
+
+/** Whether a program has become ready with this state, and nothing speaks against it. */
+export function mayFollow(record: RolloutRecord, state: SettingsState): boolean {
+  const candidate = candidateAt(record, state)
+  return candidate?.readyMs !== undefined && candidate.verdict === undefined
+}
+
+export function widthFor(instances: number): number {
+  return Math.max(1, Math.floor(instances / 4))
+}
+
+/** What a starting instance that has values to fall back on does about the stored ones. */
+export function decideStart(
+  record: RolloutRecord,
+  state: SettingsState,
+  { queued }: Traffic,
+): 'rejected' | 'defer' | 'attempt' | 'use' {
+  const candidate = candidateAt(record, state)
+  if (candidate?.verdict) return 'rejected'
+  if (mayFollow(record, state) || isOutdated(record, state)) return 'use'
+  const open = candidate?.attempts.find(({ phase }) => phase !== 'stopped')
+  if (open === undefined) return 'attempt'
+  // A fleet that starts as a whole has nothing to protect, and must not start with old values.
+  return open.phase === 'turn' || queued > 0 ? 'defer' : 'use'
+}
+
+/** The states to fall back on from this one, newest first. */
+export function fallbackStates(record: RolloutRecord, state?: SettingsState): SettingsState[] {
+  const { worked, good } = record
+  if (good && isSameState(good, state)) return []
+  const others = worked.filter((each) => !isSameState(each, state))
+  return [...new Set([others[0], good ?? others.at(-1)])].flatMap((each) => each ?? [])
+}
+
+/**
+ * Repeating an event changes nothing. A state that is newer than the candidate replaces it.
+ * @param revision the cluster's revision when the record was read
+ */
+export function advance(
+  before: RolloutRecord,
+  seen: SettingsState,
+  event: RolloutEvent,
+  revision: number,
+): RolloutRecord {
+  if (event.type === 'withdrawn') {
+    return withAttempts(before, (attempts) => attempts.filter(({ id }) => id !== event.id))
+  }
+  const candidate = isOutdated(before, seen)
+    ? undefined
+    : (candidateAt(before, seen) ?? { state: seen, attempts: [] })
+  const record = candidate ? { ...before, candidate } : before
+  const state = candidate?.state ?? seen
+  switch (event.type) {
+    case 'began': {
+      const { attempt, running } = event
+      if (candidate === undefined) return record
+      // The record may be new, or may have been deleted.
+      const worked = running && !ranWellOf(record) ? [running] : record.worked
+      return withAttempts({ ...record, worked }, (attempts) => replaced(attempts, attempt))
+    }
+    case 'stopped':
+      return candidate ? stopped(record, candidate, event.attempt, event.afterMs) : record
+    case 'failed':
+      return failed(record, state, event.verdict)
+    default:
+      return succeeded(record, state, event, revision)
+  }
+}
+
+/** Marks the attempts whose key under `turns/` is gone as unfinished. */
+export function swept(record: RolloutRecord, turns: readonly string[]): RolloutRecord {
+  return withAttempts(record, (attempts) =>
+    attempts.map((each) => (turns.includes(each.id) ? each : { ...each, phase: 'stopped' })),
+  )
 }
 
 /**
@@ -23,4 +152,97 @@ export function retried(record: RolloutRecord, revision: number): RolloutRecord 
   const { candidate } = record
   if (candidate?.verdict === undefined) return record
   return { ...record, candidate: { state: candidate.state, attempts: [], liftedAt: revision } }
+}
+
+function candidateAt({ candidate }: RolloutRecord, state: SettingsState): Candidate | undefined {
+  return isSameState(state, candidate?.state) ? candidate : undefined
+}
+
+function isOutdated({ candidate }: RolloutRecord, state: SettingsState): boolean {
+  if (candidate === undefined || isSameState(state, candidate.state)) return false
+  return state.revision < candidate.state.revision
+}
+
+function replaced(attempts: readonly Attempt[], attempt: Attempt): Attempt[] {
+  return [...attempts.filter(({ id }) => id !== attempt.id), attempt]
+}
+
+/** The attempts of a rejected candidate stay as they are. */
+function withAttempts(
+  record: RolloutRecord,
+  change: (attempts: readonly Attempt[]) => readonly Attempt[],
+): RolloutRecord {
+  const { candidate } = record
+  if (candidate === undefined || candidate.verdict !== undefined) return record
+  const attempts = change(candidate.attempts)
+  const next = { ...record, candidate: { ...candidate, attempts } }
+  const unfinished = attempts.filter(({ phase }) => phase === 'stopped')
+  if (unfinished.length < maxUnfinished) return next
+  const { host, pid } = unfinished.at(-1) as Attempt
+  const reason = `${maxUnfinished} attempts were stopped before the program was ready`
+  return failed(next, candidate.state, { kind: 'unfinished', reason, host, pid })
+}
+
+/** Once a change has worked, only a start that looked stuck counts, so that a scale-down does not. */
+function stopped(
+  record: RolloutRecord,
+  { readyMs, attempts }: Candidate,
+  attempt: Attempt,
+  afterMs: number,
+): RolloutRecord {
+  const others = attempts.filter(({ id }) => id !== attempt.id)
+  const counts =
+    readyMs === undefined ? others.length < attempts.length : afterMs > readyMs + slackMs
+  return withAttempts(record, () =>
+    counts ? [...others, { ...attempt, phase: 'stopped' }] : others,
+  )
+}
+
+function failed(before: RolloutRecord, state: SettingsState, verdict: Verdict): RolloutRecord {
+  const record = { ...before, worked: before.worked.filter((each) => !isSameState(each, state)) }
+  const first = firstFailureOf(record)
+  const failure = first && first.revision <= state.revision ? first : state
+  const candidate = candidateAt(record, state)
+  if (candidate === undefined || candidate.verdict) return { ...record, failure }
+  return { ...record, failure, candidate: { ...candidate, verdict } }
+}
+
+function succeeded(
+  before: RolloutRecord,
+  state: SettingsState,
+  event: Extract<RolloutEvent, { type: 'ready' | 'settled' }>,
+  revision: number,
+): RolloutRecord {
+  const verdict = verdictOn(before, state)
+  // A success must be later than the failure, and get further than it did.
+  const outdoes = event.isRetrial && (verdict?.kind === 'failed' || event.type === 'settled')
+  const isFinished = verdict?.kind === 'unfinished' && event.type === 'ready'
+  if (verdict && !outdoes && !isFinished) return before
+  let record = verdict ? retried(before, revision) : before
+  const candidate = candidateAt(record, state)
+  const isKnown = record.worked.some((each) => isSameState(each, state))
+  if (candidate === undefined) {
+    const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
+    if (!isKnown && (state.revision >= failedAt || isSameState(state, record.good))) return record
+  } else if (event.type === 'ready') {
+    const readyMs = candidate.readyMs ?? Math.round(event.afterMs)
+    record = { ...record, candidate: { ...candidate, attempts: [], readyMs } }
+  }
+  if (state.revision <= (record.good?.revision ?? 0)) return record
+  const others = record.worked.filter((each) => !isSameState(each, state))
+  if (event.type === 'settled') {
+    return {
+      ...record,
+      good: state,
+      worked: others.filter((each) => each.revision > state.revision),
+    }
+  }
+  if (isKnown && candidate === undefined) return record
+  const worked = [state, ...others].sort((a, b) => b.revision - a.revision)
+  return { ...record, worked: newestAndOldest(worked, recordLimits.worked) }
+}
+
+/** Shortens a list of fallbacks, newest first. The oldest is the least likely to share a fault. */
+export function newestAndOldest<T>(list: readonly T[], limit: number): T[] {
+  return list.filter((_, at) => at < limit - 1 || at === list.length - 1)
 }

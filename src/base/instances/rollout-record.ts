@@ -12,6 +12,7 @@ export const recordLimits = {
   length: 131_072,
   worked: 4,
   attempts: 4,
+  idLength: 64,
   hostBytes: 255,
   reasonBytes: 1024,
 }
@@ -153,7 +154,7 @@ function isAttempt(json: unknown): boolean {
   return (
     isObject(json) &&
     typeof json.id === 'string' &&
-    /^-?[\da-f]{1,16}$/.test(json.id) &&
+    json.id.length <= recordLimits.idLength &&
     typeof json.host === 'string' &&
     isCount(json.pid) &&
     ['turn', 'start', 'stopped'].some((phase) => phase === json.phase)

@@ -57,6 +57,8 @@ export interface LivePrefixesOptions {
    * reject the snapshot, which then is not cached.
    */
   accept(snapshot: PrefixSnapshot): unknown
+  /** Returns snapshots to start with if the stored one is rejected, and the cache cannot serve. */
+  standIns?(): Promise<readonly PrefixSnapshot[]>
   /** Called when a snapshot has been accepted, or found unchanged at another revision. */
   onCurrent?(snapshot: PrefixSnapshot, live: LivePrefixes): void
   /** Called when the last accepted snapshot stays in use instead of a newer one. */
@@ -84,6 +86,8 @@ export class LivePrefixes {
   readonly #cached: Promise<PrefixSnapshot | undefined> | undefined
   #accepted: PrefixSnapshot | undefined
   #lastGood: PrefixSnapshot | undefined
+  /** What the cache holds besides, in case `#lastGood` fails after all. */
+  #earlier: PrefixSnapshot | undefined
   /** After a load, the same contents may have the revisions of another history. */
   #hasLoadedSinceSave = false
   /** Set while the newest snapshot is one that was rejected. */
@@ -101,6 +105,7 @@ export class LivePrefixes {
     this.#provisional = this.#cache && new ProvisionalCache(this.#cache, options.clock)
     this.#cached = this.#cache?.read().then((snapshot) => {
       this.#lastGood = snapshot
+      this.#earlier = snapshot?.earlier
       return snapshot
     })
   }
@@ -134,9 +139,14 @@ export class LivePrefixes {
     return this.#rejected?.error
   }
 
-  /** The last snapshot that was kept, or else the cache file's, which `accept` may not have seen. */
-  get lastGood(): PrefixSnapshot | undefined {
-    return this.#lastGood
+  /** What was last kept, or else read from the cache file, newest first. `accept` may not have seen it. */
+  get kept(): PrefixSnapshot[] {
+    return [this.#lastGood, this.#earlier].flatMap((each) => each ?? [])
+  }
+
+  /** Returns the last accepted snapshot if it has the same contents, or else this one. */
+  newest(snapshot: PrefixSnapshot): PrefixSnapshot {
+    return hasSameContents(snapshot, this.snapshot) ? this.snapshot : snapshot
   }
 
   /** The service has applied this snapshot. The failure of a different one stays in the report. */
@@ -159,14 +169,20 @@ export class LivePrefixes {
 
   /** Caches a snapshot, without reporting that the service uses it. */
   keep(snapshot: PrefixSnapshot): void {
-    const newest = hasSameContents(snapshot, this.snapshot) ? this.snapshot : snapshot
+    this.keepBoth(snapshot, isSame(snapshot, this.#lastGood) ? this.#earlier : undefined)
+  }
+
+  /** Also caches what to return to if the snapshot fails after all. */
+  keepBoth(snapshot: PrefixSnapshot, earlier: PrefixSnapshot | undefined): void {
+    const newest = this.newest(snapshot)
     const wasProvisional = this.#provisional?.clear()
-    const isNew =
-      wasProvisional || this.#lastGood === undefined || !hasSameContents(newest, this.#lastGood)
+    const isNew = !isSame(newest, this.#lastGood) || !isSame(earlier, this.#earlier)
+    const isStale = wasProvisional || this.#hasLoadedSinceSave || this.#cache?.hasFailed
     this.#lastGood = newest
-    if (newest.fromCache || !(isNew || this.#hasLoadedSinceSave || this.#cache?.hasFailed)) return
+    this.#earlier = earlier
+    if (!isNew && (newest.fromCache || !isStale)) return
     this.#hasLoadedSinceSave = false
-    this.#cache?.save(newest)
+    this.#cache?.save({ ...newest, earlier })
   }
 
   /** Resolves once the cache file is written. Idempotent. */
@@ -276,7 +292,7 @@ export class LivePrefixes {
       if (isNew || rejected) await this.#accept(snapshot, previous)
     } catch (error) {
       this.#rejected = { snapshot, error, isLoss }
-      if (!(await this.#useCache())) this.#stop(error)
+      if (!(await this.#useCache()) && !(await this.#useStandIn())) this.#stop(error)
       else if (!this.#closed.aborted) this.#options.onRejected(error, snapshot)
       return
     }
@@ -349,6 +365,21 @@ export class LivePrefixes {
     return true
   }
 
+  async #useStandIn(): Promise<boolean> {
+    if (this.#closed.aborted) return false
+    for (const snapshot of (await this.#options.standIns?.()) ?? []) {
+      try {
+        await this.#accept(snapshot)
+      } catch {
+        continue
+      }
+      this.#accepted = snapshot
+      this.#options.onCurrent?.(snapshot, this)
+      return true
+    }
+    return false
+  }
+
   #stop(reason: unknown): void {
     if (this.#closed.aborted) return
     this.#closed.abort(reason)
@@ -362,4 +393,8 @@ export class LivePrefixes {
     this.#inSync = inSync
     this.#options.onSync?.(inSync)
   }
+}
+
+function isSame(a: PrefixSnapshot | undefined, b: PrefixSnapshot | undefined): boolean {
+  return a === b || (a !== undefined && b !== undefined && hasSameContents(a, b))
 }

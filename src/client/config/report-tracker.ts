@@ -84,13 +84,18 @@ export class ReportTracker {
     this.#rejected = { ...this.#explain(snapshot, objection, this.#accepted), isFailure: false }
   }
 
-  /** `cached` is what to compare with if no snapshot has been in use yet. */
+  /** `cached` is what to compare with if no other contents have been in use. */
   fail(snapshot: PrefixSnapshot, objection: Objection, cached?: PrefixSnapshot): void {
     // A late verdict must not displace the one on the stored settings.
     if (this.#newest(snapshot) !== this.#latest) return
-    const good = this.#worked ?? cached
+    const good = [this.#worked, cached].find((each) => each && !hasSameContents(each, snapshot))
     this.#rejected = { ...this.#explain(snapshot, objection, good), isFailure: true }
     this.#failureCause = this.#rejected.cause
+  }
+
+  /** The service will try the snapshot that has failed again. */
+  retry(): void {
+    if (this.#rejected?.isFailure) this.#rejected = undefined
   }
 
   /** Whether the service has failed to apply the stored settings. */

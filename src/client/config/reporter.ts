@@ -136,6 +136,12 @@ export class Reporter {
     this.#publish()
   }
 
+  /** Withdraws a failure, because the service will try again. */
+  retry(): void {
+    this.#state.retry()
+    this.#publish()
+  }
+
   /**
    * Deletes the report, unless it tells of a failure. After 2 s, it leaves that to the lease.
    * Idempotent.

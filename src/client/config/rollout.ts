@@ -1,96 +1,191 @@
-// Lets the instances of a service take turns at a change. All keys are leased:
-//
-//   queue/LEASE  a lock, which the instances that need the change pass one by one
-//   turns/LEASE  an instance that is restarting
-//   verdict      how many instances may restart at once for a change, which is 0 if it has failed
-//
-// Without a verdict, the lock's holder keeps the lock and tries the change alone. Only the holder
-// watches the turns, and a waiter only its predecessor, so the cost per instance is constant.
+// Carries out the decisions of the rollout machine for one instance. The first instance keeps the
+// lock while it tries a change alone. Only the lock's holder watches the turns, and a waiter only its
+// predecessor. Those who follow leave the record as it is, so the cost per instance is constant.
 
-import { createHash } from 'node:crypto'
 import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
-import { emptyBuffer, prefixRange, toByteString } from '../../base/encoding/bytes.js'
-import { parseJson } from '../../base/encoding/parse-json.js'
-import { messageOf } from '../../base/errors/errors.js'
-import { currentFormat } from '../../base/formats.js'
-import { rolloutFolder } from '../../base/instances/rollout-keys.js'
-import type { Clock } from '../../base/time/clock.js'
-import { FilterType, type KeyValue, putOp, rangeOp } from '../../wire/index.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
+import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { type SettingsState, stateOf } from '../../base/instances/instance-report.js'
+import {
+  advance,
+  decideStart,
+  decideTurn,
+  fallbackStates,
+  isSameState,
+  mayFollow,
+  type RolloutEvent,
+  verdictOn,
+  widthFor,
+} from '../../base/instances/rollout-machine.js'
+import { type Attempt, firstFailureOf, type Verdict } from '../../base/instances/rollout-record.js'
+import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
 import {
   awaitCleanup,
   defaultTtlSeconds,
   Ownership,
   Retries,
   Session,
-  SingleStreamWatch,
-  type StoreCalls,
 } from '../concurrency/index.js'
-import { folderOf } from './prefix-snapshot.js'
+import { type ChangeReading, FleetKeys, type FleetOptions, turnId } from './fleet-keys.js'
+import type { PrefixSnapshot } from './prefix-snapshot.js'
+import type { Identity } from './reporter.js'
 
-/** Nobody renews a verdict's lease, so that it outlives an instance that rejects and then dies. */
-const verdictTtlSeconds = 3600
 const backoff = { firstMs: 250, maxMs: 10_000 }
-const format = currentFormat('rolloutVerdict')
+/** How long each step of a start waits for the cluster. */
+const startTimeoutMs = 5000
+/** How often an instance whose change is older than the candidate looks again. */
+const outdatedPauseMs = 1000
 
-export interface RolloutOptions<Change> {
-  readonly calls: StoreCalls
+export interface RolloutOptions extends FleetOptions {
   readonly clock: Clock
-  /** The prefix of the reports. */
-  readonly under: string
-  readonly prefixes: readonly string[]
-  /** Must be equal on all instances, and reveal no value. */
-  idOf(change: Change): string
-  onWarning(message: string): void
+  readonly identity: Identity
 }
 
-/** The permission to restart. Its methods work in the background, in the order of their calls. */
+/** The permission to try a change. Its methods work in the background, after the earlier notes. */
 export interface Turn {
-  /** Tells the other instances whether the change works. Only the first call counts. */
-  judge(works: boolean): void
-  /** Call once the program is ready again, or has exited for good. */
+  readonly attempt: Attempt
+  /** Call once a program is ready again, or has exited for good. */
   end(): void
+  /** Leaves the turn to expire, so that the instance can return before the next one restarts. */
+  abandon(): void
 }
 
-export interface Admission<Change> {
-  readonly change: Change
-  /** Absent if the change has failed on another instance. */
-  readonly turn?: Turn
+export interface Request {
+  /** The change that is needed by now, so that a further one does not cost the place in the queue. */
+  wanted(): PrefixSnapshot
+  readonly running: PrefixSnapshot | undefined
+  /** Receives the rejection that holds the change back, and undefined once there is none. */
+  onVerdict(verdict: Verdict | undefined): void
 }
 
-/** One instance's part in the rollouts of its service. */
-export class Rollout<Change> {
-  readonly #options: RolloutOptions<Change>
-  readonly #folder: string
+export interface Admission {
+  readonly change: PrefixSnapshot
+  readonly turn: Turn
+}
+
+export interface Fallbacks {
+  /** In the order in which to try them. */
+  readonly snapshots: readonly PrefixSnapshot[]
+  /** The newest that is known to have run for a minute. It may be the stored one. */
+  readonly good?: PrefixSnapshot | undefined
+  /** The revision of a state that has worked, and cannot be read. */
+  readonly lostRevision?: number | undefined
+}
+
+export interface StartDecision {
+  /** Whether to start with a fallback. */
+  readonly defers: boolean
+  readonly verdict?: Verdict | undefined
+  readonly turn?: Turn | undefined
+}
+
+/** One instance's part in the rollouts of its fleet. */
+export class Rollout {
+  readonly #options: RolloutOptions
+  readonly #keys: FleetKeys
   readonly #closed = new CancelSource()
   readonly #pending = new Set<Promise<unknown>>()
-  /** The last verdict that this instance has written or obeyed. */
-  #verdict: { readonly id: string; readonly lease: bigint } | undefined
+  /** Resolves once the notes so far are written. */
+  #noted: Promise<unknown> = Promise.resolve()
+  #hasWarned = false
 
-  constructor(options: RolloutOptions<Change>) {
-    const digest = createHash('sha256').update(JSON.stringify(options.prefixes)).digest('hex')
+  constructor(options: RolloutOptions) {
     this.#options = options
-    this.#folder = rolloutFolder(folderOf(options.under), digest)
+    this.#keys = new FleetKeys(options)
   }
 
   /**
-   * Waits for a turn at the change that is `wanted` by then, so that a further change does not cost
-   * the place in the queue. Outlasts every error, and resolves with undefined if `signal` aborts.
+   * Combines the fleet's last good states with the cached ones. Never fails.
+   * @param stored absent if the stored keys are unusable
+   * @param cached newest first
    */
-  take(wanted: () => Change, signal: CancelSignal): Promise<Admission<Change> | undefined> {
+  fallbacks(
+    stored: PrefixSnapshot | undefined,
+    cached: readonly PrefixSnapshot[],
+    signal: CancelSignal,
+  ): Promise<Fallbacks> {
+    return this.#briefly<Fallbacks>(
+      { snapshots: cached, good: cached.at(-1) },
+      signal,
+      async (signal) => {
+        const reading = await this.#keys.read(signal)
+        const about = stored && (await this.#keys.about(stored, reading, signal))
+        const { record } = about ?? reading
+        const snapshots = [...cached]
+        const find = (state: SettingsState | undefined) =>
+          snapshots.find((each) => isSameState(stateOf(each), state))
+        let lostRevision: number | undefined
+        for (const state of fallbackStates(record, about?.state)) {
+          if (find(state)) continue
+          const snapshot = await this.#keys.snapshotAt(state, signal)
+          if (snapshot) snapshots.push(snapshot)
+          else lostRevision ??= state.revision
+        }
+        const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
+        const rankOf = ({ revision }: PrefixSnapshot) => (revision < failedAt ? revision : 0)
+        snapshots.sort((a, b) => rankOf(b) - rankOf(a))
+        const settled = [find(record.good), cached.at(-1)]
+        const isGood = about !== undefined && isSameState(about.state, record.good)
+        const good = isGood ? stored : snapshots.find((each) => settled.includes(each))
+        return { snapshots, good, lostRevision }
+      },
+    )
+  }
+
+  /** Decides about the stored values at a start, and records the attempt if it is one. Never fails. */
+  start(
+    stored: PrefixSnapshot,
+    hasFallback: boolean,
+    signal: CancelSignal,
+  ): Promise<StartDecision> {
+    return this.#briefly<StartDecision>({ defers: false }, signal, async (signal) => {
+      for (;;) {
+        const reading = await this.#read(stored, signal)
+        const { record, state, traffic } = reading
+        const verdict = verdictOn(record, state)
+        const decision = decideStart(record, state, traffic)
+        if (verdict) this.note(stored)
+        if (!hasFallback || decision === 'use') return { defers: false, verdict }
+        if (decision !== 'attempt') return { defers: true, verdict }
+        const turn = await this.#begin(stored, reading, { phase: 'start' }, signal)
+        if (turn) return { defers: false, turn }
+      }
+    })
+  }
+
+  /**
+   * Waits for a turn, and through any rejection of the change. Outlasts every error, and resolves
+   * with undefined if `signal` aborts.
+   */
+  take(request: Request, signal: CancelSignal): Promise<Admission | undefined> {
     const { clock, onWarning } = this.#options
     const onRetry = (error: unknown): void => {
       if (retries.count === 0) onWarning(`cannot take a turn, retrying: ${messageOf(error)}`)
     }
     const retries = new Retries({ clock, mayRetry: () => true, onRetry }, signal, { backoff })
-    return this.#track(retries.run(() => this.#take(wanted, signal)))
+    const take = async (): Promise<Admission | undefined> => {
+      while (!signal.aborted) {
+        await this.#noted
+        const change = request.wanted()
+        const reading = await this.#read(change, signal)
+        const { record, state, traffic } = reading
+        const decision = decideTurn(record, state, traffic)
+        if (signal.aborted || change !== request.wanted()) continue
+        request.onVerdict(verdictOn(record, state))
+        if (decision === 'outdated') await pause(clock, outdatedPauseMs, signal)
+        else if (decision !== 'rejected') {
+          const admission = await this.#queue(request, signal)
+          if (admission) return admission
+        } else if (await this.#keys.write(reading, record, { signal })) {
+          await this.#keys.untilRecordChanges(reading, signal)
+        }
+      }
+      return undefined
+    }
+    return this.#track(retries.run(take))
   }
 
-  /** Deletes the verdict on an earlier change than this one. */
-  advance(change: Change): void {
-    if (this.#verdict?.id !== this.#options.idOf(change)) this.#deleteVerdict()
-  }
-
-  /** Waits up to 2 s for verdicts to be written and keys to be deleted. */
+  /** Waits up to 2 s for notes to be written and keys to be deleted. */
   async close(): Promise<void> {
     const drain = async (): Promise<void> => {
       while (this.#pending.size > 0) await Promise.all(this.#pending)
@@ -99,125 +194,158 @@ export class Rollout<Change> {
     this.#closed.abort(undefined)
   }
 
-  async #take(wanted: () => Change, signal: CancelSignal): Promise<Admission<Change>> {
-    const { calls, clock, idOf } = this.#options
-    const leasing = { calls, clock, signal, ttlSeconds: defaultTtlSeconds }
+  /**
+   * Tells the fleet, in the background and in the order of the calls. Without an event, it stores
+   * what a reading implies.
+   */
+  note(change: PrefixSnapshot, event?: RolloutEvent): void {
+    const signal = this.#closed
+    const write = async (): Promise<void> => {
+      // The revisions of a cache may be from another history.
+      if (this.#options.newest(change).fromCache) return
+      for (;;) {
+        const reading = await this.#read(change, signal)
+        const { record, state, revision } = reading
+        const next = event ? advance(record, state, event, revision) : record
+        if (await this.#keys.write(reading, next, { signal })) return
+      }
+    }
+    this.#afterNotes(write, (error) => this.#warn(error))
+  }
+
+  #afterNotes(work: () => Promise<unknown>, onError?: (error: unknown) => void): void {
+    const retries = new Retries({ clock: this.#options.clock }, this.#closed)
+    this.#noted = this.#track(this.#noted.then(() => retries.run(work)).catch(onError))
+  }
+
+  /** Resolves with undefined if the change is held back. */
+  async #queue(request: Request, signal: CancelSignal): Promise<Admission | undefined> {
     const observer = { needsServer() {}, waitsFor() {} }
-    const name = this.#key('queue')
-    const lock = await Ownership.acquire({ ...leasing, name, value: emptyBuffer, observer })
-    let session: Session | undefined
+    const queue = { name: this.#keys.queue, value: emptyBuffer, observer }
+    const lock = await Ownership.acquire({ ...this.#leasing(signal), ...queue })
     let keepsLock = false
     try {
-      for (;;) {
-        const { verdict, queued, turns, revision } = await this.#read(lock, signal)
-        const change = wanted()
-        const id = idOf(change)
-        const width = widthOf(verdict, id)
-        if (verdict && width !== undefined) this.#verdict = { id, lease: verdict.lease }
-        if (width === 0) return { change }
-        if (turns >= (width ?? 1)) {
-          await this.#untilTurnEnds(revision, signal)
+      while (!signal.aborted) {
+        const change = request.wanted()
+        const reading = await this.#read(change, signal)
+        const { record, state, traffic } = reading
+        const decision = decideTurn(record, state, traffic)
+        if (decision === 'rejected' || decision === 'outdated') break
+        if (decision === 'wait') {
+          await this.#keys.untilTurnEnds(reading, signal)
           continue
         }
-        session = await Session.open(leasing)
-        const { lease } = session
-        const success = [putOp({ key: this.#key(`turns/${lease.toString(16)}`), lease })]
-        await lock.txnIfHeld(calls, { compare: [], success }, { signal })
-        keepsLock = width === undefined
-        if (!keepsLock && queued === 1) this.#deleteVerdict()
-        return { change, turn: this.#turn(id, session, keepsLock ? lock : undefined) }
+        const follows = decision === 'follow'
+        const { running } = request
+        const turn = await this.#begin(
+          change,
+          reading,
+          { phase: 'turn', lock, follows, running },
+          signal,
+        )
+        if (turn === undefined) continue
+        keepsLock = !follows
+        if (follows && traffic.queued === 1) void this.#track(this.#keys.deleteVerdict(reading))
+        return { change, turn }
       }
-    } catch (error) {
-      if (session !== undefined) void this.#track(session.close())
-      throw error
+      return undefined
     } finally {
       if (!keepsLock) void this.#track(lock.release())
     }
   }
 
-  /** `lock` is present for the instance that tries the change alone. */
-  #turn(id: string, session: Session, lock: Ownership | undefined): Turn {
-    const retries = new Retries({ clock: this.#options.clock }, this.#closed)
-    const publish = async (works: boolean): Promise<void> => {
-      // A failure counts even if an outage has cost this instance its turn.
-      if (!works) return this.#writeVerdict(id, 0)
-      if (lock === undefined) return
-      // By now, every instance that needs the change is queued, including this one.
-      const { queued } = await this.#read(lock, this.#closed)
-      if (queued > 1) await this.#writeVerdict(id, Math.max(1, Math.floor(queued / 4)), lock)
+  /** Resolves with undefined if the record has changed since the reading. */
+  async #begin(
+    change: PrefixSnapshot,
+    reading: ChangeReading,
+    { phase, lock, follows, running }: Beginning,
+    signal: CancelSignal,
+  ): Promise<Turn | undefined> {
+    const { host, pid } = this.#options.identity
+    const { record, state, revision } = reading
+    const session = await Session.open(this.#leasing(signal))
+    const attempt = { id: turnId(session.lease), host, pid, phase }
+    const from = running?.fromCache === false ? stateOf(running) : undefined
+    const began = { type: 'began', attempt, running: from } as const
+    const next = follows ? record : advance(record, state, began, revision)
+    const close = () => void this.#track(session.close())
+    try {
+      if (!(await this.#keys.write(reading, next, { signal, lock, turn: session.lease }))) {
+        close()
+        return undefined
+      }
+    } catch (error) {
+      // The write may have been applied.
+      this.note(change, { type: 'withdrawn', id: attempt.id })
+      void this.#track(this.#noted.then(close))
+      throw error
     }
-    let judged: Promise<unknown> | undefined
-    const release = () => Promise.all([lock?.release(), session.close()])
+    const kept = follows ? undefined : lock
+    const release = (closeSession: () => void): void => {
+      void this.#track(this.#noted.then(() => Promise.all([kept?.release(), closeSession()])))
+    }
     return {
-      judge: (works) => {
-        judged ??= this.#track(retries.run(() => publish(works)).finally(() => lock?.release()))
+      attempt,
+      end: () => {
+        if (kept) this.#afterNotes(() => this.#letOthersFollow(change, kept))
+        release(close)
       },
-      end: () => void this.#track(Promise.resolve(judged).then(release)),
+      abandon: () => release(() => session.lose('the turn was abandoned')),
     }
   }
 
-  async #read(lock: Ownership, signal: CancelSignal) {
-    const success = [
-      rangeOp({ key: this.#key('verdict') }),
-      rangeOp({ ...this.#range('queue/'), countOnly: true }),
-      rangeOp({ ...this.#range('turns/'), countOnly: true }),
-    ]
-    const { calls } = this.#options
-    const { header, responses } = await lock.txnIfHeld(calls, { compare: [], success }, { signal })
-    const [verdict, queue, turns] = responses.map(({ responseRange }) => responseRange)
-    return {
-      verdict: verdict?.kvs[0],
-      queued: queue?.count ?? 0,
-      turns: turns?.count ?? 0,
-      revision: header?.revision ?? 0,
+  async #letOthersFollow(change: PrefixSnapshot, lock: Ownership): Promise<void> {
+    const reading = await this.#read(change, this.#closed)
+    // By now, every instance that needs the change is queued, including this one.
+    const { queued } = reading.traffic
+    if (queued > 1 && mayFollow(reading.record, reading.state)) {
+      await this.#keys.setWidth(reading, widthFor(queued), lock, this.#closed)
     }
   }
 
-  async #untilTurnEnds(after: number, signal: CancelSignal): Promise<void> {
-    const filters = [FilterType.NOPUT]
-    const request = { ...this.#range('turns/'), startRevision: after + 1, filters }
-    const watch = new SingleStreamWatch(this.#options.calls, request, { signal })
-    await watch.next().finally(() => watch.close())
-    if (signal.aborted) throw signal.reason
+  async #read(change: PrefixSnapshot, signal: CancelSignal): Promise<ChangeReading> {
+    return this.#keys.about(change, await this.#keys.read(signal), signal)
   }
 
-  async #writeVerdict(id: string, width: number, ifHeld?: Ownership): Promise<void> {
-    const { calls } = this.#options
-    const options = { signal: this.#closed }
-    const { id: lease } = await calls.leaseGrant({ ttl: verdictTtlSeconds }, options)
-    const value = Buffer.from(JSON.stringify({ format, change: id, width }))
-    const request = { compare: [], success: [putOp({ key: this.#key('verdict'), value, lease })] }
-    await (ifHeld?.txnIfHeld(calls, request, options) ?? calls.txn(request, options))
-    this.#verdict = { id, lease }
+  /** A start does not depend on the record. */
+  async #briefly<T>(
+    otherwise: T,
+    signal: CancelSignal,
+    work: (signal: CancelSignal) => Promise<T>,
+  ): Promise<T> {
+    const timeoutError = () => new MetastoreError('deadline-exceeded')
+    const deadline = { clock: this.#options.clock, timeoutMs: startTimeoutMs, signal, timeoutError }
+    try {
+      return await withDeadline(deadline, work)
+    } catch (error) {
+      if (!signal.aborted) this.#warn(error)
+      return otherwise
+    }
   }
 
-  /** A newer verdict has another lease, and stays. */
-  #deleteVerdict(): void {
-    if (this.#verdict === undefined) return
-    void this.#track(this.#options.calls.leaseRevoke({ id: this.#verdict.lease }))
-    this.#verdict = undefined
+  #warn(error: unknown): void {
+    if (this.#hasWarned || this.#closed.aborted) return
+    this.#hasWarned = true
+    this.#options.onWarning(`cannot use the rollout record: ${messageOf(error)}`)
   }
 
-  /** Ignores a failure: keys expire, and without a verdict the next instance tries alone. */
+  #leasing(signal: CancelSignal) {
+    const { calls, clock } = this.#options
+    return { calls, clock, signal, ttlSeconds: defaultTtlSeconds }
+  }
+
+  /** Ignores a failure: keys expire, and without a width the next instance tries alone. */
   #track<T>(work: Promise<T>): Promise<T | undefined> {
     const settled = work.catch(() => undefined).finally(() => this.#pending.delete(settled))
     this.#pending.add(settled)
     return settled
   }
-
-  #key(name: string): Buffer {
-    return Buffer.from(this.#folder + name)
-  }
-
-  #range(name: string): { readonly key: Buffer; readonly rangeEnd: Buffer } {
-    return prefixRange(toByteString(this.#key(name)))
-  }
 }
 
-/** Returns undefined unless the key is a readable verdict on this change. */
-function widthOf(verdict: KeyValue | undefined, id: string): number | undefined {
-  const fields: Record<string, unknown> = Object(verdict && parseJson(verdict.value.toString()))
-  const { width } = fields
-  const isValid = fields.format === format && typeof width === 'number' && width >= 0
-  return isValid && fields.change === id ? width : undefined
+interface Beginning {
+  readonly phase: 'turn' | 'start'
+  readonly lock?: Ownership
+  /** The change has worked on another instance. */
+  readonly follows?: boolean
+  readonly running?: PrefixSnapshot | undefined
 }

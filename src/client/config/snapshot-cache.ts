@@ -9,15 +9,25 @@ import { currentFormat } from '../../base/formats.js'
 import type { PrefixSnapshot } from './prefix-snapshot.js'
 
 const format = currentFormat('configCache')
+const earlierFormat = currentFormat('cacheFallback')
 
 /** Format 2 adds a fourth element, which is ignored. Format 1 is written, as every release reads it. */
 type CachedEntry = readonly [key: string, value: string, modRevision: number]
 
 /** Keys and values are Latin-1 strings, which keeps any bytes intact and ASCII readable. */
-interface CachedData {
-  readonly prefixes: readonly string[]
+interface CachedKeys {
   readonly revision: number
   readonly layers: readonly CachedEntry[][]
+}
+
+interface CachedData extends CachedKeys {
+  readonly prefixes: readonly string[]
+  readonly earlier?: (CachedKeys & { readonly format: number }) | undefined
+}
+
+export interface CachedSnapshot extends PrefixSnapshot {
+  /** What to return to if this one fails after all. */
+  readonly earlier?: PrefixSnapshot | undefined
 }
 
 /** Where a cache keeps its text. */
@@ -50,7 +60,7 @@ export class SnapshotCache {
   readonly #storage: CacheStorage
   readonly #prefixes: readonly string[]
   readonly #onError: (error: Error) => void
-  #pending: PrefixSnapshot | undefined
+  #pending: CachedSnapshot | undefined
   #writing: Promise<void> | undefined
   #hasFailed = false
 
@@ -65,7 +75,7 @@ export class SnapshotCache {
     return this.#hasFailed
   }
 
-  async read(): Promise<PrefixSnapshot | undefined> {
+  async read(): Promise<CachedSnapshot | undefined> {
     try {
       const text = await this.#storage.read()
       return text === undefined ? undefined : decode(text, this.#prefixes)
@@ -80,7 +90,7 @@ export class SnapshotCache {
   }
 
   /** Saves in the background. Of the snapshots that arrive during a write, only the last is saved. */
-  save(snapshot: PrefixSnapshot): void {
+  save(snapshot: CachedSnapshot): void {
     this.#pending = snapshot
     this.#writing ??= this.#writePending()
   }
@@ -127,9 +137,15 @@ async function readCacheText(path: string): Promise<string | undefined> {
   }
 }
 
-function encode({ revision, layers }: PrefixSnapshot, prefixes: readonly string[]): string {
-  const data: CachedData = {
-    prefixes,
+function encode(snapshot: CachedSnapshot, prefixes: readonly string[]): string {
+  const earlier = snapshot.earlier && { format: earlierFormat, ...encodeKeys(snapshot.earlier) }
+  const data: CachedData = { prefixes, ...encodeKeys(snapshot), earlier }
+  const text = JSON.stringify(data)
+  return `{"format":1,"sha256":"${digestOf(text)}","data":${text}}\n`
+}
+
+function encodeKeys({ revision, layers }: PrefixSnapshot): CachedKeys {
+  return {
     revision,
     layers: layers.map((layer) =>
       layer.map(
@@ -141,11 +157,9 @@ function encode({ revision, layers }: PrefixSnapshot, prefixes: readonly string[
       ),
     ),
   }
-  const text = JSON.stringify(data)
-  return `{"format":1,"sha256":"${digestOf(text)}","data":${text}}\n`
 }
 
-function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {
+function decode(text: string, prefixes: readonly string[]): CachedSnapshot {
   let file: { format?: unknown; sha256?: unknown; data?: CachedData } | null = null
   try {
     file = JSON.parse(text)
@@ -160,6 +174,11 @@ function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {
   if (JSON.stringify(data.prefixes) !== JSON.stringify(prefixes)) {
     throw new Error(`it belongs to another prefix (${quote(data.prefixes.join(', '))})`)
   }
+  const earlier = data.earlier?.format === earlierFormat ? decodeKeys(data.earlier) : undefined
+  return earlier ? { ...decodeKeys(data), earlier } : decodeKeys(data)
+}
+
+function decodeKeys(data: CachedKeys): PrefixSnapshot {
   const layers = data.layers.map((layer) =>
     layer.map(([key, value, modRevision]) => ({
       key: Buffer.from(key, 'latin1'),

@@ -1,6 +1,5 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
-import { stateOf } from '../../../base/instances/instance-report.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { StoreCalls } from '../../../client/concurrency/index.js'
 import type { Objection } from '../../../client/config/report-tracker.js'
@@ -30,6 +29,7 @@ import {
   VariableError,
 } from './environment.js'
 import { type Probe, readinessOf } from './readiness.js'
+import { Rolling } from './rolling.js'
 import { SchemaError } from './settings-schema.js'
 import { type Environment, type OnChange, type Program, Supervisor } from './supervisor.js'
 
@@ -98,11 +98,27 @@ export class Instance {
     const { environmentOf, sourceOf, fallbackOf } = environmentsOf(this.#settings, warn)
     let live: LivePrefixes | undefined
     const reporter = reporterOf(under, calls, { prefixes }, stderr, { clock, identity })
-    const idOf = (environment: Environment) => JSON.stringify(stateOf(sourceOf(environment)).marks)
+    const newest = (snapshot: PrefixSnapshot) => live?.newest(snapshot) ?? snapshot
     const rollout =
       onChange === 'rolling' && under !== undefined
-        ? new Rollout({ calls, clock, under: under, prefixes, idOf, onWarning: warn })
+        ? new Rollout({ calls, clock, identity, under, prefixes, newest, onWarning: warn })
         : undefined
+    const rolling =
+      rollout &&
+      new Rolling({
+        clock,
+        identity,
+        rollout,
+        report,
+        sourceOf,
+        fallbackOf,
+        keep: (snapshot, earlier) => live?.keepBoth(snapshot, earlier),
+        onCrashed: () => reporter?.stop(),
+        onRejected: (snapshot, reason, good) => reporter?.fail(snapshot, { reason }, good),
+        onLifted: () => reporter?.retry(),
+      })
+    const { signal } = this.#loading
+    let offered: Environment = new Map()
     const needsVerdict = (reporter ?? cache ?? probe ?? minReadyMs) !== undefined
     // Without an action, a change is meant for the next start, which may fall in an outage.
     let cachesUntried = false
@@ -112,7 +128,7 @@ export class Instance {
       killTimeoutMs: killTimeoutMs ?? defaultKillTimeoutMs,
       killsAfterStop: killTimeoutMs !== undefined,
       report,
-      rollout,
+      rolling,
       readiness: needsVerdict
         ? readinessOf({ probe, timeoutMs: readyTimeoutMs, minReadyMs, clock, report })
         : undefined,
@@ -137,10 +153,14 @@ export class Instance {
         required: required.map((prefix) => Buffer.from(prefix)),
         keepsLastKeys: true,
         cacheFile: cache,
-        signal: this.#loading.signal,
+        signal,
         reporter,
         awaitsVerdict: true,
-        accept: (snapshot) => supervisor.offer(environmentOf(snapshot)),
+        accept: (snapshot) => {
+          offered = environmentOf(snapshot)
+          supervisor.offer(offered)
+        },
+        standIns: async () => (await rollout?.fallbacks(undefined, [], signal))?.snapshots ?? [],
         onCurrent: (snapshot) => {
           reporter?.accept(snapshot)
           if (cachesUntried) live?.keep(snapshot)
@@ -153,13 +173,17 @@ export class Instance {
         onWarning: warn,
         onError,
       })
-      this.#loading.signal.throwIfAborted()
+      signal.throwIfAborted()
       const { snapshot } = live
       if (snapshot.fromCache)
         report(`starting from the cache file, at revision ${snapshot.revision}`)
+      else if (live.error !== undefined) report(`starting with revision ${snapshot.revision}`)
       for (const layer of layersOf(snapshot, prefixes)) warnAbout(layer, options, warn)
+      const isStored = !snapshot.fromCache && live.error === undefined
+      const first = await rolling?.start(offered, isStored, live.kept, signal)
+      signal.throwIfAborted()
       this.#started = supervisor
-      const exited = supervisor.run(rollout && fallbackOf(live.lastGood))
+      const exited = supervisor.run(first)
       const followsChanges = onChange !== 'none' || cache !== undefined || reporter !== undefined
       if (!followsChanges) await live.close()
       return await exited
@@ -167,6 +191,7 @@ export class Instance {
       if (this.#interruption === undefined) throw error
       return exitCodeOf(this.#interruption)
     } finally {
+      rolling?.end()
       await Promise.all([live?.close(), reporter?.close(), rollout?.close()])
     }
   }
@@ -186,11 +211,12 @@ function environmentsOf(
     sources.set(environment, snapshot)
     return environment
   }
-  const fallbackOf = (cached: PrefixSnapshot | undefined): Environment | undefined => {
+  const fallbackOf = (snapshot: PrefixSnapshot): Environment | undefined => {
     try {
-      return cached && environmentOf(cached)
+      return environmentOf(snapshot)
     } catch (error) {
-      warn(`the cache file cannot serve as a fallback: ${messageOf(error)}`)
+      const source = snapshot.fromCache ? 'the cache file' : `revision ${snapshot.revision}`
+      warn(`${source} cannot serve as a fallback: ${messageOf(error)}`)
       return undefined
     }
   }

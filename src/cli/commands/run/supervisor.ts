@@ -1,6 +1,5 @@
 import { constants } from 'node:os'
 import type { Clock } from '../../../base/time/clock.js'
-import type { Rollout, Turn } from '../../../client/config/rollout.js'
 import { QuietPeriod } from '../quiet-period.js'
 
 export type Environment = ReadonlyMap<string, string>
@@ -35,6 +34,26 @@ export type Readiness = (
 
 export type OnChange = 'restart' | 'rolling' | 'none' | { readonly signal: NodeJS.Signals }
 
+/** Decides when a rolling instance restarts, and with what. It hears of each start's outcome. */
+export interface RollingPolicy {
+  /** Calls `onTurn` once the program may restart with what is `wanted`, unless `signal` aborts. */
+  take(
+    wanted: () => Environment,
+    signal: AbortSignal,
+    onTurn: (change: Environment) => void,
+  ): Promise<void>
+  /** Another change may be wanted than when the wait for a turn began. */
+  reconsider(wanted: Environment): void
+  started(): void
+  ready(environment: Environment): void
+  /** Whether an exit with this code is a failure of the values. */
+  minds(code: number): boolean
+  /** Returns what to start next, if anything. */
+  failed(reason: string): Environment | undefined
+  /** This process has been asked to stop. */
+  stop(): void
+}
+
 export interface SupervisorOptions {
   readonly clock: Clock
   readonly onChange: OnChange
@@ -47,10 +66,10 @@ export interface SupervisorOptions {
   /** Without it, a program is ready as soon as it has been started or signaled. */
   readonly readiness?: Readiness | undefined
   /** Present exactly if `onChange` is `rolling`. */
-  readonly rollout?: Pick<Rollout<Environment>, 'take' | 'advance'> | undefined
+  readonly rolling?: RollingPolicy | undefined
   /** The program is ready with the variables of this offer, or has completed with them. */
   readonly onApplied?: (environment: Environment) => void
-  /** The program has failed before it was ready. The reason quotes no value. */
+  /** Without `rolling`, the program has failed before it was ready. The reason quotes no value. */
   readonly onFailed?: (environment: Environment, reason: string) => void
   /** The program is about to be stopped for a restart. */
   readonly onRestart?: () => void
@@ -75,15 +94,10 @@ export class Supervisor {
   readonly #requestedCodes = new Set<number>()
   /** Set until the program is ready. */
   #trial: AbortController | undefined
-  /** What the program was last ready with. */
-  #good: Environment | undefined
-  /** In a rollout, the offer that has failed here or on another instance. */
-  #failed: Environment | undefined
   /** In a rollout, what to start once the program has exited. */
   #next: Environment | undefined
   /** Set while waiting for a turn. */
   #queued: AbortController | undefined
-  #turn: Turn | undefined
 
   constructor(options: SupervisorOptions) {
     this.#options = options
@@ -96,16 +110,17 @@ export class Supervisor {
   /**
    * Starts the program with the offered environment, and resolves with its exit code once it exits
    * other than for a restart.
-   * @param lastGood what a rolling instance returns to if the first start fails
+   * @param first what a rolling instance starts with instead
    */
-  async run(lastGood?: Environment): Promise<number> {
-    const { rollout, killsAfterStop } = this.#options
-    this.#good = lastGood
+  async run(first?: Environment): Promise<number> {
+    const { rolling, killsAfterStop } = this.#options
+    this.#next = first
     this.#wanted = this.#offered
     for (;;) {
       this.#applied = this.#next ?? this.#wanted
       this.#next = undefined
       this.#program = this.#options.spawn(this.#applied)
+      rolling?.started()
       if (this.#program.hasStarted) this.#startTrial(this.#program)
       const code = await this.#program.exited
       const wasTerminated = this.#terminated !== undefined
@@ -116,11 +131,10 @@ export class Supervisor {
       }
       await this.#terminated
       this.#terminated = undefined
-      const isRestart = rollout === undefined ? wasTerminated : this.#next !== undefined
+      const isRestart = rolling === undefined ? wasTerminated : this.#next !== undefined
       if (isRestart && this.#stoppedBy === undefined) continue
       this.#program = undefined
       this.#quiet.cancel()
-      this.#endTurn()
       // A program that never became ready has failed, however politely it shuts down.
       return wasTerminated && this.#stoppedBy === undefined ? code || 1 : code
     }
@@ -141,6 +155,7 @@ export class Supervisor {
   receive(signal: NodeJS.Signals): void {
     if (stopRequests.includes(signal)) {
       this.#stoppedBy = signal
+      this.#options.rolling?.stop()
       this.#leaveQueue()
     }
     this.#requestedCodes.add(128 + constants.signals[signal])
@@ -149,13 +164,12 @@ export class Supervisor {
   }
 
   #apply(): void {
-    const { onChange, rollout, report } = this.#options
+    const { onChange, rolling, report } = this.#options
     const program = this.#program
     // A restart that is under way picks up the change.
     if (program === undefined || this.#terminated !== undefined) return
     // The other instances wait for the outcome of a trial, so a rollout does not cut it short.
-    if (rollout && (this.#trial !== undefined || this.#wanted === this.#failed)) return
-    rollout?.advance(this.#wanted)
+    if (rolling && this.#trial !== undefined) return
     const names = changedNames(this.#applied, this.#wanted).join(', ')
     if (names === '') {
       this.#leaveQueue()
@@ -170,30 +184,18 @@ export class Supervisor {
       if (this.#trial === undefined) this.#startTrial(program)
     } else if (this.#stoppedBy !== undefined) {
       report(`not restarting after ${this.#stoppedBy}: changed ${names}`)
-    } else if (rollout === undefined) {
+    } else if (rolling === undefined) {
       this.#restart(program, this.#wanted)
     } else if (this.#queued === undefined) {
       report(`waiting for a turn: changed ${names}`)
-      void this.#restartInTurn(program)
-    }
-  }
-
-  async #restartInTurn(program: Program): Promise<void> {
-    const { rollout, report } = this.#options
-    this.#queued = new AbortController()
-    const { signal } = this.#queued
-    const admission = await rollout?.take(() => this.#wanted, signal)
-    if (admission === undefined || signal.aborted) return admission?.turn?.end()
-    this.#queued = undefined
-    this.#turn = admission.turn
-    if (admission.turn === undefined) {
-      report('keeping the current environment: the change has failed on another instance')
-      this.#failed = admission.change
-      this.#apply()
-    } else {
-      this.#next = admission.change
-      this.#restart(program, admission.change)
-    }
+      this.#queued = new AbortController()
+      const onTurn = (change: Environment): void => {
+        this.#queued = undefined
+        this.#next = change
+        this.#restart(program, change)
+      }
+      void rolling.take(() => this.#wanted, this.#queued.signal, onTurn)
+    } else rolling.reconsider(this.#wanted)
   }
 
   #restart(program: Program, environment: Environment): void {
@@ -204,7 +206,7 @@ export class Supervisor {
   }
 
   #startTrial(program: Program): void {
-    const { readiness, rollout } = this.#options
+    const { readiness, rolling } = this.#options
     const tried = this.#applied
     if (readiness === undefined) {
       this.#pass(tried)
@@ -215,15 +217,13 @@ export class Supervisor {
     const onOverdue = (reason: string): void => {
       if (this.#stoppedBy !== undefined) return
       this.#fail(reason)
-      if (rollout !== undefined) this.#terminate(program, true)
+      if (rolling !== undefined) this.#terminate(program, true)
     }
     void readiness(tried, signal, onOverdue).then(() => {
       if (signal.aborted) return
       this.#trial = undefined
       // A program that is shutting down proves nothing.
       if (this.#stoppedBy !== undefined) return
-      this.#turn?.judge(true)
-      this.#endTurn()
       const wasSignaled = changedNames(tried, this.#applied).length > 0
       this.#pass(wasSignaled ? tried : this.#applied)
       if (wasSignaled) this.#startTrial(program)
@@ -235,31 +235,23 @@ export class Supervisor {
   #judgeExit({ hasStarted }: Program, code: number): void {
     const wasReady = hasStarted && this.#trial === undefined
     this.#endTrial()
-    if (wasReady || this.#stoppedBy !== undefined || this.#requestedCodes.has(code)) return
+    if (this.#stoppedBy !== undefined || this.#requestedCodes.has(code)) return
+    const isFailure = this.#options.rolling?.minds(code) ?? (!wasReady && code !== 0)
+    const when = wasReady ? 'within a minute of its start' : 'before it was ready'
     if (!hasStarted) this.#fail('the program could not be started')
-    // A turn restarts a service. If its exit passed for a completed job, every instance would follow.
-    else if (code === 0 && this.#turn === undefined) this.#pass(this.#applied)
-    else this.#fail(`the program exited with code ${code} before it was ready`)
+    else if (isFailure) this.#fail(`the program exited with code ${code} ${when}`)
+    else if (!wasReady) this.#pass(this.#applied)
   }
 
   #pass(environment: Environment): void {
-    this.#good = environment
+    this.#options.rolling?.ready(environment)
     this.#options.onApplied?.(environment)
   }
 
   #fail(reason: string): void {
-    const { rollout, onFailed, report } = this.#options
-    const [failed, good] = [this.#applied, this.#good]
-    this.#turn?.judge(false)
-    if (rollout && failed === good) {
-      report(`the last good environment fails too: ${reason}`)
-      return
-    }
-    onFailed?.(failed, reason)
-    if (!rollout || good === undefined || changedNames(failed, good).length === 0) return
-    report('returning to the last good environment')
-    this.#failed = failed
-    this.#next = good
+    const { rolling, onFailed } = this.#options
+    if (rolling) this.#next = rolling.failed(reason)
+    else onFailed?.(this.#applied, reason)
   }
 
   #endTrial(): void {
@@ -270,11 +262,6 @@ export class Supervisor {
   #leaveQueue(): void {
     this.#queued?.abort()
     this.#queued = undefined
-  }
-
-  #endTurn(): void {
-    this.#turn?.end()
-    this.#turn = undefined
   }
 
   #terminate(program: Program, mayKill: boolean): void {
@@ -298,7 +285,7 @@ export class Supervisor {
   }
 }
 
-function changedNames(before: Environment, after: Environment): string[] {
+export function changedNames(before: Environment, after: Environment): string[] {
   const names = new Set([...before.keys(), ...after.keys()])
   return [...names].filter((name) => before.get(name) !== after.get(name))
 }

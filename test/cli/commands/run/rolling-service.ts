@@ -82,7 +82,10 @@ export async function expectSafeDeploys(endpoint: string): Promise<void> {
         expect(readFileSync(`${folder.path}/${port}`, 'utf8')).toContain('"two"')
     }
     await deploy('two', 0, 'current')
-    await waitFor('only the reports', async () => (await client.list('live/')).length === 4)
+    await waitFor(
+      'the reports and the record',
+      async () => (await client.list('live/')).length === 5,
+    )
   } finally {
     isDone = true
     await requests

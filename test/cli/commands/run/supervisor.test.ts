@@ -8,7 +8,6 @@ async function play(onChange, steps: string): Promise<string> {
   const clock = new FakeClock()
   const events = []
   const note = (what) => (environment) => events.push(`${what} ${environment.get('A')}`)
-  const turn = { judge: (works) => works || events.push('veto'), end: () => events.push('end') }
   const actions = {
     set(value) {
       supervisor.offer(new Map([['A', value]]))
@@ -17,17 +16,11 @@ async function play(onChange, steps: string): Promise<string> {
     ready: () => clock.advance(3000),
     send: (signal) => supervisor.receive(signal),
   }
-  const take = (wanted) =>
-    new Promise((resolve) => {
-      actions.admit = () => resolve({ change: wanted(), turn })
-      actions.hold = () => resolve({ change: wanted() })
-    })
   const supervisor = new Supervisor({
     clock,
     onChange,
     killTimeoutMs: 10_000,
     report() {},
-    rollout: onChange === 'rolling' ? { take, advance() {} } : undefined,
     readiness(environment, signal, onOverdue) {
       actions.overdue = onOverdue
       return readinessOf({ clock })(environment, signal, onOverdue)
@@ -64,23 +57,6 @@ test.each([
   ['restart', 'overdue, ready', 'fails 1, works 1'],
   [{ signal: 'SIGHUP' }, 'ready, set 2, exit 2', 'works 1, fails 2, exit 2'],
   [{ signal: 'SIGHUP' }, 'set 2, ready, ready', 'works 1, works 2'],
-  ['rolling', 'overdue', 'fails 1, exit 1'],
 ])('readiness with %j: %s', async (onChange, steps, expected) => {
   expect(await play(onChange, steps)).toBe(expected)
-})
-
-test.each([
-  ['admit, ready, exit 2', 'start 2, end, works 2, exit 2'],
-  ['admit, exit 0, ready', 'start 2, veto, fails 2, start 1, end, works 1'],
-  ['admit, overdue, ready', 'start 2, veto, fails 2, start 1, end, works 1'],
-  ['admit, exit 2, exit 3', 'start 2, veto, fails 2, start 1, veto, end, exit 3'],
-  ['admit, send SIGTERM, exit 143', 'start 2, end, exit 143'],
-  ['admit, set 3, ready, admit', 'start 2, end, works 2, start 3'],
-  ['admit, set 3, exit 2, ready, admit', 'start 2, veto, fails 2, start 1, end, works 1, start 3'],
-  ['set 3, admit', 'start 3'],
-  ['set 1, admit', 'works 1, end'],
-  ['send SIGTERM, admit', 'end'],
-  ['hold, admit, set 3, admit', 'start 3'],
-])('a rolling change from 1 to 2: %s', async (steps, expected) => {
-  expect(await play('rolling', `ready, set 2, ${steps}`)).toBe(`works 1, ${expected}`)
 })
