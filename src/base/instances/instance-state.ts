@@ -5,6 +5,15 @@ import type { InstanceReport, PrefixMark, SettingsState } from './instance-repor
 /** `unknown` means that the reader may read none of the instance's prefixes. */
 export type InstanceState = 'current' | 'behind' | 'rejecting' | 'unknown'
 
+export interface Instance {
+  /** The key of its report. */
+  readonly key: string
+  readonly report: InstanceReport
+  readonly state: InstanceState
+  /** Those of its prefixes that the reader may not read. */
+  readonly unreadable: readonly string[]
+}
+
 /** One of an instance's prefixes, as it is stored now. */
 export interface StoredPrefix {
   readonly mark: PrefixMark

@@ -1,9 +1,14 @@
 // Instances take turns through keys among their reports, so that they need no further permission.
 // Also runs in the browser.
 
+/** Holds the {@link rolloutFolder} of every fleet. */
+export function rolloutsFolder(reportFolder: string): string {
+  return `${reportFolder}.rollout/`
+}
+
 /** `digest` is hexadecimal, and identifies the watched prefixes. */
 export function rolloutFolder(reportFolder: string, digest: string): string {
-  return `${reportFolder}.rollout/${digest.slice(0, 16)}/`
+  return `${rolloutsFolder(reportFolder)}${digest.slice(0, 16)}/`
 }
 
 export function isRolloutKey(key: string): boolean {

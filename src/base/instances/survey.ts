@@ -1,6 +1,7 @@
 // Turns snapshots of the reports and the settings into a list of instances. It does no I/O.
 // Also runs in the browser.
 
+import { type Fleet, isMember, judgeMember, type StoredRecord, standingOf } from './fleets.js'
 import {
   type InstanceReport,
   markOf,
@@ -8,13 +9,11 @@ import {
   type PrefixMark,
   parseReport,
 } from './instance-report.js'
-import {
-  type InstanceState,
-  isSameMark,
-  judgeInstance,
-  type StoredPrefix,
-} from './instance-state.js'
-import { isRolloutKey } from './rollout-keys.js'
+import { type Instance, isSameMark, judgeInstance, type StoredPrefix } from './instance-state.js'
+import { isRecordKey, isRolloutKey } from './rollout-keys.js'
+import { type ParsedRecord, parseRecord } from './rollout-record.js'
+
+export type { Instance }
 
 /** The distinct prefixes of all instances together. A reader follows each of them. */
 const maxPrefixes = 500
@@ -30,19 +29,12 @@ export interface ReportEntry extends SettingEntry {
   readonly value: { toString(): string }
 }
 
-export interface Instance {
-  /** The key of its report. */
-  readonly key: string
-  readonly report: InstanceReport
-  readonly state: InstanceState
-  /** Those of its prefixes that the reader may not read. */
-  readonly unreadable: readonly string[]
-}
-
 /** The instances at one revision. */
 export interface InstanceSurvey {
   readonly revision: number
   readonly instances: readonly Instance[]
+  /** Those that have a rollout record. */
+  readonly fleets: readonly Fleet[]
   readonly skipped: Reports['skipped']
 }
 
@@ -53,28 +45,32 @@ export interface Scope {
 }
 
 export interface Reports {
-  /** What the reports name, by ID. */
+  /** What the reports and the records of rejections name, by ID. */
   readonly scopes: ReadonlyMap<string, Scope>
   readonly found: readonly { key: string; report: InstanceReport; writtenAt: number }[]
+  readonly records: readonly StoredRecord[]
   readonly skipped: readonly { key: string; problem: string }[]
 }
 
 /** Snapshots share the entries of unchanged keys. */
-const parsedEntries = new WeakMap<ReportEntry, ParsedReport>()
+const parsedEntries = new WeakMap<ReportEntry, ParsedReport | ParsedRecord>()
 
 export function readReports(entries: readonly ReportEntry[]): Reports {
   const found: Reports['found'][number][] = []
   const skipped: Reports['skipped'][number][] = []
+  const records: StoredRecord[] = []
   for (const entry of entries) {
+    const key = entry.key.toString()
+    if (isRolloutKey(key) && !isRecordKey(key)) continue
     const parsed = parsedEntries.get(entry) ?? parseEntry(entry)
     parsedEntries.set(entry, parsed)
-    const key = entry.key.toString()
-    if (isRolloutKey(key)) continue
     if ('problem' in parsed) skipped.push({ key, problem: parsed.problem })
+    else if ('record' in parsed) records.push({ key, ...parsed, writtenAt: entry.modRevision })
     else found.push({ key, report: parsed.report, writtenAt: entry.modRevision })
   }
-  const scopes = found.flatMap(({ report }) => scopesOf(report))
-  return { found, skipped, scopes: new Map(scopes.map((scope) => [idOf(scope), scope])) }
+  const rejected = records.map(({ record }) => record).filter(({ candidate }) => candidate?.verdict)
+  const scopes = [...found.map(({ report }) => report), ...rejected].flatMap(scopesOf)
+  return { found, records, skipped, scopes: new Map(scopes.map((scope) => [idOf(scope), scope])) }
 }
 
 /** @throws if there are too many to follow */
@@ -85,7 +81,10 @@ export function checkScopeCount({ size }: Reports['scopes']): void {
   )
 }
 
-function scopesOf({ prefixes, exact = false }: InstanceReport): Scope[] {
+/** The part of a report or a record that says which keys it is about. */
+export type Followed = Pick<InstanceReport, 'prefixes' | 'exact'>
+
+export function scopesOf({ prefixes, exact = false }: Followed): Scope[] {
   return prefixes.map((prefix) => ({ prefix, exact }))
 }
 
@@ -93,7 +92,13 @@ function idOf({ prefix, exact }: Scope): string {
   return `${exact ? 'key' : 'prefix'} ${prefix}`
 }
 
-function parseEntry({ value, isLeased }: ReportEntry): ParsedReport {
+function parseEntry({
+  key,
+  value,
+  modRevision,
+  isLeased,
+}: ReportEntry): ParsedReport | ParsedRecord {
+  if (isRecordKey(key.toString())) return parseRecord(value.toString(), modRevision)
   const parsed = parseReport(value.toString())
   // An import or a mirror can leave a copy, which no instance would ever update.
   return 'report' in parsed && !isLeased ? { problem: 'not attached to a lease' } : parsed
@@ -110,7 +115,7 @@ export class Surveyor {
   /** `settings` has the keys of each scope that may be read, by ID. */
   survey(
     revision: number,
-    { found, skipped }: Reports,
+    { found, records, skipped }: Reports,
     settings: ReadonlyMap<string, readonly SettingEntry[]>,
   ): InstanceSurvey {
     const observed = new Map<string, Observed>()
@@ -121,14 +126,24 @@ export class Surveyor {
         before && isSameMark(unleased, before.unleased) ? before.settledAt : revision
       observed.set(id, { mark: markOf(entries), unleased, settledAt })
     }
+    const storedOf = (followed: Followed) =>
+      scopesOf(followed).map((each) => observed.get(idOf(each)))
     const judged = found.map(({ key, report, writtenAt }) => {
-      const stored = scopesOf(report).map((scope) => observed.get(idOf(scope)))
+      const stored = storedOf(report)
       const unreadable = report.prefixes.filter((_, at) => stored[at] === undefined)
-      const state = judgeInstance(report, writtenAt, stored)
-      return { instance: { key, report, state, unreadable }, writtenAt }
+      const instance = { key, report, state: judgeInstance(report, writtenAt, stored), unreadable }
+      const { record } = records.find((each) => isMember(instance, each)) ?? {}
+      const state = record ? judgeMember(instance, writtenAt, record) : instance.state
+      return { instance: { ...instance, state }, writtenAt }
     })
     this.#previous = observed
-    return { revision, instances: withoutPastFailures(judged), skipped }
+    const instances = withoutPastFailures(judged)
+    const fleets = records.map((each) => ({
+      ...each,
+      members: instances.filter((instance) => isMember(instance, each)),
+      standing: standingOf(each, instances, storedOf(each.record)),
+    }))
+    return { revision, instances, fleets, skipped }
   }
 }
 

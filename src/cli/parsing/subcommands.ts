@@ -166,7 +166,7 @@ const instances = {
   summary: 'Show which instances of a service run with the current settings',
   details:
     'Lists the instances that report under a prefix as current, behind or rejecting, and prints ' +
-    'the command that undoes a rejected change. Changes nothing.',
+    'the command that undoes a rejected change. Only --retry and --undo-on-reject write.',
   operands: [['<prefix>', 'Prefix that the instances report under', 'not-empty']],
   flags: [
     flag(
@@ -175,6 +175,14 @@ const instances = {
     ),
     flag('--expect <count>', 'With --wait, require at least this many instances (default: 1)'),
     flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 1m)'),
+    flag(
+      '--undo-on-reject',
+      'With --wait, undo a rejected change if it is certainly the cause, and still exit with code 1',
+    ),
+    flag(
+      '--retry',
+      'First let a blocked rollout try again; needs write access to .rollout/ under the report prefix',
+    ),
     resultJsonFlag,
     ...clientFlags,
   ],

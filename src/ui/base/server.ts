@@ -24,6 +24,11 @@ export class CallError extends Error {
   get isForbidden(): boolean {
     return this.code === 7
   }
+
+  /** Whether the revision is compacted, or in the future. */
+  get isOutOfRange(): boolean {
+    return this.code === 11
+  }
 }
 
 /** The response of Admin.WhoAmI. */

@@ -1,8 +1,7 @@
 // Finds the instances that follow a key or a folder. A setting does not say where its instances
 // report, so the reports are looked for among the leased keys that the user can read.
 
-import type { InstanceReport } from '../../base/instances/instance-report.js'
-import type { Instance } from '../../base/instances/survey.js'
+import type { Followed, InstanceSurvey } from '../../base/instances/survey.js'
 import { type Bytes, bytesOf, fromBase64 } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { useLoaded, useRedraw, useRepeated, useSurroundings } from '../base/hooks.js'
@@ -20,7 +19,7 @@ const reportKey = /^(.*\/)[^/]*-\d+-[0-9a-f]{8}$/s
 
 export interface Followers {
   /** An instance is repeated if report folders are nested. */
-  readonly instances: readonly Instance[]
+  readonly surveys: readonly InstanceSurvey[]
   /** Why there may be more. */
   readonly gap?: string | undefined
 }
@@ -36,7 +35,7 @@ export function useFollowers(selection: Selection): Followers {
     [finder, selection.name, selection.isFolder],
     `${revision} ${finder.searches}`,
   )
-  return value ?? { instances: [] }
+  return value ?? { surveys: [] }
 }
 
 /** Outlives a panel, so that opening another key does not read every report again. */
@@ -86,13 +85,13 @@ class FollowerFinder {
     let gap = this.#surveys.size > 0 ? this.#gap : undefined
     const found = await inBatches([...this.#surveys.values()], async (survey) => {
       try {
-        return (await survey.read((report) => follows(report, selection))).instances
+        return [await survey.read((followed) => follows(followed, selection))]
       } catch (error) {
         gap = (error as Error).message
         return []
       }
     })
-    return { instances: found.flat(), gap }
+    return { surveys: found.flat(), gap }
   }
 }
 
@@ -101,7 +100,7 @@ function exceededLimit(leases: number, folders: number): string | undefined {
   return folders > maxFolders ? `only ${maxFolders} report folders are read` : undefined
 }
 
-function follows({ prefixes, exact }: InstanceReport, { name, isFolder }: Selection): boolean {
+function follows({ prefixes, exact }: Followed, { name, isFolder }: Selection): boolean {
   return prefixes.map(bytesOf).some((prefix) => {
     if (isFolder && prefix.startsWith(name)) return true
     return exact ? name === prefix : name.startsWith(prefix)

@@ -1,17 +1,13 @@
 // Shows instance reports. All text in a report is untrusted.
 
-import { escapeControls, excerpt } from '../../base/encoding/quoting.js'
-import type { Rejection } from '../../base/instances/instance-report.js'
+import { escapeControls } from '../../base/encoding/quoting.js'
 import type { InstanceState } from '../../base/instances/instance-state.js'
+import { rejectionsOf } from '../../base/instances/rejections.js'
 import type { Instance, InstanceSurvey } from '../../base/instances/survey.js'
 import { formatCount } from '../base/format.js'
-import { useSurroundings } from '../base/hooks.js'
-import { linkToRevision } from '../base/route.js'
 import { useRollback } from '../history/use-rollback.js'
 import type { Followers } from './followers.js'
-
-/** The folder of the reports lists all of them. */
-const maxNames = 3
+import { RejectionNotice } from './rejection-notice.js'
 
 const tags: Readonly<Record<InstanceState, string>> = {
   current: 'tag strong',
@@ -43,13 +39,11 @@ export interface InstanceSummaryProps {
 /** Counts the instances by state, and says what they reject. */
 export function InstanceSummary({ followers, survey }: InstanceSummaryProps) {
   const { dialog, openUndo } = useRollback()
-  const all = [...followers.instances, ...(survey?.instances ?? [])]
-  const instances = [...new Map(all.map((instance) => [instance.key, instance])).values()]
+  const merged = mergedOf([...followers.surveys, ...(survey ? [survey] : [])])
+  const isShown = merged.instances.length > 0 || rejectionsOf(merged).length > 0
   return (
     <>
-      {(survey !== undefined || instances.length > 0) && (
-        <States instances={instances} onUndo={openUndo} />
-      )}
+      {(survey !== undefined || isShown) && <States survey={merged} onUndo={openUndo} />}
       {followers.gap !== undefined && (
         <p class="quiet">{`Some instances may not be shown: ${followers.gap}.`}</p>
       )}
@@ -58,22 +52,27 @@ export function InstanceSummary({ followers, survey }: InstanceSummaryProps) {
   )
 }
 
+/** A later survey replaces what an earlier one says about the same key. */
+function mergedOf(surveys: readonly InstanceSurvey[]): InstanceSurvey {
+  const distinct = <Item extends { readonly key: string }>(items: readonly Item[]) => [
+    ...new Map(items.map((item) => [item.key, item])).values(),
+  ]
+  return {
+    revision: Math.max(0, ...surveys.map(({ revision }) => revision)),
+    instances: distinct(surveys.flatMap(({ instances }) => instances)),
+    fleets: distinct(surveys.flatMap(({ fleets }) => fleets)),
+    skipped: [],
+  }
+}
+
 interface StatesProps {
-  readonly instances: readonly Instance[]
+  readonly survey: InstanceSurvey
   readonly onUndo: (revision: string) => void
 }
 
-function States({ instances, onUndo }: StatesProps) {
+function States({ survey, onUndo }: StatesProps) {
+  const { instances, revision } = survey
   const having = (state: string) => instances.filter((instance) => instance.state === state)
-  const rejections = new Map<string, { rejection: Rejection; hosts: string[] }>()
-  for (const { report } of having('rejecting')) {
-    const { rejected: rejection, host } = report
-    if (rejection === undefined) continue
-    const id = JSON.stringify([rejection.cause, rejection.key, rejection.reason])
-    const group = rejections.get(id) ?? { rejection, hosts: [] }
-    group.hosts.push(host)
-    rejections.set(id, group)
-  }
   return (
     <section class="instances" aria-label="Instances">
       <div class="instance-counts">
@@ -89,38 +88,14 @@ function States({ instances, onUndo }: StatesProps) {
       {instances.some(({ unreadable }) => unreadable.length > 0) && (
         <p class="quiet">Prefixes that you may not read are not checked.</p>
       )}
-      {[...rejections].map(([id, group]) => (
-        <Rejected key={id} {...group} onUndo={onUndo} />
+      {rejectionsOf(survey).map((rejected) => (
+        <RejectionNotice
+          key={JSON.stringify([rejected.folder, rejected.prefixes, rejected.rejection])}
+          rejected={rejected}
+          revision={revision}
+          onUndo={onUndo}
+        />
       ))}
     </section>
-  )
-}
-
-interface RejectedProps {
-  readonly rejection: Rejection
-  readonly hosts: readonly string[]
-  readonly onUndo: (revision: string) => void
-}
-
-function Rejected({ rejection: { key, reason, cause }, hosts, onUndo }: RejectedProps) {
-  const { mayEdit } = useSurroundings()
-  const others = hosts.length - maxNames
-  return (
-    <p class="rejection" role="alert">
-      <bdi>{escapeControls(hosts.slice(0, maxNames).join(', '))}</bdi>
-      {others > 0 && ` and ${formatCount(others)} more`}
-      {' rejected '}
-      {key === undefined ? 'the settings' : <bdi class="mono">{excerpt(key)}</bdi>}
-      {': '}
-      <bdi>{escapeControls(reason)}</bdi>{' '}
-      {cause !== undefined && (
-        <a href={linkToRevision(cause)}>{`View revision ${formatCount(cause)}`}</a>
-      )}{' '}
-      {cause !== undefined && mayEdit && (
-        <button type="button" class="link" onClick={() => onUndo(String(cause))}>
-          {`Undo revision ${formatCount(cause)}…`}
-        </button>
-      )}
-    </p>
   )
 }

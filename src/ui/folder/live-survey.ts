@@ -1,6 +1,10 @@
-import { type InstanceReport, markOf, parseReport } from '../../base/instances/instance-report.js'
+import { markOf, parseReport } from '../../base/instances/instance-report.js'
+import { withRewritesChecked } from '../../base/instances/rejections.js'
+import { isRecordKey } from '../../base/instances/rollout-keys.js'
+import type { ReadPast } from '../../base/instances/settings-changes.js'
 import {
   checkScopeCount,
+  type Followed,
   type InstanceSurvey,
   type ReportEntry,
   readReports,
@@ -12,12 +16,14 @@ import { type Bytes, bytesOf, fromBase64, prefixRange, textOf, toBase64 } from '
 import { formatCount } from '../base/format.js'
 import type { RangeResponse } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'
+import { entryOf } from '../import-export/json-store.js'
 import { readKey } from '../keys/key-store.js'
 
 /** Each leased key of the folder takes a request. */
 const maxKeysInFolder = 10_000
 const maxKeysPerScope = 100_000
 const readsAtOnce = 4
+const tooManyKeys = `an instance follows more than ${formatCount(maxKeysPerScope)} keys`
 
 interface ListedKey extends SettingEntry {
   readonly key: Bytes
@@ -43,7 +49,7 @@ export class LiveSurvey {
   }
 
   /** Reads the reports and their settings at one revision. The keys of the result are bytes. */
-  async read(isWanted: (report: InstanceReport) => boolean = () => true): Promise<InstanceSurvey> {
+  async read(isWanted: (followed: Followed) => boolean = () => true): Promise<InstanceSurvey> {
     const folder = prefixRange(this.#folder)
     const request = { ...folder, count_only: true }
     const { header, count } = await this.#server.call<RangeResponse>('kv/range', request)
@@ -60,11 +66,14 @@ export class LiveSurvey {
     }
     this.#revision = revision
     this.#keys = await this.#list(folder, revision, this.#keys)
-    const leased = this.#keys.filter(({ isLeased }) => isLeased)
-    const entries = await inBatches(leased, (listed) => this.#readReport(listed, revision))
+    const wanted = this.#keys.filter(({ key, isLeased }) => isLeased || isRecordKey(key))
+    const entries = await inBatches(wanted, (listed) => this.#readReport(listed, revision))
     this.#reports = new Map(entries.map((entry) => [entry.key.toString(), entry]))
-    const { found } = readReports(entries)
-    const unwanted = new Set(found.filter(({ report }) => !isWanted(report)).map(({ key }) => key))
+    const { found, records } = readReports(entries)
+    const unwanted = new Set([
+      ...found.filter(({ report }) => !isWanted(report)).map(({ key }) => key),
+      ...records.filter(({ record }) => !isWanted(record)).map(({ key }) => key),
+    ])
     const reports = readReports(entries.filter(({ key }) => !unwanted.has(key.toString())))
     checkScopeCount(reports.scopes)
     const settings = new Map<string, readonly ListedKey[]>()
@@ -77,7 +86,8 @@ export class LiveSurvey {
       }
     })
     this.#settings = settings
-    return this.#surveyor.survey(revision, reports, settings)
+    const survey = this.#surveyor.survey(revision, reports, settings)
+    return withRewritesChecked(survey, pastOf(this.#server))
   }
 
   async #readReport(listed: ListedKey, revision: number): Promise<ReportEntry> {
@@ -85,7 +95,10 @@ export class LiveSurvey {
     if (known?.modRevision === listed.modRevision) return known
     const { value } = await readKey(this.#server, listed.key, revision)
     // Any other value can be large, and is not kept.
-    return { ...listed, value: isReport(value) ? (textOf(value) ?? '') : '' }
+    return {
+      ...listed,
+      value: isRecordKey(listed.key) || isReport(value) ? (textOf(value) ?? '') : '',
+    }
   }
 
   /** Returns `known` if the range has not changed. */
@@ -106,12 +119,27 @@ export class LiveSurvey {
       if (newer.kvs === undefined && Number(newer.count ?? 0) === known.length) return known
     }
     const { kvs = [], more } = await read({ limit: maxKeysPerScope })
-    if (more) throw new Error(`an instance follows more than ${formatCount(maxKeysPerScope)} keys`)
+    if (more) throw new Error(tooManyKeys)
     return kvs.map(({ key, mod_revision, lease }) => ({
       key: fromBase64(key),
       modRevision: Number(mod_revision),
       isLeased: lease !== undefined,
     }))
+  }
+}
+
+export function pastOf(server: Server): ReadPast {
+  return async (scope, revision) => {
+    try {
+      const request = { ...rangeOf(scope), revision, limit: maxKeysPerScope }
+      const { kvs = [], more } = await server.call<RangeResponse>('kv/range', request)
+      if (more) throw new Error(tooManyKeys)
+      return kvs.map(entryOf)
+    } catch (error) {
+      if (error instanceof CallError && error.isForbidden) return 'denied'
+      if (error instanceof CallError && error.isOutOfRange) return 'compacted'
+      throw error
+    }
   }
 }
 

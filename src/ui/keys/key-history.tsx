@@ -122,14 +122,12 @@ interface ShownChangeProps extends ActionProps {
   readonly previous: Change | undefined
 }
 
-const outOfRange = 11
-
 /** Returns the version that a change replaced, unless it has been compacted. */
 async function readReplaced(server: Server, change: Change): Promise<Version | undefined> {
   try {
     return await readKey(server, change.key, Number(change.revision) - 1)
   } catch (error) {
-    if (error instanceof CallError && error.code === outOfRange) return undefined
+    if (error instanceof CallError && error.isOutOfRange) return undefined
     throw error
   }
 }

@@ -2,19 +2,16 @@
 
 import { CancelSource } from '../../../base/async/cancel-signal.js'
 import { messageOf } from '../../../base/errors/errors.js'
+import type { Fleet } from '../../../base/instances/fleets.js'
+import { rejectionsOf, withRewritesChecked } from '../../../base/instances/rejections.js'
 import type { Instance, InstanceSurvey } from '../../../base/instances/survey.js'
 import type { Clock } from '../../../base/time/clock.js'
 import { counted } from '../../output/printing.js'
-import { findUndo, type UndoOptions } from './find-undo.js'
+import { type Finding, findUndo, pastOf } from './find-undo.js'
 import { followInstances, type InstancesStore } from './follow-instances.js'
-import {
-  jsonOf,
-  linesOf,
-  namesOf,
-  type Rejected,
-  siblingsOf,
-  warningsOf,
-} from './instances-output.js'
+import { jsonOf, linesOf, namesOf, warningsOf } from './instances-output.js'
+import { liftRejections } from './retry.js'
+import { undoRejected } from './undo-on-reject.js'
 
 /** Each takes several reads. */
 const maxUndos = 20
@@ -56,15 +53,23 @@ interface Outcome {
 export async function checkInstances(
   store: InstancesStore,
   clock: Clock,
-  { prefix, wait, endpoints }: InstancesRequest,
+  { prefix, wait, retry, endpoints }: InstancesRequest,
 ): Promise<InstancesResult> {
-  const { survey, disappeared, outage } = await observe(store, clock, prefix, wait)
-  const rejections = await rejectionsOf(survey, { store, endpoints })
+  const lifted = retry ? await liftRejections(store, prefix) : undefined
+  const { survey: last, disappeared, outage } = await observe(store, clock, prefix, wait)
+  const survey = outage ? last : await withRewritesChecked(last, pastOf(store))
+  const findings: Finding[] = []
+  for (const rejected of rejectionsOf(survey)) {
+    const options = { store, revision: survey.revision, endpoints }
+    findings.push(findings.length < maxUndos ? await findUndo(rejected, options) : rejected)
+  }
+  const undone = wait?.undoOnReject ? await undoRejected(store, findings) : undefined
   const failure = wait && failureOf(survey, wait)
-  const problems = [...warningsOf(survey, prefix, disappeared), outage, failure]
+  const listing = { survey, findings, disappeared, lifted, undone: undone?.revisions, endpoints }
+  const problems = [...warningsOf(listing, prefix), outage, ...(undone?.problems ?? []), failure]
   return {
-    lines: linesOf(survey, rejections),
-    json: jsonOf(survey, rejections, disappeared),
+    lines: linesOf(listing),
+    json: jsonOf(listing),
     problems: problems.filter((each) => each !== undefined),
     exitCode: failure === undefined ? 0 : 1,
   }
@@ -114,14 +119,18 @@ async function observe(
   }
 }
 
-function isDecided({ instances }: InstanceSurvey, { expected }: Wait): boolean {
+function isDecided({ instances, fleets }: InstanceSurvey, { expected }: Wait): boolean {
   return (
+    fleets.some(isBlocked) ||
     instances.some(({ state }) => state === 'rejecting' || state === 'unknown') ||
     (instances.length >= expected && instances.every(({ state }) => state === 'current'))
   )
 }
 
-function failureOf({ instances }: InstanceSurvey, { expected }: Wait): string | undefined {
+function failureOf({ instances, fleets }: InstanceSurvey, { expected }: Wait): string | undefined {
+  if (fleets.some(isBlocked) && !instances.some(({ state }) => state === 'rejecting')) {
+    return 'the rollout is blocked, because the settings were rejected'
+  }
   if (instances.length === 0) return 'timed out waiting for an instance'
   const failures = [
     ['rejecting', 'the settings are rejected by'],
@@ -137,36 +146,6 @@ function failureOf({ instances }: InstanceSurvey, { expected }: Wait): string | 
   return `timed out with ${instances.length} of ${expected} expected instances current`
 }
 
-/** Groups the instances that reject one key, and finds the undo from the most advanced of them. */
-async function rejectionsOf(
-  { instances }: InstanceSurvey,
-  options: UndoOptions,
-): Promise<Rejected[]> {
-  const groups = new Map<string, Instance[]>()
-  for (const instance of instances.filter(({ state }) => state === 'rejecting')) {
-    const { rejected, prefixes } = instance.report
-    const id = JSON.stringify(rejected?.key ?? [prefixes, rejected?.reason])
-    const group = groups.get(id) ?? []
-    group.push(instance)
-    groups.set(id, group)
-  }
-  const rejections: Rejected[] = []
-  for (const group of groups.values()) {
-    const report = mostAdvanced(group)
-    if (report.rejected === undefined) continue
-    // An instance that is restarting, or has exited, runs with nothing, but the others show what worked.
-    const others = siblingsOf(report, instances).filter(({ state }) => state !== 'current')
-    const { running = mostAdvanced(others).running } = report
-    const undo =
-      rejections.length < maxUndos
-        ? await findUndo({ ...report, running }, report.rejected, options)
-        : undefined
-    rejections.push({ instances: group, rejection: report.rejected, undo })
-  }
-  return rejections
-}
-
-function mostAdvanced(instances: readonly Instance[]): Instance['report'] {
-  const revisionOf = ({ report }: Instance) => report.running?.revision ?? 0
-  return instances.reduce((a, b) => (revisionOf(b) > revisionOf(a) ? b : a)).report
+function isBlocked({ standing }: Fleet): boolean {
+  return standing === 'blocked'
 }

@@ -83,7 +83,12 @@ async function followScopes(
 ): Promise<{ readonly scopes: Scopes } | { readonly error: unknown }> {
   checkScopeCount(scopes)
   const all = [...scopes].map(([id, scope]) => ({ id, range: rangeOfScope(scope) }))
-  const denials = await Promise.all(all.map(({ range }) => isDenied(store, range, source)))
+  let denials: boolean[]
+  try {
+    denials = await Promise.all(all.map(({ range }) => isDenied(store, range, source)))
+  } catch (error) {
+    return { error }
+  }
   const readable = all.filter((_, index) => !denials[index])
   const surveyor = new Surveyor()
   let needed: Scopes | undefined
@@ -109,15 +114,22 @@ async function followScopes(
 
 type Range = ReturnType<typeof rangeOf>
 
-function rangeOfScope({ prefix, exact }: Scope): Range {
+export function rangeOfScope({ prefix, exact }: Scope): Range {
   const key = Buffer.from(prefix)
   return exact ? { key, rangeEnd: keyAfter(key) } : rangeOf(prefix)
 }
 
-/** Any other failure is left to the load that follows. */
-function isDenied(store: InstancesStore, range: Range, signal: CancelSignal): Promise<boolean> {
-  return store.range({ ...range, countOnly: true }, { signal }).then(
-    () => false,
-    (error: unknown) => hasCode(error, 'permission-denied'),
-  )
+/** @throws any other failure, which says nothing about permissions */
+async function isDenied(
+  store: InstancesStore,
+  range: Range,
+  signal: CancelSignal,
+): Promise<boolean> {
+  try {
+    await store.range({ ...range, countOnly: true }, { signal })
+    return false
+  } catch (error) {
+    if (hasCode(error, 'permission-denied')) return true
+    throw error
+  }
 }

@@ -20,6 +20,7 @@ export function runInstances(
   const request = {
     prefix: folderOf(operands[0] ?? ''),
     wait: waitOf(flags),
+    retry: flags.retry,
     endpoints: flags.endpoints[0],
   }
   return withStore(command, process, async (store) => {
@@ -36,9 +37,11 @@ function waitOf(flags: Subcommand<'instances'>['flags']): Wait | undefined {
   if (!/^[1-9]\d{0,8}$/.test(expect)) {
     throw configurationError(`--expect: must be a positive integer, not ${quote(expect)}`)
   }
-  if (flags.wait) return { timeoutMs, expected: Number(expect) }
+  if (flags.wait)
+    return { timeoutMs, expected: Number(expect), undoOnReject: flags['undo-on-reject'] }
   for (const name of ['timeout', 'expect'] as const) {
     if (flags[name] !== undefined) throw configurationError(`--${name}: requires --wait`)
   }
+  if (flags['undo-on-reject']) throw configurationError('--undo-on-reject: requires --wait')
   return undefined
 }

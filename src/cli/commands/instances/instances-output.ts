@@ -1,24 +1,39 @@
 // Formats the result of `metastore instances`. All text in a report is untrusted.
 
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
-import type { Rejection } from '../../../base/instances/instance-report.js'
+import type { ChangeSummary } from '../../../base/instances/diagnosis.js'
+import { loneInstances, loneWarning } from '../../../base/instances/fleets.js'
 import type { Instance, InstanceSurvey } from '../../../base/instances/survey.js'
+import { printedCommand } from '../../output/printed-command.js'
 import { formatTable } from '../../output/printing.js'
-import type { Undo } from './find-undo.js'
+import type { Finding } from './find-undo.js'
 
 /** The table and the JSON have all of them. */
 const maxNames = 3
 /** The JSON has all of them. */
 const maxSkippedWarnings = 10
 
-/** The instances that reject one key. */
-export interface Rejected {
-  readonly instances: readonly Instance[]
-  readonly rejection: Rejection
-  readonly undo: Undo | undefined
+export interface Listing {
+  readonly survey: InstanceSurvey
+  readonly findings: readonly Finding[]
+  readonly disappeared: readonly Instance[]
+  /** The revisions whose rejections `--retry` has lifted. */
+  readonly lifted: readonly number[] | undefined
+  /** The revisions of `--undo-on-reject`, by the revision that each has undone. */
+  readonly undone: ReadonlyMap<number, number> | undefined
+  readonly endpoints: string | undefined
 }
 
-export function linesOf({ instances }: InstanceSurvey, rejections: readonly Rejected[]): string[] {
+export function linesOf(listing: Listing): string[] {
+  const { survey, findings, lifted = [] } = listing
+  return [
+    ...lifted.map((revision) => `Lifted the rejection at revision ${revision}`),
+    ...tableOf(survey),
+    ...findings.flatMap((each) => describeRejection(each, listing)).map(escapeControls),
+  ]
+}
+
+function tableOf({ instances }: InstanceSurvey): string[] {
   if (instances.length === 0) return []
   const rows = instances.map(({ key, report, state }) => [
     excerpt(key),
@@ -28,25 +43,68 @@ export function linesOf({ instances }: InstanceSurvey, rejections: readonly Reje
     report.running?.revision,
     excerpt(report.prefixes.join(' ')),
   ])
-  const table = formatTable([['INSTANCE', 'HOST', 'PID', 'STATE', 'REVISION', 'PREFIXES'], ...rows])
-  return [...table, ...rejections.flatMap(describeRejection).map(escapeControls)]
+  return formatTable([['INSTANCE', 'HOST', 'PID', 'STATE', 'REVISION', 'PREFIXES'], ...rows])
 }
 
-function describeRejection({ instances, rejection, undo }: Rejected): string[] {
+function describeRejection(finding: Finding, listing: Listing): string[] {
+  const { rejection, undo, diagnosis, blocked } = finding
   const { key, revision, reason } = rejection
   const subject = key === undefined ? 'the settings' : quote(key)
-  const lines = ['', `${namesOf(instances)} rejected ${subject} at revision ${revision}: ${reason}`]
+  const lines = [
+    '',
+    `${rejecterOf(finding)} rejected ${subject} at revision ${revision}: ${reason}`,
+  ]
+  const undone = undoneOf(finding, listing)
+  if (undone) return [...lines, `Undid revision ${undone.revision} (new revision ${undone.by})`]
   if (undo !== undefined) lines.push('command' in undo ? `To undo: ${undo.command}` : undo.advice)
+  lines.push(...describeChanges(candidatesOf(finding) ?? []))
+  if (diagnosis?.heldUp.length) {
+    lines.push('These changes are held up too:', ...describeChanges(diagnosis.heldUp))
+  }
+  if (blocked !== undefined) {
+    lines.push(
+      'The rollout is blocked: no instance restarts with these settings.',
+      `If they are not at fault: ${retryCommand(finding, listing)}`,
+    )
+  }
   return lines
 }
 
-export function jsonOf(
-  { revision, instances, skipped }: InstanceSurvey,
-  rejections: readonly Rejected[],
-  disappeared: readonly Instance[],
-): object {
+function describeChanges(changes: readonly ChangeSummary[]): string[] {
+  return changes.map(({ revision, keys, hidden }) => {
+    const names = [...keys.map(quote), ...hidden.map((each) => `keys under ${quote(each)}`)]
+    return `  revision ${revision}${keys.length > 0 ? '' : ' or earlier'}: ${listOf(names)}`
+  })
+}
+
+function rejecterOf({ instances, blocked }: Finding): string {
+  if (instances.length > 0) return namesOf(instances)
+  const { host, pid } = blocked?.verdict ?? {}
+  return host === undefined || pid === undefined ? 'The rollout' : nameOf({ report: { host, pid } })
+}
+
+function candidatesOf({ diagnosis }: Finding): readonly ChangeSummary[] | undefined {
+  return diagnosis?.culprit.kind === 'candidates' ? diagnosis.suspects : undefined
+}
+
+function undoneOf(
+  { undo }: Finding,
+  { undone }: Listing,
+): { readonly revision: number; readonly by: number } | undefined {
+  if (undo === undefined || !('command' in undo)) return undefined
+  const by = undone?.get(undo.revision)
+  return by === undefined ? undefined : { revision: undo.revision, by }
+}
+
+function retryCommand({ folder }: Finding, { endpoints }: Listing): string {
+  return printedCommand('instances', [folder], ['--retry'], endpoints)
+}
+
+export function jsonOf(listing: Listing): object {
+  const { survey, findings, disappeared, lifted } = listing
+  const { revision, instances, skipped } = survey
   const undos = new Map(
-    rejections.flatMap(({ instances: group, undo }) => group.map((each) => [each, undo] as const)),
+    findings.flatMap(({ instances: group, undo }) => group.map((each) => [each, undo] as const)),
   )
   const describe = (instance: Instance): object => {
     const { host, pid, prefixes, running, rejected } = instance.report
@@ -70,13 +128,30 @@ export function jsonOf(
     instances: instances.map(describe),
     disappeared: disappeared.map(describe),
     skipped,
+    rejections:
+      findings.length > 0 ? findings.map((each) => jsonOfFinding(each, listing)) : undefined,
+    lifted,
+  }
+}
+
+function jsonOfFinding(finding: Finding, listing: Listing): object {
+  const { prefixes, rejection, instances, undo, diagnosis, blocked } = finding
+  return {
+    prefixes,
+    revision: rejection.revision,
+    reason: rejection.reason,
+    instances: instances.map(({ key }) => key),
+    undo: undo && 'command' in undo ? undo.command : undefined,
+    undone: undoneOf(finding, listing),
+    candidates: candidatesOf(finding),
+    heldUp: diagnosis?.heldUp,
+    retry: blocked && retryCommand(finding, listing),
   }
 }
 
 export function warningsOf(
-  { instances, skipped }: InstanceSurvey,
+  { survey: { instances, fleets, skipped }, findings, disappeared, lifted }: Listing,
   prefix: string,
-  disappeared: readonly Instance[],
 ): string[] {
   const warnings = skipped
     .slice(0, maxSkippedWarnings)
@@ -106,32 +181,30 @@ export function warningsOf(
   }
   const exited = instances.filter(({ report }) => report.exited)
   if (exited.length > 0) warnings.push(`${namesOf(exited)} exited after rejecting the settings`)
-  const rejecting = instances.find(({ state }) => state === 'rejecting')
-  if (
-    rejecting &&
-    siblingsOf(rejecting.report, instances).some(({ state }) => state === 'current')
-  ) {
+  const [rejecting] = findings.flatMap(({ instances: [first], siblings }) =>
+    first && siblings.some(({ state }) => state === 'current') ? first : [],
+  )
+  if (rejecting) {
     warnings.push(
       `other instances run with the settings that ${nameOf(rejecting)} rejects; check its log before you undo them`,
     )
   }
+  const lone = loneInstances(fleets.flatMap(({ members }) => members))
+  if (lone.length > 0) warnings.push(`${loneWarning(lone.length)}: ${namesOf(lone)}`)
+  if (lifted?.length === 0) warnings.push(`no rollout under ${quote(prefix)} is blocked`)
   if (instances.length === 0) warnings.push(`no instance reports under ${quote(prefix)}`)
   return warnings.map((warning) => `warning: ${warning}`)
 }
 
-/** The instances that follow the same prefixes as a report. */
-export function siblingsOf(
-  { prefixes }: Instance['report'],
-  instances: readonly Instance[],
-): Instance[] {
-  return instances.filter(({ report }) => report.prefixes.join('\0') === prefixes.join('\0'))
-}
-
 export function namesOf(instances: readonly Instance[]): string {
-  const names = instances.slice(0, maxNames).map(nameOf).join(', ')
-  return instances.length > maxNames ? `${names} and ${instances.length - maxNames} more` : names
+  return listOf(instances.map(nameOf))
 }
 
-function nameOf({ report }: Instance): string {
+function listOf(names: readonly string[]): string {
+  const first = names.slice(0, maxNames).join(', ')
+  return names.length > maxNames ? `${first} and ${names.length - maxNames} more` : first
+}
+
+function nameOf({ report }: { readonly report: Pick<Instance['report'], 'host' | 'pid'> }): string {
   return `${quote(report.host)} (pid ${report.pid})`
 }

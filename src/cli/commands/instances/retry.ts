@@ -1,0 +1,68 @@
+import { quote } from '../../../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { reportFolderOf } from '../../../base/instances/fleets.js'
+import { isRecordKey, rolloutsFolder } from '../../../base/instances/rollout-keys.js'
+import { retried } from '../../../base/instances/rollout-machine.js'
+import { encodeRecord, parseRecord } from '../../../base/instances/rollout-record.js'
+import { readPages } from '../../../client/index.js'
+import {
+  isAtRevision,
+  type KeyValue,
+  putOp,
+  rangeOp,
+  type TxnResponse,
+} from '../../../wire/index.js'
+import { rangeOf } from '../../parsing/request-flags.js'
+import type { InstancesStore } from './follow-instances.js'
+
+/** How often a record is written, while instances keep changing it. */
+const maxAttempts = 10
+
+/** Lifts the rejections in the rollout records under a prefix, and returns their revisions. */
+export async function liftRejections(store: InstancesStore, prefix: string): Promise<number[]> {
+  const lifted: number[] = []
+  for await (const { kvs, revision } of readPages((each) => store.range(each), rangeOf(prefix))) {
+    for (const entry of kvs.filter(({ key }) => isRecordKey(key.toString()))) {
+      const rejectedAt = await lift(store, entry, revision)
+      if (rejectedAt !== undefined) lifted.push(rejectedAt)
+    }
+  }
+  return lifted
+}
+
+async function lift(
+  store: InstancesStore,
+  first: KeyValue,
+  readAt: number,
+): Promise<number | undefined> {
+  const { key } = first
+  let entry: KeyValue | undefined = first
+  let revision = readAt
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    if (entry === undefined) return undefined
+    const parsed = parseRecord(entry.value.toString(), entry.modRevision)
+    if (!('record' in parsed)) return undefined
+    const record = retried(parsed.record, revision)
+    if (record === parsed.record) return undefined
+    const { succeeded, responses, header }: TxnResponse = await store
+      .txn({
+        compare: [isAtRevision(key, entry.modRevision)],
+        success: [
+          putOp({ key, value: Buffer.from(encodeRecord(record)), ignoreLease: entry.lease !== 0n }),
+        ],
+        failure: [rangeOp({ key })],
+      })
+      .catch((error: unknown) => explainDenial(error, key.toString()))
+    if (succeeded) return record.candidate?.state.revision
+    entry = responses[0]?.responseRange?.kvs[0]
+    revision = header?.revision ?? revision
+  }
+  throw new Error(`${quote(key.toString())} keeps changing; run the command again`)
+}
+
+function explainDenial(error: unknown, key: string): never {
+  if (!hasCode(error, 'permission-denied')) throw error
+  const folder = quote(rolloutsFolder(reportFolderOf(key)))
+  const message = `permission denied: --retry requires write access to ${folder}`
+  throw new MetastoreError(error.code, message, { cause: error })
+}
