@@ -125,6 +125,43 @@ describe('members that lose everything, and still name the old backup', () => {
     await expectOneCluster(cluster, 'new', ['a'])
   })
 
+  test('cannot restore the new one until they also back up to it', async () => {
+    const { cluster } = await movedCluster(['a'])
+    cluster.wipeDisk('a')
+    const plan = (extra: string[]) =>
+      planOf(cluster, cluster.machine('a'), [...cluster.flagsOf('a'), ...extra], {
+        from: { url: newUrl },
+      })
+    const { action, next } = await plan([])
+    expect(action).toBe('reject')
+    const printed = remedyIn(next[0], 'give every member')
+      .part(/member (\S+ \S+),/)
+      .split(' ')
+    expect((await plan(printed)).action).toBe('seed')
+    await cluster.start('a', printed)
+    await expectOneCluster(cluster, 'new', ['a'])
+  })
+
+  test('are warned when they return to it, and cannot keep its access as the newest', async () => {
+    const { cluster } = await movedCluster(['a'])
+    cluster.wipeDisk('a')
+    const run = (extra: string[], request: RecoveryRequest) =>
+      cluster.complete(
+        cluster
+          .machine('a')
+          .runCommand((environment) =>
+            recover(configurationOf([...cluster.flagsOf('a'), ...extra]), environment, request),
+          ),
+      )
+    const { plan } = await run([], { from: 'backup', keepsAccess: true })
+    expect([plan.action, plan.next[0]]).toEqual(['reject', expect.stringContaining(newUrl)])
+    const { start } = await run([], { from: 'backup' })
+    const printed = remedyIn(start.warnings[0], 'give every member').part(/member (--\S+ \S+),/)
+    expect((await run(printed.split(' '), { from: 'backup' })).start).toEqual({ warnings: [] })
+    await cluster.start('a', printed.split(' '))
+    await expectOneCluster(cluster, 'new', ['a'])
+  })
+
   test('wait for a damaged mark too', async () => {
     const { cluster } = await movedCluster(['a'])
     cluster.bucket.objects.set(marksIn(cluster.bucket)[0], Buffer.from('damaged'))

@@ -1,5 +1,6 @@
 // The first round of the start that follows `metastore recover`, with nothing written.
 
+import { newFlagsOf } from '../../archive/format/index.js'
 import { isUnstartedSeed } from '../data-directory/recovery-record.js'
 import { look, type Run } from './look.js'
 import { lookAtLocal } from './look-local.js'
@@ -24,6 +25,12 @@ export async function checkStart(given: Run): Promise<StartCheck> {
   const problem =
     backup?.kind === 'locked' || backup?.kind === 'unreachable' ? backup.problem : undefined
   const warnings = backup?.kind === 'locked' ? [`the member cannot back up: ${problem}`] : []
+  if (backup?.abandoned !== undefined) {
+    const isExposed = backup.abandoned.isEncrypted && run.configured?.encryption === undefined
+    warnings.push(
+      `the member will back up to the abandoned backup${isExposed ? ', which is not encrypted' : ''}; unless the new one is lost, give every member ${newFlagsOf(backup.abandoned)}, and run this command again`,
+    )
+  }
   // A joining member is meant to wait.
   if (step.kind !== 'wait' || !isUnstartedSeed(own.prepared)) return { warnings }
   if (own.prepared.isClaimed && problem !== undefined)

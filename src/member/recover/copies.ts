@@ -39,8 +39,10 @@ export function copiesOf(facts: RecoveryFacts): Copy[] {
     const { name, history } = offer
     if (history) copies.push({ kind: 'offer', label: `member ${name}`, history, offer })
   }
-  if (backup?.kind === 'data')
-    copies.push({ kind: 'backup', label: 'the backup', history: backup.history })
+  if (backup?.kind === 'data') {
+    const label = backup.abandoned ? 'the abandoned backup' : 'the backup'
+    copies.push({ kind: 'backup', label, history: backup.history })
+  }
   return copies
 }
 

@@ -1,6 +1,6 @@
 // What a seed's source does to access, and what `--keep-access` keeps instead. It is pure.
 
-import type { History } from '../../archive/format/index.js'
+import { type History, newUrlOf } from '../../archive/format/index.js'
 import type { AuthContents } from '../../store/mvcc/index.js'
 import { hasTurnedAuthOff } from '../ancestry/auth-off.js'
 import { hasWritesOf, isGivenUp, isReplaced } from '../ancestry/compare.js'
@@ -53,7 +53,9 @@ export function planAccess(
       ])
     }
     const notes = [
-      'nothing newer than the source could be read, so any later changes to access are undone unseen',
+      keepsAccess
+        ? 'nothing newer than the source was found, so its users, roles and passwords are kept'
+        : 'nothing newer than the source could be read, so any later changes to access are undone unseen',
       ...(source?.auth.isEnabled === false ? ['the source has authentication off'] : []),
       ...unknown,
     ]
@@ -62,12 +64,14 @@ export function planAccess(
   // The source's ancestry may lack an earlier recovery whose effect nobody has confirmed yet.
   const wasOn = newest.auth.isEnabled || hasTurnedAuthOff(newest.history?.ancestry ?? [])
   const changes = source && compareAccess(newest.auth, source.auth)
+  const doubt = source && doubtAbout(newest, source)
   if (!keepsAccess) {
     const lines = changes ? describeChanges(changes) : ['any users, passwords and roles may revert']
+    const advice = changes?.widens === false ? [] : 'to keep the newest access, add --keep-access'
     const notes = [
       ...(lines.length > 0 ? lines : ['no user, password or permission differs']),
       ...unknown,
-      ...(changes?.widens === false ? [] : ['to keep the newest access, add --keep-access']),
+      ...[doubt ?? advice].flat(),
     ]
     const turnsAuthOff = wasOn && source?.auth.isEnabled === false
     return { ...plan, access: { ...access, changes, notes, turnsAuthOff } }
@@ -76,11 +80,7 @@ export function planAccess(
     const checks = unread.map((each) => `check ${each}`)
     return stop('reject', '--keep-access cannot tell whether the source is the newer state', checks)
   }
-  // Disabling authentication raises the auth revision, so that state does not descend from the source.
-  if (source.auth.isEnabled && !newest.auth.isEnabled && !hasLaterAuth(newest, source)) {
-    const reason = `--keep-access would turn authentication off: the source has it on, but ${newest.label} does not`
-    return stop('reject', reason, [without])
-  }
+  if (doubt !== undefined) return stop('reject', doubt, [without])
   const highest = Math.max(...[source, ...others].map((each) => each.auth.revision))
   const notes = [
     'its users, roles and passwords are kept, and clients log in again',
@@ -92,6 +92,18 @@ export function planAccess(
     access: { ...access, notes, turnsAuthOff: wasOn && !newest.auth.isEnabled },
     keptAccess: { ...newest.auth, revision: highest + authRaise },
   }
+}
+
+/**
+ * Every change that widens access raises the auth revision. A state that is wider than the source without a
+ * higher one therefore does not descend from it, and may predate a removal.
+ */
+function doubtAbout(newest: AccessState, source: AccessState): string | undefined {
+  if (hasLaterAuth(newest, source) || !compareAccess(source.auth, newest.auth).widens)
+    return undefined
+  const turnsOff = source.auth.isEnabled && !newest.auth.isEnabled
+  const effect = turnsOff ? 'turn authentication off' : 'widen access'
+  return `--keep-access would ${effect}, because ${newest.label} may be older than the source`
 }
 
 /** `--keep-access` must not pass for a recovery that an earlier run has prepared without it. */
@@ -167,7 +179,9 @@ function unreadCopies(
   const ahead = copiesOf(facts)
     .filter(({ kind }) => kind === 'peer' || kind === 'offer')
     .filter(({ history }) => !known.some((each) => hasWritesOf(each, history)))
+  const moved = facts.named?.abandoned ?? backup?.abandoned
   return [
+    ...(moved ? [`the backup at ${newUrlOf(moved)}, which has replaced the abandoned one`] : []),
     ...(local.kind === 'damaged' ? ['the local data, which is damaged'] : []),
     ...(backup?.kind === 'unreachable' || backup?.kind === 'locked'
       ? [`the backup, which is ${backup.kind}`]

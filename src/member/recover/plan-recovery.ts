@@ -274,12 +274,18 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
 }
 
 function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
-  const { named, prepared, writeProblem } = facts
+  const { named, prepared, writeProblem, backup } = facts
   const copies = copiesOf(facts)
   if (named !== undefined) {
+    // Writes would go to the abandoned backup, while the named one still passed for the latest.
+    if (backup?.abandoned?.url === named.location) {
+      return stop('reject', 'this member would still back up to the abandoned backup', [
+        `give every member ${newFlagsOf(backup.abandoned)}, and run this command again`,
+      ])
+    }
     const givesUp = [
       `every write after ${describeEnd(named)}`,
-      ...movedLosses(named.abandoned),
+      ...movedLosses(named.abandoned ?? backup?.abandoned),
       ...recordLosses(facts, named.kind, named.hasRecords),
       ...claimLosses(facts),
     ]

@@ -95,3 +95,14 @@ test('a snapshot from before an earlier restore is not newer', () => {
 test('nothing is kept in place of a source that could not be compared', () => {
   expect(plan(true, undefined, copy('x', 'local', 3)).action).toBe('reject')
 })
+
+test('a copy from before an automatic restore does not bring a removed user back', () => {
+  const restored = copy('x', 'source', 1_000_000_003, { revision: 6 })
+  restored.history.end.term += 100
+  const old = (given: Partial<AuthContents>) => copy('x', 'the old disk', 9, given)
+  const users = [...auth().users, user('eve')]
+  expect(plan(true, restored, old({ users })).reason).toContain('would widen access')
+  expect(plan(false, restored, old({ users })).access.notes.at(-1)).toContain('may be older')
+  expect(plan(true, restored, old({ users, revision: 7 })).keptAccess.users).toEqual(users)
+  expect(plan(true, restored, old({ users: [] })).keptAccess.users).toEqual([])
+})
