@@ -10,6 +10,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import { confirm } from '../prompts.js'
+import { suggestBackup } from './backup-advice.js'
 import { changeOf, readDiff } from './diff-command.js'
 import { PrefixCheck, type Scope, scopeOf } from './diff-scope.js'
 import { Preview } from './preview.js'
@@ -58,7 +59,7 @@ export function runRollback(
       ...outcome,
       revision: written,
     })
-  })
+  }).catch((error) => suggestBackup(error, { ...scope, point, endpoints: flags.endpoints[0] }))
 }
 
 function suggestForce(error: unknown): never {

@@ -18,6 +18,7 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../client-flags.js'
 import { confirm } from '../prompts.js'
 import { transferStoreOf } from '../stored-entries.js'
+import { suggestBackup } from './backup-advice.js'
 import { Preview } from './preview.js'
 import { readUndoPlan } from './undo-reading.js'
 
@@ -33,6 +34,7 @@ export function runUndo(command: Subcommand<'undo'>, process: CommandProcess): P
   const revision = revisionOf(command)
   const reason = reasonOf(command) || defaultUndoReason(revision)
   const preview = new Preview(command, process)
+  const point = { revision: Math.max(1, revision - 1) }
   return withStore(command, process, async (store) => {
     const shown = await readUndoPlan(store, revision)
     if (!(await show(shown, revision, preview))) return
@@ -44,7 +46,7 @@ export function runUndo(command: Subcommand<'undo'>, process: CommandProcess): P
     await preview.print(`Undid revision ${revision} (new revision ${written})`)
     const undo = printedCommand('undo', [String(written)], [], flags.endpoints[0])
     await preview.finish(`To undo: ${undo}`, { ...outcome, revision: written })
-  })
+  }).catch((error) => suggestBackup(error, { point, endpoints: flags.endpoints[0] }))
 }
 
 function revisionOf({ operands: [text = ''] }: Subcommand<'undo'>): number {

@@ -1,0 +1,40 @@
+// Tells the user of `undo` and `rollback` how to get compacted values from a continuous backup.
+
+import { excerpt } from '../../../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import type { PointInTime } from '../../../base/time/point-in-time.js'
+import { printedCommand } from '../../output/printed-command.js'
+
+interface Wanted {
+  /** A prefix or one key. Absent if only the compacted history could tell. */
+  readonly name?: string
+  readonly isKey?: boolean
+  readonly point: PointInTime
+  readonly endpoints: string | undefined
+}
+
+/** Rethrows the error, with the advice if its code is `compacted`. */
+export function suggestBackup(error: unknown, wanted: Wanted): never {
+  if (!hasCode(error, 'compacted')) throw error
+  const message = [`${error.message}.`, ...stepsFor(wanted)].join('\n')
+  throw new MetastoreError(error.code, message, { cause: error })
+}
+
+function stepsFor({ name, isKey, point, endpoints }: Wanted): string[] {
+  const operand = name !== undefined && excerpt(name) === name ? name : isKey ? 'KEY' : 'PREFIX'
+  // A relative time would have moved on by the time that the command is pasted.
+  const at = 'timeMs' in point ? new Date(point.timeMs).toISOString() : String(point.revision)
+  const read = (...flags: string[]) =>
+    printedCommand('export', [operand], ['--from', 'BACKUP_URL', '--at', at, ...flags], undefined)
+  const opening = 'If you have a continuous backup, export --from reads the old values:'
+  if (isKey) {
+    const put = printedCommand('put', [operand], [], endpoints)
+    return [opening, `  1. ${read('--format', 'raw', '--output', 'old')}`, `  2. ${put} < old`]
+  }
+  return [
+    opening,
+    `  1. ${read('--output', 'old.json')}`,
+    `  2. ${printedCommand('import', ['old.json'], ['--prune', '--dry-run'], endpoints)}`,
+    '  3. To revert every change in that preview, repeat the import without --dry-run.',
+  ]
+}
