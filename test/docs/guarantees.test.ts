@@ -21,6 +21,6 @@ test('every test title that the guarantees quote exists in its file', () => {
 
 test('every guarantee names a test', () => {
   const rows = page.split('\n').filter((line) => line.startsWith('|'))
-  const lastCell = /\| (Test|---|Simulator|The same|[^|]*\.ts`[^|]*) \|$/
+  const lastCell = /\| (Test|---|Simulator|Explorer|The same|[^|]*\.ts`[^|]*) \|$/
   expect(rows.filter((row) => !lastCell.test(row))).toEqual([])
 })

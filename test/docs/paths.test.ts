@@ -15,6 +15,7 @@ const existing = [
   ...folders.flatMap((folder) => listFiles(folder, () => true)),
   // The example's own folder can have a node_modules, which links back to the project.
   'examples/shop/README.md',
+  'examples/work-queue.ts',
   ...['src', 'scripts', 'test'].flatMap((folder) =>
     listFiles(`examples/shop/${folder}`, () => true),
   ),

@@ -1,4 +1,4 @@
-// Runs docs/operations/production.md as its reader would, and checks what each section promises.
+// Runs docs/operations/production.md and replace-member.md as their reader would, and checks what each section promises.
 import { execFileSync } from 'node:child_process'
 import { randomInt, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
@@ -16,14 +16,15 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { projectRoot } from './user.js'
 
-const page = 'docs/operations/production.md'
+const productionPage = 'docs/operations/production.md'
+const replacementPage = 'docs/operations/replace-member.md'
 const nobody = 65534
 const patienceMs = 120_000
 const otherPath = { 'one machine': /^(ssh|scp) /m, 'three machines': /--config-file/ }
 type Path = keyof typeof otherPath
 
-/** The page's commands for one path, each with its heading and the output that is quoted for it. */
-async function stepsOf(path: Path) {
+/** A page's commands for one path, each with its heading and the output that is quoted for it. */
+async function stepsOf(path: Path, page = productionPage) {
   const source = readFileSync(join(projectRoot, page), 'utf8')
   let position = 0
   return (await codeBlocks(page)).flatMap(({ code, outputs: [quoted = ''] }) => {
@@ -55,7 +56,7 @@ interface Reader {
   /** The addresses of a, b and c. */
   readonly hosts: readonly string[]
   /** Runs the commands under the next heading, and returns their output. */
-  follow(heading: string): Promise<string>
+  follow(heading: string, steps?: Awaited<ReturnType<typeof stepsOf>>): Promise<string>
 }
 
 function openUnprivilegedShell(archive: string, home: string): Promise<ShellSession> {
@@ -77,12 +78,12 @@ export async function followProductionPage(archive: string): Promise<void> {
   expect((await shell.run('echo "$EUID"')).output).toMatch(/^[1-9]/)
   // The page's ports are free on loopback addresses of our own.
   const network = `127.${randomInt(1, 255)}.${randomInt(255)}.`
-  const steps = await stepsOf('one machine')
+  const remaining = await stepsOf('one machine')
   const reader: Reader = {
     shell,
     at: (file) => join(home.path, file),
     hosts: [11, 12, 13].map((host) => network + host),
-    async follow(heading) {
+    async follow(heading, steps = remaining) {
       expect(steps[0]?.heading).toBe(heading)
       const start = shell.output().length
       while (steps[0]?.heading === heading) {
@@ -103,7 +104,7 @@ export async function followProductionPage(archive: string): Promise<void> {
   await checkRenewal(reader)
   await checkReplacement(reader)
   await checkWebUi(reader)
-  expect(steps).toEqual([])
+  expect(remaining).toEqual([])
 }
 
 function serviceFiles({ at }: Reader) {
@@ -197,7 +198,9 @@ async function checkRenewal(reader: Reader): Promise<void> {
 async function checkReplacement(reader: Reader): Promise<void> {
   const voters = (list: string) => list.match(/^[abc] +\w+ +voter/gm) ?? []
   const before = voters((await reader.shell.run('metastore member list')).output)
-  const after = voters((await reader.follow('Replace a member')).split('no problems').at(-1) ?? '')
+  const steps = await stepsOf('one machine', replacementPage)
+  const output = await reader.follow('With a folder from `init`', steps)
+  const after = voters(output.split('no problems').at(-1) ?? '')
   expect(after).toHaveLength(3)
   expect(after.filter((row) => !before.includes(row))).toEqual([expect.stringMatching(/^c /)])
   const ownCopy = { key: btoa('shop/state/greeting'), serializable: true }

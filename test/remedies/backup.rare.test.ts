@@ -13,7 +13,7 @@ test("the manual's commands restore a snapshot file as one cluster", async () =>
   await waitFor('a write', async () => (await cluster.as('admin', 'put key saved')).includes('OK'))
   await cluster.as('admin', `snapshot save ${file}`)
   await cluster.stop(...names)
-  const page = readFileSync(new URL('../../docs/operations/recover.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/reference/recovery.md', import.meta.url), 'utf8')
   const [, restore] = /metastore (snapshot restore .*--config-file .*) &&/.exec(page)
   const [, startFlags] = /metastore --config-file "\$name\/metastore.yaml" (.*) &/.exec(page)
   for (const name of names) {

@@ -35,7 +35,7 @@ import { awaitResponses, cannotJoin, reject, type StartPlan } from './start-plan
 
 /**
  * Decides how a member starts. It takes the data from the first source that has any: its disk, its peers,
- * or the archive. The table is in docs/internals/architecture.md.
+ * or the archive. The table is in README.md.
  */
 export function planStart(facts: StartFacts): StartPlan {
   const { flags, disk } = facts

@@ -1,4 +1,4 @@
-import { readdir, symlink, writeFile } from 'node:fs/promises'
+import { readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { basename, delimiter, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
@@ -140,6 +140,12 @@ describe('the manual', () => {
         }
       }
     }
+  })
+
+  test('links to a work queue that runs as written', async () => {
+    await using project = await startProject()
+    const code = await readFile(join(projectRoot, 'examples/work-queue.ts'), 'utf8')
+    await runExample(project, 'ts', code)
   })
 
   test.each(['README.md', ...guides])(
