@@ -31,7 +31,9 @@ export type RolloutEvent =
   | { readonly type: 'stopped'; readonly attempt: Attempt; readonly afterMs: number }
   | { readonly type: 'ready'; readonly afterMs: number; readonly isRetrial: boolean }
   /** The program is ready, and has run for a minute. */
-  | { readonly type: 'settled'; readonly isRetrial: boolean }
+  | { readonly type: 'settled' }
+  /** The last good values have failed on this host. Without one, that host has had its retrial. */
+  | { readonly type: 'stranded'; readonly host: string | undefined }
   | { readonly type: 'failed'; readonly verdict: Verdict }
 
 /** What the leased keys beside the record say. */
@@ -78,19 +80,22 @@ export function widthFor(instances: number): number {
   return Math.max(1, Math.floor(instances / 4))
 }
 
-/** What a starting instance that has values to fall back on does about the stored ones. */
+/**
+ * What a starting instance that has values to fall back on does about the stored ones. `join` means
+ * `defer` if a sibling serves. Otherwise it means `use`, so that a fleet that starts as a whole does
+ * not start with old values.
+ */
 export function decideStart(
   record: RolloutRecord,
   state: SettingsState,
-  { queued }: Traffic,
-): 'rejected' | 'defer' | 'attempt' | 'use' {
+  host: string,
+): 'rejected' | 'retrial' | 'defer' | 'join' | 'attempt' | 'use' {
   const candidate = candidateAt(record, state)
-  if (candidate?.verdict) return 'rejected'
+  if (candidate?.verdict) return candidate.stranded === host ? 'retrial' : 'rejected'
   if (mayFollow(record, state) || isOutdated(record, state)) return 'use'
-  const open = candidate?.attempts.find(({ phase }) => phase !== 'stopped')
-  if (open === undefined) return 'attempt'
-  // A fleet that starts as a whole has nothing to protect, and must not start with old values.
-  return open.phase === 'turn' || queued > 0 ? 'defer' : 'use'
+  const attempts = candidate?.attempts ?? []
+  if (attempts.every(({ phase }) => phase === 'stopped')) return 'attempt'
+  return attempts.every(({ phase }) => phase === 'start') ? 'join' : 'defer'
 }
 
 /** The states to fall back on from this one, newest first. */
@@ -129,6 +134,9 @@ export function advance(
     }
     case 'stopped':
       return candidate ? stopped(record, candidate, event.attempt, event.afterMs) : record
+    case 'stranded':
+      if (candidate?.verdict === undefined) return before
+      return { ...record, candidate: { ...candidate, stranded: event.host } }
     case 'failed':
       return failed(record, state, event.verdict)
     default:
@@ -214,17 +222,17 @@ function succeeded(
   revision: number,
 ): RolloutRecord {
   const verdict = verdictOn(before, state)
-  // A success must be later than the failure, and get further than it did.
-  const outdoes = event.isRetrial && (verdict?.kind === 'failed' || event.type === 'settled')
-  const isFinished = verdict?.kind === 'unfinished' && event.type === 'ready'
-  if (verdict && !outdoes && !isFinished) return before
-  let record = verdict ? retried(before, revision) : before
+  const isEnough = event.type === 'settled' || verdict?.kind === 'unfinished'
+  if (verdict && !isEnough && !event.isRetrial) return before
+  // Readiness is no answer to a failure that came after it.
+  const lifts = verdict && (isEnough || verdict.kind === 'failed')
+  let record = lifts ? retried(before, revision) : before
   const candidate = candidateAt(record, state)
   const isKnown = record.worked.some((each) => isSameState(each, state))
   if (candidate === undefined) {
     const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
     if (!isKnown && (state.revision >= failedAt || isSameState(state, record.good))) return record
-  } else if (event.type === 'ready') {
+  } else if (event.type === 'ready' && candidate.verdict === undefined) {
     const readyMs = candidate.readyMs ?? Math.round(event.afterMs)
     record = { ...record, candidate: { ...candidate, attempts: [], readyMs } }
   }

@@ -47,6 +47,8 @@ export interface Candidate {
   readonly verdict?: Verdict | undefined
   /** The revision at which a verdict was last lifted. A failure reported up to then no longer counts. */
   readonly liftedAt?: number | undefined
+  /** A host on which the last good values have failed too. Its next start tries the candidate first. */
+  readonly stranded?: string | undefined
 }
 
 /**
@@ -126,6 +128,7 @@ function normalized({ prefixes, good, worked, failure, candidate }: RolloutRecor
         pid: verdict.pid,
       },
       liftedAt: candidate.liftedAt,
+      stranded: candidate.stranded && abridge(candidate.stranded, recordLimits.hostBytes),
     },
   }
 }
@@ -146,6 +149,7 @@ function isRecord(json: unknown): json is RolloutRecord {
         Array.isArray(candidate.attempts) &&
         candidate.attempts.every(isAttempt) &&
         [candidate.readyMs, candidate.liftedAt].every(isOptionalCount) &&
+        isOptionalText(candidate.stranded) &&
         (candidate.verdict === undefined || isVerdict(candidate.verdict))))
   )
 }
@@ -166,11 +170,15 @@ function isVerdict(json: unknown): boolean {
     isObject(json) &&
     ['failed', 'crashed', 'unfinished'].some((kind) => kind === json.kind) &&
     typeof json.reason === 'string' &&
-    (json.host === undefined || typeof json.host === 'string') &&
+    isOptionalText(json.host) &&
     isOptionalCount(json.pid)
   )
 }
 
 function isOptionalCount(json: unknown): boolean {
   return json === undefined || isCount(json)
+}
+
+function isOptionalText(json: unknown): boolean {
+  return json === undefined || typeof json === 'string'
 }

@@ -14,7 +14,7 @@ import { parseJson } from '../../base/encoding/parse-json.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { currentFormat } from '../../base/formats.js'
-import { type SettingsState, stateOf } from '../../base/instances/instance-report.js'
+import { parseReport, type SettingsState, stateOf } from '../../base/instances/instance-report.js'
 import { recordName, rolloutFolder } from '../../base/instances/rollout-keys.js'
 import {
   advance,
@@ -36,6 +36,8 @@ import {
   type RangeRequest,
   type RequestOp,
   rangeOp,
+  SortOrder,
+  SortTarget,
   type WatchCreateRequest,
 } from '../../wire/index.js'
 import {
@@ -53,8 +55,8 @@ import {
 
 /** Nobody renews a verdict's lease, so that it outlives an instance that rejects and then dies. */
 const verdictTtlSeconds = 3600
-/** With more turns, the change has worked, and no attempt is looked for among them. */
-const maxListedTurns = 16
+/** The turns or reports that one request lists. With more turns, no attempt counts as gone. */
+const maxListed = 16
 const format = currentFormat('rolloutVerdict')
 
 export interface FleetOptions {
@@ -117,7 +119,7 @@ export class FleetKeys {
       rangeOp({ key: this.#key(recordName) }),
       rangeOp({ key: this.#key('verdict') }),
       rangeOp({ ...rangeOf(`${this.#folder}queue/`), countOnly: true }),
-      rangeOp({ ...rangeOf(`${this.#folder}turns/`), keysOnly: true, limit: maxListedTurns }),
+      rangeOp({ ...rangeOf(`${this.#folder}turns/`), keysOnly: true, limit: maxListed }),
       rangeOp({ ...rangeOf(reportFolder), countOnly: true }),
       rangeOp({ ...rangeOf(`${reportFolder}.rollout/`), countOnly: true }),
     ]
@@ -164,6 +166,18 @@ export class FleetKeys {
       )
     }
     return { ...reading, record, state, traffic: { ...reading.traffic, width: width || undefined } }
+  }
+
+  /** Whether one of the oldest reports is from an instance of the fleet whose program is ready. */
+  async isServing(signal: CancelSignal): Promise<boolean> {
+    const { calls, under, prefixes } = this.#options
+    const oldest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND, limit: maxListed }
+    const { kvs } = await calls.range({ ...rangeOf(folderOf(under)), ...oldest }, { signal })
+    return kvs.some(({ value, lease }) => {
+      const parsed = parseReport(value.toString())
+      const report = 'report' in parsed && lease !== 0n ? parsed.report : undefined
+      return report?.running && JSON.stringify(report.prefixes) === JSON.stringify(prefixes)
+    })
   }
 
   /** Returns false if the record has changed since the reading. Without news, it sends nothing. */
@@ -214,8 +228,34 @@ export class FleetKeys {
     await this.#options.calls.leaseRevoke({ id: verdict.lease }).catch(() => {})
   }
 
-  /** Returns undefined if the revision is compacted, or is from another history. */
-  async snapshotAt(
+  /**
+   * Reads the keys of an earlier state. Its revision is often compacted long before the next change,
+   * so the oldest revision that is left may still have them.
+   */
+  async recover(
+    state: SettingsState,
+    reading: Reading,
+    signal: CancelSignal,
+  ): Promise<PrefixSnapshot | undefined> {
+    const { calls } = this.#options
+    const isKept = (revision: number): Promise<boolean> =>
+      calls.range({ key: this.#key(recordName), countOnly: true, revision }, { signal }).then(
+        () => true,
+        (error: unknown) => (hasCode(error, 'compacted') ? false : Promise.reject(error)),
+      )
+    let [lost, kept] = [state.revision, reading.revision]
+    if (await isKept(lost)) return this.#snapshotAt(state, signal)
+    while (kept - lost > 1) {
+      const middle = Math.floor((lost + kept) / 2)
+      if (await isKept(middle)) kept = middle
+      else lost = middle
+    }
+    const snapshot = await this.#snapshotAt({ ...state, revision: kept }, signal)
+    return snapshot && { ...snapshot, revision: state.revision }
+  }
+
+  /** Returns undefined if the revision is compacted, or has other marks, as in another history. */
+  async #snapshotAt(
     state: SettingsState,
     signal: CancelSignal,
   ): Promise<PrefixSnapshot | undefined> {
@@ -271,7 +311,7 @@ export class FleetKeys {
     const isCandidate = async (state: SettingsState): Promise<boolean> => {
       const names = [own, stateOf(change), this.#names.get(change)]
       if (names.some((name) => isSameState(state, name))) return true
-      const snapshot = await this.snapshotAt(state, signal)
+      const snapshot = await this.#snapshotAt(state, signal)
       return snapshot !== undefined && hasSameContents(snapshot, change)
     }
     const state = candidate && (await isCandidate(candidate)) ? candidate : own

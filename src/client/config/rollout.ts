@@ -44,7 +44,7 @@ export interface RolloutOptions extends FleetOptions {
 /** The permission to try a change. Its methods work in the background, after the earlier notes. */
 export interface Turn {
   readonly attempt: Attempt
-  /** Call once a program is ready again, or has exited for good. */
+  /** Call once a program is ready again. */
   end(): void
   /** Leaves the turn to expire, so that the instance can return before the next one restarts. */
   abandon(): void
@@ -117,7 +117,7 @@ export class Rollout {
         let lostRevision: number | undefined
         for (const state of fallbackStates(record, about?.state)) {
           if (find(state)) continue
-          const snapshot = await this.#keys.snapshotAt(state, signal)
+          const snapshot = await this.#keys.recover(state, reading, signal)
           if (snapshot) snapshots.push(snapshot)
           else lostRevision ??= state.revision
         }
@@ -143,12 +143,18 @@ export class Rollout {
         const reading = await this.#read(stored, signal)
         const { record, state, traffic } = reading
         const verdict = verdictOn(record, state)
-        const decision = decideStart(record, state, traffic)
-        if (verdict) this.note(stored)
-        if (!hasFallback || decision === 'use') return { defers: false, verdict }
-        if (decision !== 'attempt') return { defers: true, verdict }
-        const turn = await this.#begin(stored, reading, { phase: 'start' }, signal)
-        if (turn) return { defers: false, turn }
+        const decision = decideStart(record, state, this.#options.identity.host)
+        if (decision === 'retrial') this.note(stored, { type: 'stranded', host: undefined })
+        else if (verdict) this.note(stored)
+        if (verdict) return { defers: decision === 'rejected', verdict }
+        if (!hasFallback || decision === 'use') return { defers: false }
+        if (decision === 'join' && traffic.queued === 0 && !(await this.#keys.isServing(signal))) {
+          return { defers: false }
+        }
+        // It takes a turn even so. It may have been killed in its attempt, and the next must wait for it.
+        const defers = decision !== 'attempt'
+        const turn = await this.#begin(stored, reading, { phase: 'start', follows: defers }, signal)
+        if (turn) return { defers, turn }
       }
     })
   }
@@ -207,7 +213,9 @@ export class Rollout {
         const reading = await this.#read(change, signal)
         const { record, state, revision } = reading
         const next = event ? advance(record, state, event, revision) : record
-        if (await this.#keys.write(reading, next, { signal })) return
+        // One stranded host is enough, and many would compete for the field.
+        if ((await this.#keys.write(reading, next, { signal })) || event?.type === 'stranded')
+          return
       }
     }
     this.#afterNotes(write, (error) => this.#warn(error))
@@ -345,7 +353,7 @@ export class Rollout {
 interface Beginning {
   readonly phase: 'turn' | 'start'
   readonly lock?: Ownership
-  /** The change has worked on another instance. */
+  /** Another instance goes first, so this is no attempt to record. */
   readonly follows?: boolean
   readonly running?: PrefixSnapshot | undefined
 }

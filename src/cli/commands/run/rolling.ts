@@ -51,7 +51,6 @@ export class Rolling implements RollingPolicy {
   #skipped: { readonly environment: Environment; readonly isRejected: boolean } | undefined
   #run: Run = { environment: new Map(), isTrial: false, isRetrial: false }
   #turn: Turn | undefined
-  #isAbandoned = false
   #hasTakenTurn = false
   /** Set while a rejection keeps the instance out of the queue. */
   #held: { readonly change: Environment; readonly wake: () => void } | undefined
@@ -92,10 +91,9 @@ export class Rolling implements RollingPolicy {
       this.#run = { environment: fallback, isTrial: false, isRetrial: false }
     } else if (verdict) {
       const { lostRevision } = known
-      const lack =
-        lostRevision === undefined
-          ? 'there are no last good values'
-          : `the last good revision, ${lostRevision}, has been compacted`
+      let lack = 'there are no last good values'
+      if (fallback) lack = 'the last good values have failed on this host'
+      else if (lostRevision) lack = `the last good revision, ${lostRevision}, has been compacted`
       report(`trying the stored values although they ${why}: ${lack}`)
       this.#run = { environment: offered, isTrial: true, isRetrial: true }
     }
@@ -159,7 +157,8 @@ export class Rolling implements RollingPolicy {
     run.readyAfterMs ??= this.#ageMs()
     const { readyAfterMs: afterMs, isRetrial } = run
     rollout.note(sourceOf(environment), { type: 'ready', afterMs, isRetrial })
-    this.#endTurn()
+    this.#turn?.end()
+    this.#turn = undefined
     const earlier = isSame(environment, this.#good) ? [] : this.#otherThan(environment)
     this.#fallbacks = newestAndOldest([environment, ...earlier], maxFallbacks)
     if (run.probation === undefined) this.#settle()
@@ -190,8 +189,9 @@ export class Rolling implements RollingPolicy {
       onRejected(source, reason, fallback && sourceOf(fallback))
       const { host, pid } = identity
       const verdict = { kind: hasCrashed ? 'crashed' : 'failed', reason, host, pid } as const
-      // Without other values, nothing shows that these are at fault.
-      if (fallback) rollout.note(source, { type: 'failed', verdict })
+      // A start that fails with the only or the proven values is no news about them.
+      const isSuspect = this.#hasTakenTurn || !isSame(environment, this.#good)
+      if (fallback && isSuspect) rollout.note(source, { type: 'failed', verdict })
       if (hasCrashed) this.#keep()
     } else report(`the last good environment fails too: ${reason}`)
     if (fallback) {
@@ -201,6 +201,8 @@ export class Rolling implements RollingPolicy {
     const skipped = this.#skipped
     if (skipped === undefined) return undefined
     report('trying the stored values')
+    // The supervisor may not allow the time for a second start.
+    rollout.note(sourceOf(skipped.environment), { type: 'stranded', host: identity.host })
     this.#skipped = undefined
     return this.#replaceRun({
       environment: skipped.environment,
@@ -220,14 +222,13 @@ export class Rolling implements RollingPolicy {
       if (this.#turn) rollout.note(sourceOf(environment), { type: 'withdrawn', id: attempt.id })
     } else if (this.#otherThan(environment).length > 0 && !isSame(environment, this.#good)) {
       rollout.note(sourceOf(environment), { type: 'stopped', attempt, afterMs: this.#ageMs() })
-      this.#isAbandoned = true
     }
   }
 
   end(): void {
     this.stop()
     this.#run.probation?.cancel()
-    this.#endTurn()
+    this.#turn?.abandon()
   }
 
   #adopt({ snapshots, good }: Fallbacks): void {
@@ -252,8 +253,8 @@ export class Rolling implements RollingPolicy {
 
   #settle(): void {
     const { rollout, sourceOf } = this.#options
-    const { environment, isRetrial } = this.#run
-    rollout.note(sourceOf(environment), { type: 'settled', isRetrial })
+    const { environment } = this.#run
+    rollout.note(sourceOf(environment), { type: 'settled' })
     this.#good = environment
     this.#fallbacks = [environment]
     this.#skipped = undefined
@@ -274,12 +275,6 @@ export class Rolling implements RollingPolicy {
     this.#run.probation?.cancel()
     this.#run = run
     return run.environment
-  }
-
-  #endTurn(): void {
-    if (this.#isAbandoned) this.#turn?.abandon()
-    else this.#turn?.end()
-    this.#turn = undefined
   }
 
   #otherThan(environment: Environment): Environment[] {
