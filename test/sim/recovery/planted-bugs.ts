@@ -9,17 +9,10 @@ import * as access from '../../../src/member/recover/plan-access.js'
 import * as planner from '../../../src/member/recover/plan-recovery.js'
 import * as records from '../../../src/member/recover/records.js'
 import { RecoveryProgress } from '../../../src/member/report/recovery-progress.js'
-
-interface RecoveryBug {
-  readonly name: string
-  /** Passes without the bug. */
-  readonly steps: string
-  readonly violation: string
-  inject(): Disposable
-}
+import type { ExplorerBug } from '../run/exploration.js'
 
 /** One for each rule. Most replace a module's function, which only Vitest can do. */
-export const recoveryBugs: readonly RecoveryBug[] = [
+export const recoveryBugs: readonly ExplorerBug[] = [
   {
     name: 'any source covers every copy',
     steps: '3 backup auto: kill c, wait, blackout, recover c any',

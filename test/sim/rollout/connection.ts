@@ -35,8 +35,7 @@ export class Connection implements StoreCalls {
   }
 
   readonly range = (request, options?: CallOptions) => {
-    // A lone member's reads are linearizable anyway.
-    const read = () => this.server.store.range({ ...request, serializable: true }, this.identity)
+    const read = () => this.server.range(request, this.identity)
     return this.request(read, { ...options, repeatable: true }, request.countOnly)
   }
 

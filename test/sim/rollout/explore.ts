@@ -30,7 +30,7 @@ export async function withFleet<T>(
   // The client's backoff has jitter.
   const restore = patch(SystemRandom.prototype, 'below', () => random.below)
   try {
-    const server = await Server.open(clock, random, setup.has('etcd'))
+    const server = await Server.open(clock, random, setup)
     const fleet = new Fleet(server, setup, (line) =>
       note(`${(clock.nowMs() / 1000).toFixed(2)} ${line}`),
     )

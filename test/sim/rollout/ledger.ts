@@ -114,13 +114,18 @@ export class Ledger {
     return !this.setup.has('uncached') && pod.runs.some((run) => this.hasWorked(run, atMs))
   }
 
-  /** Whether the history still has the last values that were good beyond doubt for this pod. */
-  hasHistory({ version }: PodRecord, atMs: number): boolean {
+  /** The index of the last change that was good beyond doubt by then. */
+  lastProven(atMs: number): number {
     const proven = this.runs.filter((run) => this.servedMs(run, atMs) >= provenMs)
-    const at = this.changes.findLastIndex(
+    return this.changes.findLastIndex(
       ({ id, atMs: writtenMs }, index) =>
         index === 0 || proven.some((run) => run.id === id && run.startMs >= writtenMs),
     )
+  }
+
+  /** Whether the history still has those values, and they suit this pod. */
+  hasHistory({ version }: PodRecord, atMs: number): boolean {
+    const at = this.lastProven(atMs)
     const replacedMs = this.changes[at + 1]?.atMs ?? Infinity
     return (
       behaviourOf(this.changes[at].values, version) === 'good' &&

@@ -48,7 +48,8 @@ export class Operator {
     const undo = /To undo: metastore undo (\d+)/.exec(text)
     const undoing = this.command('root', async (store) => {
       const plan = undo && (await readUndoPlan(store, Number(undo[1])))
-      if (plan?.changes.length > 0 && plan.conflicts.length === 0) {
+      // The operator confirms any overwrite that the command asks about.
+      if (plan?.changes.length > 0) {
         await (await prepareAtomicWrite(transferStoreOf(store), plan.changes))()
         checkUndo(ledger, text)
       }
@@ -89,6 +90,11 @@ export class Operator {
         key !== 'n' ? 'good' : fleet.version === 3 ? 'next' : undefined
       await fleet.write(Object.fromEntries(bad.map((key) => [key, correct(key)])))
     }
+    // As documented, an instance that exits leaves its rejection behind for 30 s.
+    await fleet.until(
+      () => ledger.podsAt(clock.nowMs() - 35_000).every(({ toMs }) => toMs === Infinity),
+      35_000,
+    )
     if (!this.hasArrived()) await this.unblock()
     const result = await clock.complete(this.wait(30_000))
     if (!this.hasArrived()) ledger.violate('rule 4, a good change never arrives', result.text)

@@ -24,7 +24,7 @@ export class Pod {
   private life: Life | undefined
   private cacheText: string | undefined
   private cutUntilMs = 0
-  /** The exits since the program last served, which lengthen the pause before a restart. */
+  /** The failures in a row, which lengthen the pause before a restart. */
   private exits = 0
 
   constructor(
@@ -166,8 +166,8 @@ export class Pod {
     life.process.end()
     life.connection.close()
     this.life = undefined
-    this.exits = life.program?.run.readyMs < Infinity ? 0 : this.exits + 1
-    clock.schedule(Math.min(1000 * 2 ** this.exits, 8000) - random.below(900), () => this.start())
+    this.exits = life.program?.run.ending === 'fault' ? 0 : this.exits + 1
+    clock.schedule(Math.min(1000 * 2 ** this.exits, 16_000) - random.below(900), () => this.start())
   }
 
   private note(line: string): void {

@@ -7,6 +7,7 @@ import { PermissionType, UserAddOptions } from '../../../src/wire/index.js'
 import { unbound } from '../../support/bound-store.js'
 import { openMemberStore } from '../../support/member-store.js'
 import type { SimulatedClock } from '../simulated-clock.js'
+import type { Setup } from './setup.js'
 import { prefixes, reportPrefix } from './values.js'
 
 const { READ, READWRITE } = PermissionType
@@ -26,15 +27,16 @@ export class Server {
   /** The requests that could have changed something. */
   writes = 0
   private outages = 0
+  private readonly counts = new Map<string, { revision: number; response: Promise<unknown> }>()
 
   private constructor(
     readonly store: ReplicatedStore,
     readonly clock: SimulatedClock,
     readonly random: Random,
-    private readonly isEtcd: boolean,
+    private readonly setup: Setup,
   ) {}
 
-  static async open(clock: SimulatedClock, random: Random, isEtcd: boolean): Promise<Server> {
+  static async open(clock: SimulatedClock, random: Random, setup: Setup): Promise<Server> {
     const opening = openMemberStore(
       {
         clock,
@@ -48,8 +50,9 @@ export class Server {
     )
     const store = await clock.complete(opening)
     const self = { id: 7n, name: 'one', peerUrls: [], clientUrls: [] }
-    await clock.complete(store.publish(self).then(() => addUsers(store)))
-    return new Server(unbound(store), clock, random, isEtcd)
+    await clock.complete(store.publish(self))
+    if (setup.has('restricted')) await clock.complete(addUsers(store))
+    return new Server(unbound(store), clock, random, setup)
   }
 
   get isUp(): boolean {
@@ -71,9 +74,21 @@ export class Server {
     for (const listener of [...this.onNetwork]) listener()
   }
 
+  range(request, options: { caller: { user: User } }) {
+    // A lone member's reads are linearizable anyway.
+    const read = () => this.store.range({ ...request, serializable: true }, options)
+    if (!request.countOnly || request.rangeEnd || request.revision) return read()
+    // Every instance asks this every 2 s, and the response changes only with the revision.
+    const id = options.caller.user + request.key.toString('latin1')
+    const { revision } = this.store.header()
+    if (this.counts.get(id)?.revision !== revision)
+      this.counts.set(id, { revision, response: read() })
+    return this.counts.get(id).response
+  }
+
   /** Serves the methods that etcd lacks. */
   async call({ path }: { path: string }, request, options): Promise<unknown> {
-    if (this.isEtcd) throw new MetastoreError('unimplemented')
+    if (this.setup.has('etcd')) throw new MetastoreError('unimplemented')
     const { history, imports } = this.store
     for (const [name, method] of Object.entries(HistoryService))
       if (method.path === path) return history[name](request, options)

@@ -13,7 +13,7 @@ export const features = [
   'uncached',
   /** The steps begin as soon as the fleet serves, instead of a minute later. */
   'young',
-  /** The user of `instances --wait` cannot read the secrets. */
+  /** Authentication is on, and the user of `instances --wait` cannot read the secrets. */
   'restricted',
   /** The server has only etcd's API. */
   'etcd',

@@ -45,7 +45,9 @@ export function checkBlockedWait(ledger: Ledger, result: WaitResult, version: nu
   const { values } = ledger.stored
   const culprits = badKeys(values, version).map((key) => lastChangeOf(ledger, key))
   const candidates = candidatesOf(result.text)
-  const isListed = culprits.some(({ revision }) => candidates.includes(revision))
+  const isListed =
+    culprits.some(({ revision }) => candidates.includes(revision)) ||
+    result.text.includes('or earlier')
   if (
     candidates.length > 0 &&
     !isListed &&
@@ -79,8 +81,10 @@ export function undoneRevisions(text: string): number[] {
   )
 }
 
+/** Leaves out the estimates for a prefix that the user cannot read. */
 function candidatesOf(text: string): number[] {
-  return [...text.matchAll(/^CANDIDATE (\d+)/gm)].map(([, each]) => Number(each))
+  const blame = text.replaceAll(/held up too:(\n {2}.*)*/g, '')
+  return [...blame.matchAll(/^ {2}revision (\d+):/gm)].map(([, each]) => Number(each))
 }
 
 function lastChangeOf({ changes }: Ledger, key: string): Change | undefined {
@@ -97,25 +101,18 @@ function includes(run: Run, change: Change): boolean {
   )
 }
 
-/** Whether it wrote a bad value, or faults made it look so. */
+/** Whether it wrote a value that is bad for one of the pods, or faults made it look so. */
 function isGuilty(ledger: Ledger, change: Change): boolean {
-  const runs = ledger.runs.filter(({ endMs }) => endMs >= change.atMs)
-  const isBad = runs.some(({ pod }) =>
-    badKeys(change.values, pod.version).some((key) => change.keys.includes(key)),
-  )
-  const failedOtherwise = runs.some(
-    (run) =>
-      includes(run, change) &&
-      run.endMs < Infinity &&
-      ['killed', 'probed', 'fault'].includes(run.ending),
-  )
-  const isFramed =
-    ledger.mayLookBad(change.atMs) &&
-    (failedOtherwise ||
-      !runs.some(
-        (run) => includes(run, change) && hasFailed(run) && run.pod.version !== brokenVersion,
-      ))
-  return isBad || isFramed
+  const isBad = ledger
+    .podsAt(ledger.nowMs() - 2000)
+    .some(({ version }) => badKeys(change.values, version).some((key) => change.keys.includes(key)))
+  if (isBad) return true
+  const runs = ledger.runs.filter((run) => includes(run, change))
+  const wasHit = runs.some(({ ending }) => ['killed', 'probed', 'fault'].includes(ending))
+  // Faults can also end an attempt before its program starts.
+  const hasRealCause = runs.some((run) => hasFailed(run) && run.pod.version !== brokenVersion)
+  const wasBotched = runs.some(({ pod }) => pod.version === brokenVersion)
+  return ledger.mayLookBad(change.atMs) && (wasHit || wasBotched || !hasRealCause)
 }
 
 function ranWell(ledger: Ledger, change: Change, { fromMs }: WaitResult): boolean {
@@ -127,23 +124,22 @@ function ranWell(ledger: Ledger, change: Change, { fromMs }: WaitResult): boolea
   )
 }
 
-/** Whether a value in another prefix, which is still stored, had failed before the change. */
+/** Whether bad values, which are still stored, had failed before the change touched their prefix. */
 function followsFailure(ledger: Ledger, change: Change): boolean {
-  const isElsewhere = (key: string) => change.keys.every((each) => prefixOf(each) !== prefixOf(key))
+  const touched = change.keys.map(prefixOf)
   return ledger.runs.some((run) => {
     if (run.ending !== 'exited' || run.endMs > change.atMs - 2000) return false
     if (ledger.wasOffline(run.pod, run.startMs, run.endMs + 2000)) return false
+    const unproven = ledger.changes
+      .slice(ledger.lastProven(run.startMs) + 1)
+      .filter(({ atMs }) => atMs <= run.startMs)
     const bad = badKeys(run.values, run.pod.version)
-    const isKept = ledger.changes
-      .filter(({ atMs }) => atMs > run.startMs - 2000)
-      .every((later) => later.keys.every((key) => !bad.includes(key)))
-    const isStillBad = ledger.runs.every(({ pod }) => pod.version === 1) || !bad.includes('n')
     return (
+      run.pod.toMs === Infinity &&
       bad.length > 0 &&
-      bad.every(isElsewhere) &&
-      isKept &&
-      isStillBad &&
-      bad.every((key) => ledger.stored.values[key] === run.values[key])
+      bad.every((key) => lastChangeOf(ledger, key)?.atMs <= run.startMs) &&
+      bad.every((key) => ledger.stored.values[key] === run.values[key]) &&
+      unproven.every(({ keys }) => keys.every((key) => !touched.includes(prefixOf(key))))
     )
   })
 }

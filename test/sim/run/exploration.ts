@@ -23,6 +23,14 @@ export interface Grammar<Feature extends string> {
   patterns(size: number): Record<string, string>
 }
 
+export interface ExplorerBug {
+  readonly name: string
+  /** Passes without the bug. */
+  readonly steps: string
+  readonly violation: string
+  inject(): Disposable
+}
+
 /** Resolves with the details of each kind of violation. */
 type Play<S> = (
   seed: number,
