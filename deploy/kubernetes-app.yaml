@@ -32,7 +32,24 @@ spec:
       # The cache lets the container restart while the cluster is down.
       command: [/opt/metastore/bin/metastore, run, --prefix=app/, --cache-file=/config/run.cache]
       # Pods take turns at a change, and keep the last good values if the program fails on it.
-      args: [--on-change=rolling, --report=app-instances/, --, python3, app.py]
+      args:
+        - --on-change=rolling
+        - --report=app-instances/
+        - --ready=curl -fs localhost:8080/health
+        # Longer than the readiness probe takes to put the pod back into its Service.
+        - --min-ready=10s
+        - --
+        - python3
+        - app.py
+      readinessProbe:
+        httpGet: { path: /health, port: 8080 }
+        periodSeconds: 2
+        failureThreshold: 1
+      # Outlasts a start that hangs for --ready-timeout (30 s), and the return to the last good values.
+      livenessProbe:
+        httpGet: { path: /health, port: 8080 }
+        periodSeconds: 10
+        failureThreshold: 12
       env: *connection
       volumeMounts: *mounts
   volumes:

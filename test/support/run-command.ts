@@ -27,7 +27,7 @@ export async function runLine(
     env: { ...testKeyVariables(), ...env },
     stdin: Object.assign(Readable.from(read()), { isTTY }),
     stdout: { write: (text: string) => (printed.out += text) },
-    stderr: { write: (text: string) => (printed.err += text) },
+    stderr: { write: (text: string) => (printed.err += text), on: () => {} },
   })
   return { code: await runCommand(process as never), ...printed }
 }

@@ -2,7 +2,9 @@
 # Creates the users, each with only the permissions that it needs. Run it as an administrator.
 set -eu
 
-metastore user add shop-deploy --cert-only --write shop/settings/ --read shop/instances/
+# It writes .rollout/ only to retry a blocked rollout of `metastore run`.
+metastore user add shop-deploy --cert-only --write shop/settings/ --read shop/instances/ \
+  --write shop/instances/staging/.rollout/ --write shop/instances/production/.rollout/
 
 for environment in staging production; do
   metastore user add "shop-$environment" --cert-only \

@@ -39,9 +39,7 @@ export function blame({ changes, failedAt, key, cause, emptied = [] }: Evidence)
   const named = trails.filter(([first]) => key !== undefined && first.key === key)
   const missing = trails.filter(([first]) => emptied.includes(first.prefix))
   const early = trails.filter(([first]) => first.revision <= failedAt)
-  // If what failed first has been reverted, a later change to its prefix has replaced it.
-  const failedPrefixes = changes.filter((each) => each.revision <= failedAt).map(prefixOf)
-  const replacing = trails.filter(([first]) => failedPrefixes.includes(first.prefix))
+  const replacing = replacementsOf(changes, trails, failedAt)
   const possible = [named, missing, early, replacing].find(({ length }) => length > 0) ?? trails
   // An instance names the oldest change that it has not run with.
   const untried = possible.filter((trail) => trail.some((each) => each.revision >= (cause ?? 0)))
@@ -71,6 +69,20 @@ export function blame({ changes, failedAt, key, cause, emptied = [] }: Evidence)
     culprit: sparesOthers ? { kind: 'prefixes', prefixes } : { kind: 'candidates' },
     suspects,
   }
+}
+
+/** The changes that were made to a failing prefix before what had failed there was reverted. */
+function replacementsOf(
+  changes: readonly SettingChange[],
+  trails: readonly Trail[],
+  failedAt: number,
+): Trail[] {
+  const failingBefore = (revision: number): string[] =>
+    lastingChanges(changes.filter((each) => each.revision < revision))
+      .filter((each) => each.revision <= failedAt)
+      .map(prefixOf)
+  const failing = new Map(revisionsOf(changes).map((each) => [each, new Set(failingBefore(each))]))
+  return trails.filter(([{ prefix, revision }]) => failing.get(revision)?.has(prefix))
 }
 
 /** Leaves out the changes that have been reverted. */

@@ -6,6 +6,7 @@ import { blame, type Culprit, lastingChanges, revisionsOf } from './blame.js'
 import { differsAt, hasSamePrefixes } from './fleets.js'
 import { type InstanceReport, parseReport, type SettingsState } from './instance-report.js'
 import type { Rejected } from './rejections.js'
+import { isSameState } from './rollout-machine.js'
 import { firstFailureOf, ranWellOf } from './rollout-record.js'
 import {
   type PastEntry,
@@ -29,8 +30,8 @@ export interface ChangeSummary {
 }
 
 export interface Diagnosis {
-  /** An undo skips a `leased` key and a consumer's `offsets`. */
-  readonly culprit: Culprit | { readonly kind: 'leased' | 'offsets' }
+  /** An undo skips a `leased` key and a consumer's `offsets`. With `none`, the settings have worked. */
+  readonly culprit: Culprit | { readonly kind: 'leased' | 'offsets' | 'none' }
   /** Whether the culprit may be undone without asking anybody. */
   readonly isCertain: boolean
   /** A revision with the settings that worked. */
@@ -72,6 +73,9 @@ export async function diagnose(
   until: number,
   read: ReadPast,
 ): Promise<Diagnosis> {
+  const { record, blocked, rejection } = rejected
+  const tried = (blocked && record?.candidate?.state) ?? rejection
+  if (isSameState(tried, record?.good)) return { ...unknown, culprit: { kind: 'none' } }
   const inquiry = { ...rejected, until, read: cached(read) }
   const trials = recordedTrials(inquiry) ?? (await reportedTrials(inquiry))
   if (trials === undefined) return unknown
@@ -108,7 +112,19 @@ function recordedTrials({ blocked, rejection, siblings }: Inquiry): Trials | und
   const recorded = isLate ? (record.good ?? record.worked.at(-1)) : ranWellOf(record)
   const serving = siblings.filter(({ state }) => state !== 'rejecting').map(reportOf)
   const good = newestBefore(failed, [recorded ?? [], runningStates(serving)].flat())
-  return good && { good, failed }
+  if (good === undefined) return undefined
+  if (outruns(runningStates(serving), failed, rejection))
+    return { good, failed: rejection, isDisputed: true }
+  const live = siblings.filter(({ report }) => !report.exited)
+  const isDisputed = live.length > 0 && live.every(({ state }) => state === 'current')
+  return { good, failed, isDisputed }
+}
+
+/** Whether instances run with what failed first, so that this failure narrows nothing down. */
+function outruns(running: readonly Point[], failed: Point, rejection: Point): boolean {
+  return running.some(
+    ({ revision }) => revision >= failed.revision && revision < rejection.revision,
+  )
 }
 
 /** Without a record, earlier versions of the reports show what worked and what failed first. */
@@ -135,10 +151,7 @@ async function reportedTrials(inquiry: Inquiry): Promise<Trials | undefined> {
     if (failed !== rejection) break
   }
   good = newestBefore(failed, [good, ...worked]) ?? good
-  const isOutrun = ({ revision }: SettingsState) =>
-    revision >= failed.revision && revision < rejection.revision
-  // The first failure was a fluke, or the instances differ, so it narrows nothing down.
-  if (others.some(isOutrun)) return { good, failed: rejection, isDisputed: true }
+  if (outruns(others, failed, rejection)) return { good, failed: rejection, isDisputed: true }
   const isDisputed = siblings.some(({ state }) => state === 'current')
   return { good, failed, key, cause, isDisputed }
 }

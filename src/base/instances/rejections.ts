@@ -3,7 +3,7 @@
 import { lastingChanges } from './blame.js'
 import { type Fleet, hasSamePrefixes, isMember, reportFolderOf } from './fleets.js'
 import type { Rejection } from './instance-report.js'
-import type { Verdict } from './rollout-record.js'
+import type { RolloutRecord, Verdict } from './rollout-record.js'
 import { type ReadPast, readChanges } from './settings-changes.js'
 import { type Followed, type Instance, type InstanceSurvey, scopesOf } from './survey.js'
 
@@ -16,6 +16,8 @@ export interface Rejected extends Followed {
   readonly instances: readonly Instance[]
   /** All that follow the same prefixes. */
   readonly siblings: readonly Instance[]
+  /** That of their fleet. */
+  readonly record?: RolloutRecord | undefined
   /** Set if the rejection blocks a rollout. */
   readonly blocked?: { readonly fleet: Fleet; readonly verdict: Verdict } | undefined
 }
@@ -39,7 +41,8 @@ export function rejectionsOf({ instances, fleets }: InstanceSurvey): Rejected[] 
     if (rejection === undefined) return []
     const blocked = blockages.find(({ fleet }) => isMember(leading, fleet))
     const folder = reportFolderOf(leading.key)
-    return { prefixes, exact, folder, rejection, instances: group, blocked }
+    const { record } = fleets.find((fleet) => isMember(leading, fleet)) ?? {}
+    return { prefixes, exact, folder, rejection, instances: group, record, blocked }
   })
   const recorded = blockages
     .filter((blocked) => !reported.some((each) => each.blocked === blocked))
@@ -48,6 +51,7 @@ export function rejectionsOf({ instances, fleets }: InstanceSurvey): Rejected[] 
       folder: reportFolderOf(blocked.fleet.key),
       rejection: { ...blocked.state, reason: blocked.verdict.reason },
       instances: [],
+      record: blocked.fleet.record,
       blocked,
     }))
   return [...reported, ...recorded].map((each) => ({

@@ -91,6 +91,8 @@ async function runCommand(project, command: string, expected: string | undefined
     cwd: project.path,
     env: {
       ETCDCTL_API: '3',
+      // For a readiness check, which the server's own /health answers.
+      PORT: project.address.split(':')[1],
       ETCDCTL_ENDPOINTS: project.address,
       PATH: [join(project.path, 'node_modules', '.bin'), process.env.PATH].join(delimiter),
     },

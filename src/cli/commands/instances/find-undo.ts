@@ -37,6 +37,10 @@ export interface UndoOptions {
 const uncertainAdvice = {
   advice: 'It is uncertain which change is at fault. Undo the bad one among these candidates:',
 }
+const provenAdvice = {
+  advice:
+    "An instance has run well with these settings, so no change is at fault; check the program's log.",
+}
 const hiddenAdvice = {
   advice:
     'The change is in a prefix that you may not read; ask a user who may to run this command.',
@@ -87,6 +91,8 @@ async function undoOf(
   switch (culprit.kind) {
     case 'unknown':
       return noHistory
+    case 'none':
+      return provenAdvice
     case 'leased':
       return leasedAdvice
     case 'offsets':

@@ -28,6 +28,7 @@ import {
   layersOf,
   VariableError,
 } from './environment.js'
+import { loneFleetCheck } from './lone-fleet.js'
 import { type Probe, readinessOf } from './readiness.js'
 import { Rolling } from './rolling.js'
 import { SchemaError } from './settings-schema.js'
@@ -122,6 +123,7 @@ export class Instance {
     const needsVerdict = (reporter ?? cache ?? probe ?? minReadyMs) !== undefined
     // Without an action, a change is meant for the next start, which may fall in an outage.
     let cachesUntried = false
+    const checkFleets = loneFleetCheck(calls, rollout && under, prefixes, warn)
     const supervisor = new Supervisor({
       clock,
       onChange,
@@ -136,6 +138,7 @@ export class Instance {
       onRestart: () => reporter?.stop(),
       onApplied: (environment) => {
         live?.works(sourceOf(environment))
+        checkFleets()
         cachesUntried = onChange === 'none'
         if (cachesUntried) live?.keep(live.snapshot)
       },

@@ -141,6 +141,13 @@ describe('the blame', () => {
     )
   })
 
+  test('spares settings that an instance has run with for a minute', async () => {
+    const { deploy, read, block, run } = await openService()
+    await deploy({ workers: 5 })
+    await block({ good: await read() }, 'crashed')
+    expect((await run('instances live/')).out).toContain('no change is at fault')
+  })
+
   test('lists the candidates if changes were only tried together', async () => {
     const { deploy, rotate, block, run, values } = await openService()
     const [rotated, bad] = [await rotate(), await deploy({ workers: 'four' })]
@@ -161,6 +168,27 @@ describe('the blame', () => {
     expect((await run('instances live/')).out).toContain('candidates:')
     await report('b', { running: worked[0] })
     expect((await run('instances live/')).out).toContain(`undo ${rotated}\n`)
+  })
+
+  test('does not rest on a first failure that instances have got past', async () => {
+    const { deploy, read, block, report, run } = await openService()
+    await deploy({ release: 2 })
+    const failure = await read()
+    await report('b', { running: failure })
+    await deploy({ workers: 'four' })
+    await block({ failure })
+    expect((await run('instances live/')).out).toContain('candidates:')
+  })
+
+  test('does not rest on a first failure that has been undone', async () => {
+    const { deploy, rotate, read, block, run } = await openService()
+    await deploy({ workers: 'four' })
+    const failure = await read()
+    await deploy({ workers: 4 })
+    await rotate()
+    await deploy({ release: 2 })
+    await block({ failure })
+    expect((await run('instances live/')).out).toContain('candidates:')
   })
 
   test('finds a deletion, although the good state is compacted', async () => {
@@ -250,6 +278,14 @@ describe('--undo-on-reject', () => {
     expect(await values()).toEqual(['four', 'old'])
   })
 
+  test('leaves a change that the whole fleet runs with', async () => {
+    const { deploy, block, report, run, values } = await openService()
+    await deploy({ workers: 5 })
+    await report('b', { running: await block() })
+    await run(undoing)
+    expect(await values()).toEqual(['5', 'old'])
+  })
+
   test('leaves a change that another instance runs with', async () => {
     const { good, deploy, read, report, fail, run, values } = await openService()
     const cause = await deploy({ workers: 5 })
@@ -330,6 +366,17 @@ test('instances that are each in a fleet of their own get a warning', async () =
   expect(await join('a', '1', 'hosts/a/')).toBe('')
   expect(await join('b', '2', 'hosts/b/')).toContain('so they all restart at once')
   expect(await join('b', '1', 'hosts/a/')).toBe('')
+})
+
+test('run gives that warning too', async () => {
+  const { client, report, run } = await openFleet(endpoint)
+  await client.put('app/x', '1')
+  const prefixes = ['app/', 'hosts/a/']
+  await report('a', { prefixes })
+  const flags = '--prefix app/ --prefix hosts/b/ --on-change rolling --report live/ --ready true'
+  const program = [process.execPath, '-e', 'setTimeout(() => {}, 2000)']
+  const { err } = await run(['run', ...flags.split(' '), '--', ...program])
+  expect(err).toContain('so they all restart at once')
 })
 
 /** Lets another client write just before the command's next request of this kind. */
