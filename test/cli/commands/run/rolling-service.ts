@@ -1,4 +1,5 @@
-import { EventEmitter } from 'node:events'
+import { spawn } from 'node:child_process'
+import { EventEmitter, once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { expect } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
@@ -14,11 +15,14 @@ if (MODE === 'hang') setInterval(() => {}, 1000)
 else require('node:http').createServer((_, response) => response.end(MODE)).listen(PORT, '127.0.0.1')
 `
 
-/** Deploys good and bad changes to four HTTP programs, with requests throughout. */
-export async function expectSafeDeploys(endpoint: string): Promise<void> {
+/**
+ * Deploys good and bad changes to four HTTP programs, with requests throughout.
+ * @param mains the `main.js` of other builds, which run the first instances
+ */
+export async function expectSafeDeploys(endpoint: string, mains: string[] = []): Promise<void> {
   await using folder = await temporaryFolder('rolling')
   await using client = connect(endpoint)
-  const launch = (words, env = {}) => {
+  const launch = (words, env = {}, main?: string) => {
     let output = ''
     const sink = { write: (text) => (output += text), on: () => {} }
     const fake = Object.assign(new EventEmitter(), {
@@ -27,7 +31,12 @@ export async function expectSafeDeploys(endpoint: string): Promise<void> {
       stdout: sink,
       stderr: sink,
     })
-    return { fake, ended: runCommand(fake).then((code) => ({ code, output })) }
+    if (main === undefined)
+      return { fake, ended: runCommand(fake).then((code) => ({ code, output })) }
+    const child = spawn(process.execPath, [main, ...words], { env: fake.env })
+    child.stderr.on('data', sink.write)
+    fake.on('SIGTERM', () => child.kill())
+    return { fake, ended: once(child, 'exit').then(([code]) => ({ code, output })) }
   }
   const deploy = async (mode, code, text) => {
     await client.put('web/mode', mode)
@@ -54,8 +63,12 @@ export async function expectSafeDeploys(endpoint: string): Promise<void> {
     '-e',
     program,
   ]
-  const runs = ports.map((port) =>
-    launch([...flags, '--cache-file', `${folder.path}/${port}`, ...rest], { PORT: `${port}` }),
+  const runs = ports.map((port, at) =>
+    launch(
+      [...flags, '--cache-file', `${folder.path}/${port}`, ...rest],
+      { PORT: `${port}` },
+      mains[at],
+    ),
   )
   let [fewest, isDone] = [4, false]
   let requests: Promise<void> | undefined
@@ -94,6 +107,7 @@ export async function expectSafeDeploys(endpoint: string): Promise<void> {
   }
   expect(fewest).toBe(3)
   const logs = await Promise.all(runs.map(async ({ ended }) => (await ended).output))
+  expect(logs.join()).not.toContain('without --ready')
   // Four for the good change, and one for each bad one.
   expect(logs.join().match(/restarting:/g)).toHaveLength(6)
 }
