@@ -91,10 +91,8 @@ export class Operator {
       await fleet.write(Object.fromEntries(bad.map((key) => [key, correct(key)])))
     }
     // As documented, an instance that exits leaves its rejection behind for 30 s.
-    await fleet.until(
-      () => ledger.podsAt(clock.nowMs() - 35_000).every(({ toMs }) => toMs === Infinity),
-      35_000,
-    )
+    const removedMs = Math.max(...ledger.pods.map(({ toMs }) => (toMs < Infinity ? toMs : 0)))
+    await fleet.until(() => clock.nowMs() > removedMs + 35_000, 36_000)
     if (!this.hasArrived()) await this.unblock()
     const result = await clock.complete(this.wait(30_000))
     if (!this.hasArrived()) ledger.violate('rule 4, a good change never arrives', result.text)
