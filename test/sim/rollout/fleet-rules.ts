@@ -44,7 +44,8 @@ function checkAttempt(ledger: Ledger, run: Run): void {
           !ledger.wasOffline(pod, each.endMs, startMs))),
   )
   // Good values that were killed look like values that do not suit the program.
-  if (pod.runs[pod.runs.indexOf(run) - 1]?.ending === 'killed') return
+  const recent = pod.runs.slice(0, pod.runs.indexOf(run)).slice(-2)
+  if (recent.some(({ ending }) => ending === 'killed')) return
   if (ledger.hasFallback(pod, startMs)) {
     const needless = failures.filter((each) => ledger.hasFallback(each.pod, each.startMs))
     if (isEarly && needless.length >= 2)

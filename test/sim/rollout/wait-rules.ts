@@ -1,6 +1,14 @@
 // The rules about what `instances --wait` prints and returns.
 
-import { type Change, hasFailed, type Ledger, provenMs, type Run, seconds } from './ledger.js'
+import {
+  type Change,
+  hasFailed,
+  type Ledger,
+  type PodRecord,
+  provenMs,
+  type Run,
+  seconds,
+} from './ledger.js'
 import { badKeys, brokenVersion, keys, prefixes, prefixOf, storedKey } from './values.js'
 
 export interface WaitResult {
@@ -103,11 +111,19 @@ function includes(run: Run, change: Change): boolean {
 
 /** Whether it wrote a value that is bad for one of the pods, or faults made it look so. */
 function isGuilty(ledger: Ledger, change: Change): boolean {
-  const isBad = ledger
-    .podsAt(ledger.nowMs() - 2000)
-    .some(({ version }) => badKeys(change.values, version).some((key) => change.keys.includes(key)))
-  if (isBad) return true
+  const isBadFor = ({ version }: PodRecord) =>
+    badKeys(change.values, version).some((key) => change.keys.includes(key))
+  const pods = ledger.podsAt(ledger.nowMs() - 2000)
+  if (pods.some(isBadFor)) return true
   const runs = ledger.runs.filter((run) => includes(run, change))
+  // It has failed with another program version, and nothing shows that it suits this one.
+  const hasFailedBefore = runs.some(
+    (run) => hasFailed(run) && run.pod.version !== brokenVersion && isBadFor(run.pod),
+  )
+  const isInUse = pods.every((pod) =>
+    pod.runs.some((run) => includes(run, change) && ledger.hasWorked(run)),
+  )
+  if (hasFailedBefore && !isInUse) return true
   const wasHit = runs.some(({ ending }) => ['killed', 'probed', 'fault'].includes(ending))
   // Faults can also end an attempt before its program starts.
   const hasRealCause = runs.some((run) => hasFailed(run) && run.pod.version !== brokenVersion)

@@ -4,6 +4,14 @@ import type { Outcome, Simulation } from './simulation.js'
 /** Runs do not shut their members down, so a worker is replaced before their memory can add up. */
 const workerLifeMs = 60_000
 
+/** Most of what a run allocates dies young, and every core already has a worker. */
+const execArgv = [
+  '--import=tsx',
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--single-threaded-gc',
+]
+
 export interface PoolOptions {
   readonly simulation: Simulation
   readonly jobs: number
@@ -31,7 +39,7 @@ async function work(seeds: Generator<number>, options: PoolOptions): Promise<voi
   for (const seed of seeds) {
     if (child === undefined) {
       const worker = new URL('../worker.ts', import.meta.url)
-      child = fork(worker, [JSON.stringify(options.simulation)], { execArgv: ['--import=tsx'] })
+      child = fork(worker, [JSON.stringify(options.simulation)], { execArgv })
       startMs = Date.now()
     }
     const outcome = await ask(child, seed, options.timeoutMs)
