@@ -54,6 +54,9 @@ export async function readStoppedStore(
     revision: state.revision,
     timeMs: state.lastTimeMs,
   }
+  const committedVoters = log.committedConfiguration.voters
+  // The stored commit index lags, and a sole voter needs nobody to commit.
+  const isSoleVoter = committedVoters.length === 1 && committedVoters[0] === memberId
   let committed = end
   let lastWrite = log.previous
   const terms = [log.previous]
@@ -65,7 +68,7 @@ export async function readStoppedStore(
     if (index <= end.index) continue
     const outcome = await state.apply(index, term, command, false)
     end = { index, term, revision: outcome?.revision ?? end.revision, timeMs: state.lastTimeMs }
-    if (index <= log.commit) committed = end
+    if (isSoleVoter || index <= log.commit) committed = end
   }
   if (end.index === 0) return undefined
   state.commit()
@@ -81,7 +84,7 @@ export async function readStoppedStore(
     lastWrite,
     terms,
     members,
-    committedVoters: log.committedConfiguration.voters,
+    committedVoters,
     bootstrap: recordedBootstrap(engine),
     ancestry: recordedAncestry(engine),
     hasTopics,
