@@ -32,6 +32,7 @@ export {
   unforkedId,
 } from './catalogue/succession.js'
 export { inParallel } from './catalogue/survey.js'
+export { readTerms } from './catalogue/terms.js'
 export { findTip, type Tip } from './catalogue/tip.js'
 export { skippingUnreadable } from './catalogue/unreadable.js'
 export { findExpired, recordsName } from './cleanup/expiry.js'

@@ -15,6 +15,7 @@ import {
   readCurrent,
   readLatestMembers,
   readOffers,
+  readTerms,
   recoveredKey,
   type Timeline,
   timelineAncestryKey,
@@ -106,7 +107,10 @@ export async function historyOf(
   const { parent, supersedes = [] } = timeline.lineage ?? {}
   const origins = [unforkedId(timeline), ...(parent ? [parent] : []), ...supersedes]
   const ancestry = await readAncestry(target, timelineAncestryKey(unforkedId(timeline)), signal)
-  return withAncestry({ clusterId: clusterIdOf(timeline), origins, memberIds: [], end }, ancestry)
+  // A booted copy of a sole voter begins a later term without the original's last writes.
+  const terms = await readTerms(target, timeline, end, signal)
+  const clusterId = clusterIdOf(timeline)
+  return withAncestry({ clusterId, origins, memberIds: [], end, terms }, ancestry)
 }
 
 /** @throws MetastoreError if the point cannot be restored */
