@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../src/archive/format/index.js'
 import { verifyArchive } from '../../src/archive/replay/index.js'
+import { recover } from '../../src/member/recover/recover.js'
 import { put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, readerOf } from '../sim/world/bucket.js'
-import { clusterFlags } from '../sim/world/machine.js'
+import { clusterFlags, configurationOf } from '../sim/world/machine.js'
 import { remedyIn } from './printed.js'
 import { recoverFrom } from './recover-steps.js'
 
@@ -201,6 +202,32 @@ test('a quiet cluster notices that a copy has continued its timeline', async () 
   await cluster.stop('copy')
   await cluster.advance(70_000)
   expect(printed(cluster)).toMatch(/gives up no revisions of this cluster, .* 1 revision of the/)
+})
+
+test('a cluster notices at its next pause that a copy has archived its last write', async () => {
+  const cluster = await start()
+  await put(cluster, 'a', 'archived', '')
+  await cluster.advance(300)
+  await put(cluster, 'a', 'unarchived', '')
+  await bootCopy(cluster)
+  await cluster.advance(settleMs)
+  cluster.kill('copy')
+  await write(cluster, 'a', 'own')
+  expect(printed(cluster)).toContain('backup-not-current')
+})
+
+test('recover asks before it prefers the later writes of a booted copy', async () => {
+  const cluster = await start()
+  await bootCopy(cluster)
+  await put(cluster, 'a', 'own', '')
+  cluster.kill('a')
+  await write(cluster, 'copy', 'test', 'test2')
+  await cluster.stop('copy')
+  const configuration = configurationOf([...clusterFlags('a', ['a']), ...flags])
+  const { plan } = await cluster.complete(
+    cluster.machine('a').runCommand((environment) => recover(configuration, environment, {})),
+  )
+  expect(plan.reason).toBe('each source may have writes that another lacks')
 })
 
 test('a cluster that restarts does not continue a timeline that has forked', async () => {

@@ -499,13 +499,14 @@ export class ArchiveWriter {
 
   /** Brings the next check of the timeline's end forward if a copy may have forked it. */
   async #lookForOtherWriters(tenure: Tenure): Promise<void> {
-    const { pausedIndex, run } = tenure
+    const { pausedIndex, run, lookedIndex = run.start.index } = tenure
     if (pausedIndex === undefined || this.#role !== 'writer' || this.#isDraining) return
     // A target that rejects listings must still get segments.
     tenure.pausedIndex = undefined
     const isContinued = await this.#call(timeoutMs, (signal) =>
-      isContinuedByOther(this.#options.target, run.manifest, pausedIndex, signal),
+      isContinuedByOther(this.#options.target, run.manifest, lookedIndex, signal),
     )
+    tenure.lookedIndex = pausedIndex
     if (!isContinued) return
     tenure.runCheckAtMs = 0
     tenure.baseCheckAtMs = 0

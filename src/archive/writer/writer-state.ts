@@ -11,6 +11,8 @@ export interface Tenure {
   isNew: boolean
   /** Where the archive ended during a pause in writes, until it has been checked for other writers. */
   pausedIndex?: number | undefined
+  /** The same at the last check. A copy with unarchived writes begins its run before the pause. */
+  lookedIndex?: number
   /** The ancestry that this writer has last stored. */
   ancestryText?: string
   runCheckAtMs: number

@@ -51,6 +51,8 @@ export interface Group {
 
 /** A member may act on what it found this long ago. */
 const noticeMs = 1000
+/** A writer compares its timeline's end every minute, and then needs a base and a look at the record. */
+const forkNoticeMs = 70_000
 
 export class Ledger {
   readonly writes = new Map<string, Write>()
@@ -59,6 +61,8 @@ export class Ledger {
   readonly givenUp = new Set<string>()
   /** When a prepared member was last running, and so may have begun a recovery. */
   recoveringMs = -1
+  /** When a booted copy of a disk last ran. */
+  copyMs = -Infinity
   readonly #everOffered = new Set<string>()
   readonly #site: Site
 
@@ -70,6 +74,11 @@ export class Ledger {
 
   forget(name: string): void {
     this.disks.set(name, { keys: [] })
+  }
+
+  /** Whether a booted copy may have forked the archive too recently for the status to show it. */
+  get mayMissFork(): boolean {
+    return this.#site.nowMs < this.copyMs + forkNoticeMs
   }
 
   /** Those of `keys` that were acknowledged, and that the group lacks without consent. */

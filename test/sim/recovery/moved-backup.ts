@@ -28,6 +28,9 @@ export async function moveBackup({ site, oracle }: Stage): Promise<void> {
   }
   await site.wait(3000)
   if ((await site.findings(names[0]))?.length !== 0) return
+  // A forked archive is not restored automatically, whether it is marked or not.
+  if (oracle.ledger.mayMissFork && (await backup.audit().then(() => backup.held.length === 0)))
+    return
   const moveTo = async (url: string) => {
     site.backupUrl = url
     for (const name of names) {

@@ -96,7 +96,7 @@ export class Operator {
       const findings = (await site.findings('a'))?.filter(({ id }) => !lasting.includes(id))
       if (findings === undefined) return 'the status fails'
       if (findings.length === 0 && (await this.#isBackedUp(group.keys))) return undefined
-      hasPassed ||= findings.length === 0
+      hasPassed ||= findings.length === 0 && !oracle.ledger.mayMissFork
       const obstacle =
         findings.map(({ id, detail }) => `${id} (${detail})`).join(', ') ||
         'the status passes, but the backup lacks writes'

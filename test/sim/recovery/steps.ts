@@ -127,6 +127,7 @@ export const steps: Record<string, Step> = {
     copy.start(site.flagsOf(name))
     await site.wait(3000)
     copy.kill()
+    oracle.ledger.copyMs = site.nowMs
   }),
 }
 
