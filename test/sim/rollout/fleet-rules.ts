@@ -27,7 +27,7 @@ function failuresBefore(ledger: Ledger, run: Run): Run[] {
     ...ledger.retries.filter((atMs) => atMs <= run.startMs),
     ...successes.map(({ endMs }) => endMs),
   )
-  return same.filter((each) => each !== run && each.startMs > sinceMs && hasFailed(each))
+  return same.filter((each) => each !== run && each.startMs > sinceMs && hasFailed(each) && each.pod.version !== brokenVersion)
 }
 
 function checkAttempt(ledger: Ledger, run: Run): void {
