@@ -8,7 +8,7 @@ export {
   type WatchOptions,
 } from './client.js'
 export { Closing } from './closing.js'
-export { callsAs, readPages, Watch } from './concurrency/index.js'
+export { callsAs, readPages, type StoreCalls, Watch } from './concurrency/index.js'
 export type { Config, ConfigChange, ConfigOptions } from './config/config.js'
 export { LivePrefixes } from './config/live-prefixes.js'
 export type { PrefixEntry, PrefixSnapshot } from './config/prefix-snapshot.js'

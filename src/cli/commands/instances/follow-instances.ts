@@ -13,9 +13,8 @@ import {
   Surveyor,
 } from '../../../base/instances/survey.js'
 import type { Clock } from '../../../base/time/clock.js'
-import type { StoreCalls } from '../../../client/concurrency/index.js'
 import { PrefixesSession } from '../../../client/config/prefixes-session.js'
-import type { RemoteStore } from '../../../client/index.js'
+import type { RemoteStore, StoreCalls } from '../../../client/index.js'
 import { isOutage, keepReloading } from '../../../client/live/reloads.js'
 import { rangeOf } from '../../parsing/request-flags.js'
 

@@ -1,7 +1,7 @@
 import { hasSamePrefixes, loneInstances, loneWarning } from '../../../base/instances/fleets.js'
 import { type ReportEntry, readReports } from '../../../base/instances/survey.js'
-import { readPages, type StoreCalls } from '../../../client/concurrency/index.js'
 import { folderOf } from '../../../client/config/prefix-snapshot.js'
+import { readPages, type StoreCalls } from '../../../client/index.js'
 import { rangeOf } from '../../parsing/request-flags.js'
 
 /**

@@ -52,6 +52,8 @@ export class Rolling implements RollingPolicy {
   #run: Run = { environment: new Map(), isTrial: false, isRetrial: false }
   #turn: Turn | undefined
   #hasTakenTurn = false
+  /** Other values have worked in the fleet, but cannot be read. */
+  #hasLostFallback = false
   /** Set while a rejection keeps the instance out of the queue. */
   #held: { readonly change: Environment; readonly wake: () => void } | undefined
 
@@ -79,6 +81,7 @@ export class Rolling implements RollingPolicy {
     const stored = sourceOf(offered)
     const known = await rollout.fallbacks(stored, cached, signal)
     this.#adopt(known)
+    this.#hasLostFallback = known.lostRevision !== undefined
     const [fallback] = this.#otherThan(offered)
     const { defers, verdict, turn } = await rollout.start(stored, fallback !== undefined, signal)
     this.#turn = turn
@@ -191,7 +194,8 @@ export class Rolling implements RollingPolicy {
       const verdict = { kind: hasCrashed ? 'crashed' : 'failed', reason, host, pid } as const
       // A start that fails with the only or the proven values is no news about them.
       const isSuspect = this.#hasTakenTurn || !isSame(environment, this.#good)
-      if (fallback && isSuspect) rollout.note(source, { type: 'failed', verdict })
+      if ((fallback || this.#hasLostFallback) && isSuspect)
+        rollout.note(source, { type: 'failed', verdict })
       if (hasCrashed) this.#keep()
     } else report(`the last good environment fails too: ${reason}`)
     if (fallback) {

@@ -157,6 +157,16 @@ describe('a new instance without a cache', () => {
     }),
   )
 
+  test('and without history spares its sibling the change that it fails with', () =>
+    play(1, ['ready'], async (t) => {
+      t.fleet.pods[0].cut(5000)
+      await t.set('crash-9')
+      await t.fleet.compact()
+      t.fleet.add()
+      await t.pass(15)
+      expect(t.fleet.pods[0].record.runs).toHaveLength(1)
+    }))
+
   test('says that they are compacted, and tries the stored values', () =>
     play(2, ['ready'], async (t) => {
       await t.set('crash-9')
