@@ -20,8 +20,8 @@ export type Culprit =
   | { readonly kind: 'revision'; readonly revision: number; readonly isSole: boolean }
   /** It is in a prefix that may not be read, so the revision is an estimate. */
   | { readonly kind: 'denied'; readonly revision: number }
-  /** Bad changes have overwritten each other, and the prefixes have no other change. */
-  | { readonly kind: 'prefixes'; readonly prefixes: readonly string[] }
+  /** Bad changes have overwritten each other, and their prefix has no other change. */
+  | { readonly kind: 'prefix'; readonly prefix: string }
   | { readonly kind: 'candidates' }
   | { readonly kind: 'unknown' }
 
@@ -44,31 +44,47 @@ export function blame({ changes, failedAt, key, cause, emptied = [] }: Evidence)
   // An instance names the oldest change that it has not run with.
   const untried = possible.filter((trail) => trail.some((each) => each.revision >= (cause ?? 0)))
   const guilty = untried.length > 0 ? untried : possible
-  const suspects = revisionsOf(guilty.flat())
-  const [revision, ...otherOrigins] = revisionsOf(guilty.map(([first]) => first))
-  if (revision === undefined) return { culprit: { kind: 'unknown' }, suspects }
-  if (otherOrigins.length > 0) return { culprit: { kind: 'candidates' }, suspects }
-  if (guilty.some(([first]) => first.before === unknownValue && !first.isDenied)) {
-    return { culprit: { kind: 'unknown' }, suspects }
-  }
+  const isSole = possible === named || possible === early || guilty.length === trails.length
+  return judge({ trails, guilty, isNamed: possible === named, isSole, failedAt, cause })
+}
 
-  // An undo that overwrites part of a later change would put the rest of that change into use.
+interface Case extends Pick<Evidence, 'failedAt' | 'cause'> {
+  readonly trails: readonly Trail[]
+  readonly guilty: readonly Trail[]
+  readonly isNamed: boolean
+  readonly isSole: boolean
+}
+
+function judge({ trails, guilty, isNamed, isSole, failedAt, cause }: Case): Blame {
+  const suspects = revisionsOf(guilty.flat())
+  const [revision, next] = suspects
+  const verdict = (culprit: Culprit): Blame => ({ culprit, suspects })
+  if (revision === undefined) return verdict({ kind: 'unknown' })
   const involved = trails.filter((trail) => trail.some((each) => suspects.includes(each.revision)))
-  const isWhole = involved.every(([first]) => first.revision <= revision)
-  if (isWhole && (suspects.length === 1 || (cause ?? revision) <= revision)) {
-    if (guilty.flat().some(({ isDenied }) => isDenied)) {
-      return { culprit: { kind: 'denied', revision }, suspects }
-    }
-    const isSole = possible === named || possible === early || guilty.length === trails.length
-    return { culprit: { kind: 'revision', revision, isSole }, suspects }
-  }
   const prefixes = [...new Set(involved.flat().map(prefixOf))]
-  const reverted = trails.flat().filter(({ prefix }) => prefixes.includes(prefix))
-  const sparesOthers = reverted.every((each) => suspects.includes(each.revision) && !each.isDenied)
-  return {
-    culprit: sparesOthers ? { kind: 'prefixes', prefixes } : { kind: 'candidates' },
-    suspects,
+  const neighbors = revisionsOf(trails.flat().filter(({ prefix }) => prefixes.includes(prefix)))
+  const hasNeighbors = neighbors.length > suspects.length
+  // If what failed has been overwritten, that may have mended it, and a neighbor may be at fault.
+  const isOverwritten = guilty.some((trail) =>
+    trail.slice(1).some((each) => each.revision > failedAt),
+  )
+  if (isOverwritten && hasNeighbors && !isNamed) {
+    return { culprit: { kind: 'candidates' }, suspects: neighbors }
   }
+  const wasTriedAlone = next === undefined || next > failedAt || cause !== undefined
+  if (!wasTriedAlone || guilty.some(([first]) => first.revision !== revision)) {
+    return verdict({ kind: 'candidates' })
+  }
+  if (guilty.flat().some(({ isDenied }) => isDenied)) return verdict({ kind: 'denied', revision })
+  if (guilty.some(([first]) => first.before === unknownValue)) return verdict({ kind: 'unknown' })
+  // An undo that overwrites part of a later change would put the rest of that change into use.
+  const isWhole = involved.every(([first]) => first.revision <= revision)
+  if (isWhole && (next === undefined || (cause ?? revision) <= revision)) {
+    return verdict({ kind: 'revision', revision, isSole })
+  }
+  const [prefix = ''] = prefixes
+  const isContained = !hasNeighbors && prefixes.length === 1
+  return verdict(isContained ? { kind: 'prefix', prefix } : { kind: 'candidates' })
 }
 
 /** The changes that were made to a failing prefix before what had failed there was reverted. */

@@ -77,7 +77,7 @@ export async function diagnose(
   const tried = (blocked && record?.candidate?.state) ?? rejection
   if (isSameState(tried, record?.good)) return { ...unknown, culprit: { kind: 'none' } }
   const inquiry = { ...rejected, until, read: cached(read) }
-  const trials = recordedTrials(inquiry) ?? (await reportedTrials(inquiry))
+  const trials = (await recordedTrials(inquiry)) ?? (await reportedTrials(inquiry))
   if (trials === undefined) return unknown
   const { good, failed, cause } = trials
   const key = trials.key === undefined ? undefined : fromText(trials.key)
@@ -103,7 +103,8 @@ export async function diagnose(
   }
 }
 
-function recordedTrials({ blocked, rejection, siblings }: Inquiry): Trials | undefined {
+async function recordedTrials(inquiry: Inquiry): Promise<Trials | undefined> {
+  const { blocked, rejection, siblings } = inquiry
   if (blocked === undefined) return undefined
   const { record } = blocked.fleet
   const failed = firstFailureOf(record) ?? rejection
@@ -113,6 +114,16 @@ function recordedTrials({ blocked, rejection, siblings }: Inquiry): Trials | und
   const serving = siblings.filter(({ state }) => state !== 'rejecting').map(reportOf)
   const good = newestBefore(failed, [recorded ?? [], runningStates(serving)].flat())
   if (good === undefined) return undefined
+  const latest = record.candidate?.state ?? rejection
+  if (failed.revision < latest.revision) {
+    // A new program version may have got past the first failure, on every instance.
+    const before = (await reportsAt(inquiry, latest.revision)).filter(({ exited }) => !exited)
+    const passed = runningStates(before).filter((each) => outruns([each], failed, latest))
+    if (passed.length > 0 && passed.length === before.length && !isLate) {
+      return { good: passed.reduce(older), failed: rejection }
+    }
+    if (passed.length > 0) return { good, failed: rejection, isDisputed: true }
+  }
   if (outruns(runningStates(serving), failed, rejection))
     return { good, failed: rejection, isDisputed: true }
   const live = siblings.filter(({ report }) => !report.exited)

@@ -80,6 +80,9 @@ export function standingOf(
   if (candidate?.verdict === undefined || stored.every((each) => each === undefined)) return 'open'
   const members = instances.filter((instance) => isMember(instance, fleet))
   if (members.length === 0 && instances.some((each) => replaces(each, fleet))) return 'open'
+  // A failed start is disproved once every instance is ready, but a late crash is not.
+  const isReady = members.length > 0 && members.every(({ state }) => state === 'current')
+  if (isReady && candidate.verdict.kind !== 'crashed') return 'open'
   // For a prefix that may not be read, the newest report is believed.
   const newest = members
     .flatMap(({ report }) => [report.running ?? [], report.rejected ?? []].flat())

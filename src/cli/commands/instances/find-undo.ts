@@ -103,13 +103,11 @@ async function undoOf(
       return deniedAdvice(culprit.revision, options)
     case 'revision':
       return commandFor(culprit.revision, options)
-    case 'prefixes': {
+    case 'prefix': {
       const flags = [...(exact ? ['--exact'] : []), '--to', String(goodAt)]
-      const commands = culprit.prefixes.map((each) =>
-        printedCommand('rollback', [each], flags, options.endpoints),
-      )
+      const command = printedCommand('rollback', [culprit.prefix], flags, options.endpoints)
       return {
-        advice: `Several changes were rejected. To return to the settings in use: ${commands.join(' && ')}`,
+        advice: `Several changes were rejected. To return to the settings in use: ${command}`,
       }
     }
   }

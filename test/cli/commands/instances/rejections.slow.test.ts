@@ -99,6 +99,13 @@ describe('a blocked rollout', () => {
     expect((await run('instances live/')).out).toContain(`To undo: metastore undo ${bad}\n`)
   })
 
+  test('does not count once every instance is ready with the change', async () => {
+    const { deploy, block, report, run } = await openService()
+    await deploy({ workers: 5 })
+    await report('b', { running: await block() })
+    expect((await run('instances live/ --wait')).code).toBe(0)
+  })
+
   test('does not count once the service follows other prefixes', async () => {
     const { deploy, block, report, read, run } = await openService()
     await deploy({ workers: 5 })
@@ -174,10 +181,14 @@ describe('the blame', () => {
     const { deploy, read, block, report, run } = await openService()
     await deploy({ release: 2 })
     const failure = await read()
-    await report('b', { running: failure })
+    await report('a', { running: failure })
     await deploy({ workers: 'four' })
     await block({ failure })
     expect((await run('instances live/')).out).toContain('candidates:')
+    await report('b', { running: failure })
+    const bad = await deploy({ workers: 4 }).then(() => deploy({ workers: 'five' }))
+    await block({ failure })
+    expect((await run('instances live/')).out).toContain(`undo ${bad}\n`)
   })
 
   test('does not rest on a first failure that has been undone', async () => {
@@ -189,6 +200,26 @@ describe('the blame', () => {
     await deploy({ release: 2 })
     await block({ failure })
     expect((await run('instances live/')).out).toContain('candidates:')
+  })
+
+  test('lists both writes of a key if only the second was tried', async () => {
+    const { deploy, block, run } = await openService()
+    await deploy({ workers: 5 })
+    await deploy({ workers: 'four' })
+    await block()
+    expect((await run('instances live/')).out).toContain('candidates:')
+  })
+
+  test('suspects a later change if what failed first has been overwritten', async () => {
+    const { deploy, read, block, run } = await openService()
+    await deploy({ workers: 'four' })
+    const failure = await read()
+    const later = await deploy({ release: 2 })
+    await deploy({ workers: 5 })
+    await block({ failure })
+    expect((await run('instances live/')).out).toMatch(
+      RegExp(`candidates:\\n.*\\n  revision ${later}:`),
+    )
   })
 
   test('finds a deletion, although the good state is compacted', async () => {
@@ -281,7 +312,7 @@ describe('--undo-on-reject', () => {
   test('leaves a change that the whole fleet runs with', async () => {
     const { deploy, block, report, run, values } = await openService()
     await deploy({ workers: 5 })
-    await report('b', { running: await block() })
+    await report('b', { running: await block({}, 'crashed') })
     await run(undoing)
     expect(await values()).toEqual(['5', 'old'])
   })
