@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { toHexId } from '../../src/base/ids.js'
 import { runCommand } from '../../src/cli/command.js'
-import { AlarmAction } from '../../src/wire/index.js'
+import { AlarmAction, Introduction } from '../../src/wire/index.js'
 import { engineFlags, put, read, replaced } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { createMetastore } from '../support/embedded-server.js'
@@ -99,7 +99,8 @@ describe('writes-lost', () => {
     expect(await readLocally(cluster)).toBe('acknowledged')
   })
 
-  test('the leader protects a survivor that cannot tell, as one of an earlier release', async () => {
+  /** No Raft message shows the survivor the conflict. */
+  async function noticedByLeader() {
     const cluster = await onOldDisks([])
     const { network } = cluster
     const carry = network.carry.bind(network)
@@ -114,8 +115,25 @@ describe('writes-lost', () => {
     network.carry = carry
     await writeMore(cluster)
     expect(await lostWrites(cluster, 'b')).toMatchObject(reported)
-    expect(cluster.machine('a').port.services.statuses.own().problems.findings).toEqual([])
     expect(await readLocally(cluster)).toBe('acknowledged')
+    const { findings } = cluster.machine('a').port.services.statuses.own().problems
+    return { cluster, findings }
+  }
+
+  test('the leader protects a survivor that cannot tell, as one of an earlier release', async () => {
+    const { create } = Introduction
+    using _earlier = vi
+      .spyOn(Introduction, 'create')
+      .mockImplementation((fields) => create({ ...fields, youAreOverruled: undefined }))
+    expect((await noticedByLeader()).findings).toEqual([])
+  })
+
+  test('the leader tells a survivor that cannot tell, which remembers it', async () => {
+    const { cluster, findings } = await noticedByLeader()
+    expect(findings.map(({ id }) => id)).toContain('writes-lost')
+    await stopAll(cluster)
+    await cluster.start('a')
+    expect(await lostWrites(cluster, 'a')).toMatchObject(reported)
   })
 
   test.each([1, 5000])("is not reported for a deposed leader's write (%i)", async (retained) => {

@@ -48,6 +48,8 @@ export interface IdentityGateOptions extends Candidate, OwnDirectoryOptions {
   ) => Promise<TakenPartResponse>
   /** Called when a peer knew this member with another directory, and this one is empty. */
   readonly onReplaced: (peer: bigint) => void
+  /** Called when a peer has shut this member out, because it has writes that the leader lacks. */
+  readonly onOverruled: () => void
   /** Called when too many peers belong to another bootstrap for this member to go on. */
   readonly onOutvoted: (
     own: DataExtent,
@@ -142,7 +144,7 @@ export class IdentityGate implements Gate {
     return this.isOpenTo(from)
   }
 
-  /** Closes the gate to a peer, or to all, for good. */
+  /** Closes the gate for good: to a peer that is overruled, which is told so, or to all. */
   shut(peer: bigint | 'all'): void {
     if (peer === 'all') {
       this.#shut = peer
@@ -255,6 +257,7 @@ export class IdentityGate implements Gate {
       revision,
       lastWriteMs,
       expectsData: !this.#options.mayCreate(),
+      youAreOverruled: this.#shut !== 'all' && this.#shut.has(peer),
     })
   }
 
@@ -284,6 +287,7 @@ export class IdentityGate implements Gate {
       this.#isReplaced = true
       this.#options.onReplaced(id)
     }
+    if (relation === 'same' && peer.youAreOverruled) this.#options.onOverruled()
     if (relation === 'foreign') await this.#foundForeign(id, peer)
     else this.#foreign.delete(id)
     const wasAdmitted = this.directory.isAdmitted

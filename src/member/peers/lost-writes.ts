@@ -20,6 +20,8 @@ export class LostWrites {
   private constructor(startup: IdentifiedStartup, peers: PeerHost) {
     this.#startup = startup
     this.#peers = peers
+    // If the leader finds the proof first, it sends no more Raft messages in which this member could.
+    peers.onOverruled = () => this.#overruled()
     startup.cleanup.defer(async () => this.#recording)
   }
 
@@ -35,9 +37,12 @@ export class LostWrites {
 
   /** Call with each invalid Raft message. */
   onDropped(from: bigint, reason: string): void {
-    const { markers, identity, environment } = this.#startup
     if (reason === followerAhead) this.#protect(from)
-    if (reason !== leaderLacksCommitted) return
+    if (reason === leaderLacksCommitted) this.#overruled()
+  }
+
+  #overruled(): void {
+    const { markers, identity, environment } = this.#startup
     this.#protect(identity.memberId)
     this.#recording ??= markers.write('overruled', identity.memberId).catch((error: unknown) => {
       environment.logger.warn('failed to record that this member has the lost writes', { error })

@@ -49,6 +49,8 @@ export class PeerHost {
   mayCreate: boolean
   /** Receives the offer of a member that a recovery has left behind. */
   onReport: ((offer: Offer) => Promise<void>) | undefined
+  /** Called when a peer reports that this member has writes that the leader lacks. */
+  onOverruled: (() => void) | undefined
   readonly #identityGate: IdentityGate
   readonly #network: PeerConnections
   readonly #members: KnownMembers
@@ -82,6 +84,7 @@ export class PeerHost {
       isConnected: (id) => this.isConnected(id),
       ask: (...given) => this.requests.introduce(...given),
       onReplaced: (peer) => rejections.onReplaced(peer),
+      onOverruled: () => this.onOverruled?.(),
       onOutvoted: (...found) => rejections.onOutvoted(...found),
     })
     this.#identityGate = identityGate

@@ -700,6 +700,7 @@ export interface Introduction {
   revision?: number | undefined
   lastWriteMs?: number | undefined
   expectsData?: boolean | undefined
+  youAreOverruled: boolean | undefined
 }
 
 export const Introduction: MessageCodec<Introduction> = {
@@ -718,6 +719,7 @@ export const Introduction: MessageCodec<Introduction> = {
     revision: init.revision,
     lastWriteMs: init.lastWriteMs,
     expectsData: init.expectsData,
+    youAreOverruled: init.youAreOverruled,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -743,6 +745,7 @@ function readIntroduction(reader: Reader): Introduction {
   let revision: number | undefined
   let lastWriteMs: number | undefined
   let expectsData: boolean | undefined
+  let youAreOverruled: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -791,6 +794,9 @@ function readIntroduction(reader: Reader): Introduction {
       case 104:
         expectsData = reader.bool()
         break
+      case 112:
+        youAreOverruled = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -809,10 +815,12 @@ function readIntroduction(reader: Reader): Introduction {
     revision,
     lastWriteMs,
     expectsData,
+    youAreOverruled,
   }
 }
 
 function writeIntroduction(message: Introduction, writer: Writer): void {
+  if (message.youAreOverruled !== undefined) writer.bool(112, message.youAreOverruled)
   if (message.expectsData !== undefined) writer.bool(104, message.expectsData)
   if (message.lastWriteMs !== undefined) writer.int64(96, message.lastWriteMs)
   if (message.revision !== undefined) writer.int64(88, message.revision)
