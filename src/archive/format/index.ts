@@ -62,6 +62,7 @@ export {
   type History,
   historySchema,
   idSchema,
+  readAllRecovered,
   readAncestry,
   recoveredKey,
   timelineAncestryKey,

@@ -103,7 +103,7 @@ export type BackupFacts = {
   readonly offers?: readonly Offer[]
   /** The ancestry of the latest recovery that has begun to serve. */
   readonly recovered?: Ancestry
-  /** The IDs of all timelines, the highest revision and term in them, and the ends of the latest ones. */
+  /** The IDs of all timelines, the highest revision and term that the archive shows, and the ends of the latest ones. */
   readonly timelines?: readonly string[]
   readonly highest?: Pick<Position, 'revision' | 'term'>
   readonly ends?: readonly Position[]

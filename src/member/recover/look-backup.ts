@@ -10,6 +10,7 @@ import {
   pendingClaim,
   pendingSuccessor,
   planRestore,
+  readAllRecovered,
   readAncestry,
   readCatalogue,
   readCurrent,
@@ -62,13 +63,15 @@ export async function lookAtBackup(
     const clusterId = ownClusterId ?? claim?.clusterId
     const highestOf = (field: keyof Position) =>
       Math.max(0, ...timelines.map(({ end }) => end[field]))
+    // A recovered cluster may have served before it had a timeline, and under another cluster ID.
+    const raised = (await readAllRecovered(target, signal)).map(({ revision }) => revision)
     found = {
       ...found,
       offers: await readOffers(target, signal),
       recovered:
         clusterId === undefined ? [] : await readAncestry(target, recoveredKey(clusterId), signal),
       timelines: [...new Set(timelines.map(unforkedId))],
-      highest: { revision: highestOf('revision'), term: highestOf('term') },
+      highest: { revision: Math.max(highestOf('revision'), ...raised), term: highestOf('term') },
       ends: latest.map(({ end }) => end),
       claim: claim && { ...claim, isPending: pendingClaim(catalogue) !== undefined },
       members: await latestMembers(target, catalogue, signal),

@@ -10,6 +10,7 @@ const scenarios = new Set([
   '1 backup: wait, boot-copy a, blackout, recover a any',
   '1 backup: recover a local, recover a any, boot-copy a',
   '1 backup: recover a local, recover a any, boot-copy a, move-backup',
+  '1 backup: wipe a, recover a any, wipe a, move a, start a, recover a local',
   ...recoveryBugs.map(({ steps }) => steps),
 ])
 

@@ -157,6 +157,19 @@ export function recoveredKey(clusterId: bigint): string {
   return `${archiveFolder}/${toHexId(clusterId)}-recovered`
 }
 
+/**
+ * Reads the recoveries of every cluster that has used the archive.
+ * @throws `program-too-old`, or an error of the target
+ */
+export async function readAllRecovered(target: Target, signal?: AbortSignal): Promise<Fork[]> {
+  const forks: Fork[] = []
+  for (const name of await target.list(archiveFolder, { signal })) {
+    if (/^[\da-f]+-recovered$/.test(name))
+      forks.push(...(await readAncestry(target, `${archiveFolder}/${name}`, signal)))
+  }
+  return forks
+}
+
 export function writeAncestry(
   target: Target,
   key: string,
