@@ -10,7 +10,9 @@ const scenarios = new Set([
   '1 backup: wait, boot-copy a, blackout, recover a any',
   '1 backup: recover a local, recover a any, boot-copy a',
   '1 backup: recover a local, recover a any, boot-copy a, move-backup',
+  '1 backup: kill a, recover a to, kill a, backup-old, wipe a, recover a backup',
   '1 backup: wipe a, recover a any, wipe a, move a, start a, recover a local',
+  '3 users: restrict, blackout, recover a local, move b',
   ...recoveryBugs.map(({ steps }) => steps),
 ])
 

@@ -14,7 +14,11 @@ export interface Era {
     readonly promised: readonly string[] | undefined
     /** The backup's losses so far, if the recovery could write to it. */
     readonly published: number | undefined
+    /** The erased eras of which it could find no write either. */
+    readonly traceless: readonly Era[]
   }
+  /** Whether the backup was replaced with a copy from before it began. */
+  isErased?: boolean
   /** The eras whose writes it began with, oldest first. Set at its first write. */
   ancestors?: Era[]
 }
@@ -63,6 +67,8 @@ export class Ledger {
   recoveringMs = -1
   /** When a booted copy of a disk last ran. */
   copyMs = -Infinity
+  /** The number of eras when the backup was last copied. */
+  savedEras = 0
   readonly #everOffered = new Set<string>()
   readonly #site: Site
 
@@ -147,7 +153,11 @@ export class Ledger {
     const { promised, hadBackup } = disk.prepared
     const published =
       hadBackup && isSteady && backup.access === 'working' ? backup.losses : undefined
-    disk.era = { beganMs: nowMs, recovery: { findable, promised, published } }
+    const traced = [...disk.keys, ...[...findable.values()].flat()]
+      .flatMap((key) => this.writes.get(key)?.era ?? [])
+      .flatMap((era) => [era, ...era.ancestors])
+    const traceless = this.eras.filter((era) => era.isErased && !traced.includes(era))
+    disk.era = { beganMs: nowMs, recovery: { findable, promised, published, traceless } }
     disk.prepared = undefined
     this.eras.push(disk.era)
   }

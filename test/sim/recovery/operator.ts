@@ -49,6 +49,13 @@ export class Operator {
       const order = site.names.toSorted((x, y) => Number(hasData(y)) - Number(hasData(x)))
       for (const name of order) {
         if (oracle.serving.includes(name) && !(await site.isMisplaced(name))) continue
+        const url = /run as root: metastore member add \w --peer-urls=(\S+)/.exec(
+          site.adviceOf(name),
+        )
+        if (url && oracle.serving.length > 0) {
+          await this.#add(name, url[1])
+          continue
+        }
         // A hint names a source for the case that waiting does not help.
         const isStuck = round > 1 && oracle.serving.length === 0
         await this.#follow(name, (isStuck && requestIn(site.adviceOf(name))) || {})
@@ -80,6 +87,19 @@ export class Operator {
     if (line.includes('stop every member')) await this.site.stop(this.site.names)
     const there = /member (\w), stop it and run there/.exec(line)?.[1]
     await this.#follow(there ?? name, requestIn(line), depth + 1)
+  }
+
+  /** Runs `member add`, and then the steps that it prints. */
+  async #add(name: string, peerUrl: string): Promise<void> {
+    const { site, oracle } = this
+    const cluster = site.store(oracle.serving[0])?.cluster
+    const adding = cluster?.addMember({ peerUrls: [peerUrl], isLearner: true })
+    const id = (await site.attempt(adding, 10_000))?.member.id
+    site.note(`  member add ${name}: ${id === undefined ? 'fails' : 'added as a learner'}`)
+    if (id === undefined) return
+    site.launch(name)
+    await this.#look(5000, [name])
+    if (!site.has('auto')) await site.attempt(cluster.promoteMember({ id }), 10_000)
   }
 
   /** Returns what is still wrong, after applying its remedy. */

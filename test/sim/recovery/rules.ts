@@ -108,7 +108,8 @@ async function raisesRevision({ site, ledger, groups, report }: Evidence): Promi
     if (!era.recovery) continue
     const revisions = written.map((key) => ledger.writes.get(key).revision)
     const absent = [...ledger.writes].filter(
-      ([key, write]) => write.era !== era && !keys.includes(key),
+      ([key, write]) =>
+        write.era !== era && !keys.includes(key) && !era.recovery.traceless.includes(write.era),
     )
     for (const [key, { revision }] of absent)
       if (revisions.includes(revision)) report('a revision is reused', `${revision} was ${key}`)

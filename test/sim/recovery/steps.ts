@@ -56,6 +56,7 @@ export const steps: Record<string, Step> = {
   }),
   save: step(1, [], ({ site, oracle, images }) => {
     site.backup.save()
+    oracle.ledger.savedEras = oracle.ledger.eras.length
     for (const [name, record] of oracle.ledger.disks)
       images.set(name, { disk: site.copyOf(site.machine(name).disk), record: { ...record } })
   }),
@@ -81,7 +82,7 @@ export const steps: Record<string, Step> = {
   'backup-down': step(2, [], ({ site }) => site.setBackupAccess('unreachable'), 'backup'),
   'backup-read-only': step(2, [], ({ site }) => site.setBackupAccess('read-only'), 'backup'),
   'backup-up': step(2, [], ({ site }) => site.setBackupAccess('working'), 'backup'),
-  'backup-old': step(1, [], ({ site }) => site.backup.revert(), 'backup'),
+  'backup-old': step(1, [], revertBackup, 'backup'),
   'backup-damage': step(1, ['count'], ({ site }, at) => site.backup.damage(Number(at)), 'backup'),
   'move-backup': step(1, [], moveBackup, 'backup'),
   'clone-own-url': step(1, ['one', 'count'], cloneWithOwnUrl, 'backup'),
@@ -147,6 +148,11 @@ function spoil({ site, oracle }: Stage, name: string): MachineDisk {
   site.machine(name).kill()
   disks.set(name, { keys: [], prepared: prepared && { hadBackup: prepared.hadBackup } })
   return site.machine(name).disk
+}
+
+function revertBackup({ site, oracle: { ledger } }: Stage): Promise<void> {
+  for (const era of ledger.eras.slice(ledger.savedEras)) era.isErased = true
+  return site.backup.revert()
 }
 
 /** The other members get the file at their next start. */
