@@ -278,7 +278,7 @@ function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
   const copies = copiesOf(facts)
   if (named !== undefined) {
     // Writes would go to the abandoned backup, while the named one still passed for the latest.
-    if (backup?.abandoned?.url === named.location) {
+    if (backup?.abandoned && backup.abandoned.url === named.location) {
       return stop('reject', 'this member would still back up to the abandoned backup', [
         `give every member ${newFlagsOf(backup.abandoned)}, and run this command again`,
       ])
