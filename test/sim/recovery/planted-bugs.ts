@@ -15,7 +15,7 @@ import type { ExplorerBug } from '../run/exploration.js'
 export const recoveryBugs: readonly ExplorerBug[] = [
   {
     name: 'any source covers every copy',
-    steps: '3 backup auto: kill c, wait, blackout, recover c any',
+    steps: '3 backup auto: kill c, wait, blackout, recover c any, wait',
     violation: 'rule 1, a recovery ignores a copy',
     inject: () => vi.spyOn(compare, 'covers').mockReturnValue(true),
   },
