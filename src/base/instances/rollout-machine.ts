@@ -231,7 +231,8 @@ function succeeded(
   const isKnown = record.worked.some((each) => isSameState(each, state))
   if (candidate === undefined) {
     const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
-    if (!isKnown && (state.revision >= failedAt || isSameState(state, record.good))) return record
+    const isDoubted = event.type === 'ready' && state.revision >= failedAt
+    if (!isKnown && (isDoubted || isSameState(state, record.good))) return record
   } else if (event.type === 'ready' && candidate.verdict === undefined) {
     const readyMs = candidate.readyMs ?? Math.round(event.afterMs)
     record = { ...record, candidate: { ...candidate, attempts: [], readyMs } }

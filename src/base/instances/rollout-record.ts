@@ -77,8 +77,11 @@ export function ranWellOf({ worked, good }: RolloutRecord): SettingsState | unde
 
 /** The first state that failed after {@link ranWellOf}. */
 export function firstFailureOf(record: RolloutRecord): SettingsState | undefined {
-  const { failure } = record
-  return failure && failure.revision > (ranWellOf(record)?.revision ?? 0) ? failure : undefined
+  const { failure, candidate } = record
+  const ranWellAt = ranWellOf(record)?.revision ?? 0
+  // If the first failure has run well after all, a later rejection takes its place.
+  const failures = [failure, candidate?.verdict && candidate.state]
+  return failures.find((state) => state && state.revision > ranWellAt)
 }
 
 /** Equal records have equal text. */

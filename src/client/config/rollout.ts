@@ -207,11 +207,13 @@ export class Rollout {
   note(change: PrefixSnapshot, event?: RolloutEvent): void {
     const signal = this.#closed
     const write = async (): Promise<void> => {
-      // The revisions of a cache may be from another history.
-      if (this.#options.newest(change).fromCache) return
+      const isCached = this.#options.newest(change).fromCache
+      if (isCached && event?.type !== 'failed') return
       for (;;) {
         const reading = await this.#read(change, signal)
         const { record, state, revision } = reading
+        // The revisions of a cache may be from another history, unless the record names them too.
+        if (isCached && !isSameState(state, record.candidate?.state)) return
         const next = event ? advance(record, state, event, revision) : record
         // One stranded host is enough, and many would compete for the field.
         if ((await this.#keys.write(reading, next, { signal })) || event?.type === 'stranded')

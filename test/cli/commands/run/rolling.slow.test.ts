@@ -125,6 +125,16 @@ describe('a bad change', () => {
       expect(t.serving()).toEqual([old])
     }))
 
+  test('is rejected after an outage in which it has crashed a start from the cache', () =>
+    play(1, ['ready'], async (t) => {
+      await t.set('late-9')
+      await t.pass(10)
+      t.fleet.server.goDown(70_000)
+      t.fleet.pods[0].signal('SIGKILL')
+      await t.pass(90)
+      expect([t.serving(), t.starts('late-9'), await t.verdict()]).toEqual([[old], 2, 'crashed'])
+    }))
+
   test('stays rejected while a leased key is rewritten', () =>
     play(2, ['ready', 'uncached'], async (t) => {
       const { id } = await t.call('leaseGrant', { ttl: 3600 })
