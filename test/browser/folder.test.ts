@@ -2,6 +2,7 @@ import type { Browser, Page } from 'playwright-core'
 import * as v from 'valibot'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeReport, stateOf } from '../../src/base/instances/instance-report.js'
+import { encodeRecord } from '../../src/base/instances/rollout-record.js'
 import { connect } from '../../src/client.js'
 import { bytes } from '../support/requests.js'
 import { grant, turnOnAuth } from '../support/users.js'
@@ -198,6 +199,40 @@ test('a key and its folder show that a saved value is rejected, and undo it', as
     .getByTitle(/^undo of revision \d+$/)
     .waitFor()
   expect(await client.get('app/workers')).toBe('4')
+})
+
+test('a blocked rollout shows its cause without the rejecting instance', async () => {
+  await using served = await serveKeys({ 'app/workers': '4', 'secrets/password': 'old' })
+  await using client = connect(served.url)
+  const prefixes = ['app/', 'secrets/']
+  const read = async () => {
+    const pages = await Promise.all(prefixes.map((prefix) => client.range(prefix)))
+    const layers = pages.map(({ entries }) => [{ modRevision: entries[0].revision }])
+    return stateOf({ revision: pages[0].revision, layers })
+  }
+  const good = await read()
+  const report = encodeReport({ host: 'b', pid: 1, prefixes, running: good })
+  await client.put('live/b-1-0123abcd', report, { lease: await client.lease({ ttlSeconds: 600 }) })
+  await client.put('secrets/password', 'new')
+  const rotated = await read()
+  const bad = await client.put('app/workers', 'four')
+  const state = await read()
+  const candidate = { state, attempts: [], verdict: { kind: 'failed', reason: markup, host: 'a' } }
+  const block = (worked) =>
+    client.put(
+      'live/.rollout/0123456789abcdef/record',
+      encodeRecord({ prefixes, good, worked, failure: state, candidate }),
+    )
+  await block([])
+  await using visitor = await visitWithClock(browser, `${served.url}/#/keys/app/`)
+  const notice = visitor.page.getByRole('region', { name: 'Instances' }).getByRole('alert')
+  await passTimeUntil(notice.getByText('Possible causes'))
+  expect(await notice.textContent()).toContain(`a rejected the settings: ${markup}`)
+  expect(await notice.textContent()).toContain('metastore instances live/ --retry')
+  expect(await notice.getByRole('button').count()).toBe(0)
+  await block([rotated])
+  await passTimeUntil(notice.getByRole('button', { name: `Undo revision ${bad}` }))
+  expect(await notice.textContent()).toContain(`Held up too: revision ${rotated.revision}`)
 })
 
 test("a key's page counts only readable reports, and says when it may miss some", async () => {

@@ -75,7 +75,11 @@ async function startFleet() {
   const wait = () =>
     runLine(guide('metastore instances').replace(/^metastore (.*--expect) \d+/, '$1 4'), env)
   for (let count = 0; count < 4; count++) await addPod()
-  expect(await wait()).toMatchObject({ code: 0 })
+  const passes = async () => {
+    const { code, out, err } = await wait()
+    expect(code, out + err).toBe(0)
+  }
+  await passes()
 
   let fewest = 4
   const probes = waitFor(
@@ -102,6 +106,7 @@ async function startFleet() {
     client,
     deploy,
     wait,
+    passes,
     addPod,
     answers,
     starts,
@@ -161,7 +166,7 @@ const rows = {
     await waitFor('the first turn', () => fleet.starts('one').length > 4)
     await fleet.deploy('crash')
     await fleet.follow(await fleet.wait(), 'To undo')
-    expect(await fleet.wait()).toMatchObject({ code: 0 })
+    await fleet.passes()
     expect(await fleet.answers()).toEqual(Array(4).fill('one new'))
   },
 
@@ -171,7 +176,7 @@ const rows = {
     process.kill(fleet.starts('two')[0], 'SIGKILL')
     const first = await fleet.wait()
     if (first.code !== 0) await fleet.follow(first, 'If they are not at fault')
-    expect(await fleet.wait()).toMatchObject({ code: 0 })
+    await fleet.passes()
     expect(await fleet.answers()).toEqual(Array(4).fill('two old'))
   },
 }
