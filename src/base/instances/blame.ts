@@ -39,8 +39,7 @@ export function blame({ changes, failedAt, key, cause, emptied = [] }: Evidence)
   const named = trails.filter(([first]) => key !== undefined && first.key === key)
   const missing = trails.filter(([first]) => emptied.includes(first.prefix))
   const early = trails.filter(([first]) => first.revision <= failedAt)
-  const replacing = replacementsOf(changes, trails, failedAt)
-  const possible = [named, missing, early, replacing].find(({ length }) => length > 0) ?? trails
+  const possible = [named, missing, early].find(({ length }) => length > 0) ?? trails
   // An instance names the oldest change that it has not run with.
   const untried = possible.filter((trail) => trail.some((each) => each.revision >= (cause ?? 0)))
   const guilty = untried.length > 0 ? untried : possible
@@ -85,20 +84,6 @@ function judge({ trails, guilty, isNamed, isSole, failedAt, cause }: Case): Blam
   const [prefix = ''] = prefixes
   const isContained = !hasNeighbors && prefixes.length === 1
   return verdict(isContained ? { kind: 'prefix', prefix } : { kind: 'candidates' })
-}
-
-/** The changes that were made to a failing prefix before what had failed there was reverted. */
-function replacementsOf(
-  changes: readonly SettingChange[],
-  trails: readonly Trail[],
-  failedAt: number,
-): Trail[] {
-  const failingBefore = (revision: number): string[] =>
-    lastingChanges(changes.filter((each) => each.revision < revision))
-      .filter((each) => each.revision <= failedAt)
-      .map(prefixOf)
-  const failing = new Map(revisionsOf(changes).map((each) => [each, new Set(failingBefore(each))]))
-  return trails.filter(([{ prefix, revision }]) => failing.get(revision)?.has(prefix))
 }
 
 /** Leaves out the changes that have been reverted. */

@@ -52,13 +52,17 @@ export function hasSamePrefixes(
 
 /** Corrects the state that follows from an instance's report alone. */
 export function judgeMember(
-  { report: { prefixes, running, rejected }, state, unreadable }: Instance,
+  { report: { prefixes, running, rejected, exited }, state, unreadable }: Instance,
   writtenAt: number,
   { candidate }: RolloutRecord,
 ): InstanceState {
   if (candidate === undefined) return state
+  const { liftedAt = 0, verdict, readyMs } = candidate
+  // An instance that is returning to its last good values learns of the lift only afterward, and a
+  // new failure would be in the record.
+  const isUntried = liftedAt > 0 && verdict === undefined && readyMs === undefined && !exited
   const isLifted =
-    writtenAt <= (candidate.liftedAt ?? 0) &&
+    (isUntried || writtenAt <= liftedAt) &&
     (rejected?.cause ?? rejected?.revision ?? 0) <= candidate.state.revision
   if (state === 'rejecting' && isLifted) return 'behind'
   if (state !== 'current' || (running?.revision ?? 0) >= candidate.state.revision) return state

@@ -117,11 +117,16 @@ describe('a blocked rollout', () => {
 
   test('is lifted by the printed command, together with the reports of its failure', async () => {
     const { good, deploy, block, fail, run, states } = await openService()
-    await fail('a', good, await deploy({ workers: 5 }))
+    const cause = await deploy({ workers: 5 })
+    await fail('a', undefined, cause)
     await block()
     const retry = /metastore (.*--retry)/.exec((await run('instances live/')).out)[1]
     expect(await run(retry)).toMatchObject({ code: 0, out: expect.stringMatching(/^Lifted/) })
     expect(await states()).toEqual(['behind', 'behind'])
+    await fail('a', good, cause)
+    expect(await states()).toEqual(['behind', 'behind'])
+    await fail('a', good, await deploy({ workers: 6 }))
+    expect(await states()).toEqual(['rejecting', 'behind'])
     expect((await run(retry)).err).toContain('no rollout under "live/" is blocked')
   })
 
