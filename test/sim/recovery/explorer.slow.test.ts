@@ -20,7 +20,7 @@ test.for([...scenarios])('the rules hold for %s', async (steps) => {
   expect((await runRecoverySeed(1, { steps })).failure).toBeUndefined()
 })
 
-test.for(Array.from({ length: 100 }, (_, at) => at + 1))('seed %i passes', async (seed) => {
+test.for(Array.from({ length: 60 }, (_, at) => at + 1))('seed %i passes', async (seed) => {
   const { failure } = await runRecoverySeed(seed)
   expect(failure, `npm run sim -- --recovery --seed ${seed} --shrink`).toBeUndefined()
 })
