@@ -4,13 +4,13 @@ import type { Random } from '../../../src/base/random.js'
 import { deleteOp, EventType, putOp } from '../../../src/wire/index.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import { Ledger } from './ledger.js'
-import { Pod } from './pod.js'
+import { Pod, type Surroundings } from './pod.js'
 import type { Server } from './server.js'
 import type { Setup } from './setup.js'
 import { type Kind, prefixes, storedKey } from './values.js'
 
 /** The pods of one service, its store, and whoever changes them. */
-export class Fleet {
+export class Fleet implements Surroundings {
   readonly clock: SimulatedClock
   readonly random: Random
   readonly ledger: Ledger

@@ -90,9 +90,12 @@ export class Operator {
         key !== 'n' ? 'good' : fleet.version === 3 ? 'next' : undefined
       await fleet.write(Object.fromEntries(bad.map((key) => [key, correct(key)])))
     }
-    // As documented, an instance that exits leaves its rejection behind for 30 s.
-    const removedMs = Math.max(...ledger.pods.map(({ toMs }) => (toMs < Infinity ? toMs : 0)))
-    await fleet.until(() => clock.nowMs() > removedMs + 35_000, 36_000)
+    // As documented, an instance that exits leaves its rejection behind for 30 s, not counting outages.
+    if (ledger.pods.some(({ toMs }) => toMs < Infinity))
+      await fleet.until(
+        () => ledger.disturbancesIn(clock.nowMs() - 35_000, Infinity).length === 0,
+        36_000,
+      )
     if (!this.hasArrived()) await this.unblock()
     const result = await clock.complete(this.wait(30_000))
     if (!this.hasArrived()) ledger.violate('rule 4, a good change never arrives', result.text)

@@ -1,14 +1,28 @@
 import { messageOf } from '../../../src/base/errors/errors.js'
+import type { Random } from '../../../src/base/random.js'
 import { Instance, type InstanceHost } from '../../../src/cli/commands/run/instance.js'
 import { HookError } from '../../../src/cli/commands/transfer/shell-hook.js'
+import type { SimulatedClock } from '../simulated-clock.js'
 import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'
-import type { Fleet } from './fleet.js'
-import type { PodRecord, Run } from './ledger.js'
+import type { Ledger, PodRecord, Run } from './ledger.js'
 import { SimulatedProgram } from './program.js'
+import type { Server } from './server.js'
+import type { Setup } from './setup.js'
 import { prefixes, reportPrefix } from './values.js'
 
 const notReady = new HookError('--ready exited with code 1', '')
+
+export interface Surroundings {
+  readonly clock: SimulatedClock
+  readonly random: Random
+  readonly server: Server
+  readonly setup: Setup
+  readonly ledger: Ledger
+  /** The number of processes so far. */
+  processes: number
+  note(line: string): void
+}
 
 /** One process of `metastore run`. */
 interface Life {
@@ -28,7 +42,7 @@ export class Pod {
   private exits = 0
 
   constructor(
-    private readonly fleet: Fleet,
+    private readonly fleet: Surroundings,
     readonly version: number,
   ) {
     const { ledger, clock } = fleet

@@ -36,6 +36,8 @@ export async function runSeeds(seeds: Generator<number>, options: PoolOptions): 
 async function work(seeds: Generator<number>, options: PoolOptions): Promise<void> {
   let child: ChildProcess | undefined
   let startMs = 0
+  // Rollouts leave nothing behind, and a new worker is slow for its first few hundred seeds.
+  const lifeMs = options.simulation.mode === 'rollout' ? Infinity : workerLifeMs
   for (const seed of seeds) {
     if (child === undefined) {
       const worker = new URL('../worker.ts', import.meta.url)
@@ -44,7 +46,7 @@ async function work(seeds: Generator<number>, options: PoolOptions): Promise<voi
     }
     const outcome = await ask(child, seed, options.timeoutMs)
     options.onOutcome(seed, outcome)
-    if (outcome.failure !== undefined || Date.now() - startMs > workerLifeMs) {
+    if (outcome.failure !== undefined || Date.now() - startMs > lifeMs) {
       child.kill('SIGKILL')
       child = undefined
     }
