@@ -56,6 +56,16 @@ export class Operator {
           await this.#add(name, url[1])
           continue
         }
+        const replace = /move its data directory .*away, and start it with (--replace \w)/.exec(
+          site.adviceOf(name),
+        )
+        if (replace) {
+          // The ledger keeps the disk's writes, which the cluster must still have.
+          site.machine(name).wipeDisk()
+          site.launch(name, ...replace[1].split(' '))
+          await this.#look(5000, [name])
+          continue
+        }
         // A hint names a source for the case that waiting does not help.
         const isStuck = round > 1 && oracle.serving.length === 0
         await this.#follow(name, (isStuck && requestIn(site.adviceOf(name))) || {})

@@ -107,12 +107,12 @@ export class Site {
     return [...flags, '--backup-segment-interval=1s']
   }
 
-  launch(name: string): void {
+  launch(name: string, ...flags: string[]): void {
     const machine = this.machine(name)
     if (machine.process) return
     this.backup.giveKeys(machine.disk)
     this.launches.set(name, { atMs: this.nowMs, logged: this.cluster.logs(machine.name).length })
-    machine.start(this.flagsOf(name), { tuning })
+    machine.start([...this.flagsOf(name), ...flags], { tuning })
   }
 
   async stop(names: Iterable<string>): Promise<void> {
