@@ -63,14 +63,18 @@ function judge({ trails, guilty, isNamed, isSole, failedAt, cause }: Case): Blam
   const prefixes = [...new Set(involved.flat().map(prefixOf))]
   const neighbors = revisionsOf(trails.flat().filter(({ prefix }) => prefixes.includes(prefix)))
   const hasNeighbors = neighbors.length > suspects.length
-  // If what failed has been overwritten, that may have mended it, and a neighbor may be at fault.
+  // If what failed has been overwritten, that may have mended it, and another change may be at fault.
   const isOverwritten = guilty.some((trail) =>
     trail.slice(1).some((each) => each.revision > failedAt),
   )
-  if (isOverwritten && hasNeighbors && !isNamed) {
+  const isElsewhere = trails.some(([first]) => !prefixes.includes(first.prefix))
+  const hasOthers = hasNeighbors || (isElsewhere && cause === undefined)
+  if (isOverwritten && hasOthers && !isNamed) {
     return { culprit: { kind: 'candidates' }, suspects: neighbors }
   }
-  const wasTriedAlone = next === undefined || next > failedAt || cause !== undefined
+  // Unless the change failed alone and every key was written again, an undo may discard a good value.
+  const isReplaced = revision <= failedAt && guilty.every((trail) => trail.length > 1)
+  const wasTriedAlone = next === undefined || (next > failedAt && isReplaced) || cause !== undefined
   if (!wasTriedAlone || guilty.some(([first]) => first.revision !== revision)) {
     return verdict({ kind: 'candidates' })
   }

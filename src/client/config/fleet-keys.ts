@@ -168,15 +168,18 @@ export class FleetKeys {
     return { ...reading, record, state, traffic: { ...reading.traffic, width: width || undefined } }
   }
 
-  /** Whether one of the oldest reports is from an instance of the fleet whose program is ready. */
-  async isServing(signal: CancelSignal): Promise<boolean> {
+  /** Whether one of the oldest reports is from an instance of the fleet that served before this change. */
+  async isServing({ marks }: SettingsState, signal: CancelSignal): Promise<boolean> {
     const { calls, under, prefixes } = this.#options
     const oldest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND, limit: maxListed }
     const { kvs } = await calls.range({ ...rangeOf(folderOf(under)), ...oldest }, { signal })
-    return kvs.some(({ value, lease }) => {
+    const changedAt = Math.max(...marks.map(({ modRevision }) => modRevision))
+    return kvs.some(({ value, lease, createRevision }) => {
       const parsed = parseReport(value.toString())
       const report = 'report' in parsed && lease !== 0n ? parsed.report : undefined
-      return report?.running && JSON.stringify(report.prefixes) === JSON.stringify(prefixes)
+      // An instance that has returned to its cached values names no running state.
+      const isUp = report?.running ?? (createRevision < changedAt && !report?.exited)
+      return isUp && JSON.stringify(report?.prefixes) === JSON.stringify(prefixes)
     })
   }
 

@@ -143,18 +143,24 @@ export class Rollout {
         const reading = await this.#read(stored, signal)
         const { record, state, traffic } = reading
         const verdict = verdictOn(record, state)
-        const decision = decideStart(record, state, this.#options.identity.host)
+        const { host } = this.#options.identity
+        const decision = decideStart(record, state, host)
         if (decision === 'retrial') this.note(stored, { type: 'stranded', host: undefined })
         else if (verdict) this.note(stored)
-        if (verdict) return { defers: decision === 'rejected', verdict }
+        const isReturning = decision === 'rejected' && verdict?.host === host && hasFallback
+        if (verdict && !isReturning) return { defers: decision === 'rejected', verdict }
         if (!hasFallback || decision === 'use') return { defers: false }
-        if (decision === 'join' && traffic.queued === 0 && !(await this.#keys.isServing(signal))) {
+        if (
+          decision === 'join' &&
+          traffic.queued === 0 &&
+          !(await this.#keys.isServing(state, signal))
+        ) {
           return { defers: false }
         }
         // It takes a turn even so. It may have been killed in its attempt, and the next must wait for it.
         const defers = decision !== 'attempt'
         const turn = await this.#begin(stored, reading, { phase: 'start', follows: defers }, signal)
-        if (turn) return { defers, turn }
+        if (turn) return { defers, verdict, turn }
       }
     })
   }

@@ -173,9 +173,8 @@ export class Rolling implements RollingPolicy {
     // A turn restarts a service. If its exit passed for a completed job, every instance would follow.
     if (code === 0 && !this.#hasTakenTurn) return false
     if (readyAfterMs === undefined) return true
-    return (
-      probation !== undefined && (this.#otherThan(environment)[0] ?? this.#skipped) !== undefined
-    )
+    const other = this.#otherThan(environment)[0] ?? this.#skipped
+    return probation !== undefined && (other !== undefined || this.#hasLostFallback)
   }
 
   failed(reason: string): Environment | undefined {

@@ -237,11 +237,22 @@ describe('the blame', () => {
     expect((await run(undoing)).out).toContain(`Undid revision ${revision} `)
   })
 
-  test('rolls back only the settings after two bad deploys', async () => {
-    const { good, deploy, rotate, read, block, run } = await openService()
+  test('offers no command if an overwritten failure leaves a later secret in doubt', async () => {
+    const { deploy, rotate, read, block, run } = await openService()
     await deploy({ workers: 'four' })
     const failure = await read()
     await rotate()
+    await deploy({ workers: 5 })
+    await block({ failure })
+    const { out } = await run('instances live/')
+    expect(out).toMatch(/candidates:.*app\/workers.*held up too:\n.*secrets\/password/s)
+    expect(out).not.toMatch(/metastore (undo|rollback)/)
+  })
+
+  test('rolls back only the settings after two bad deploys', async () => {
+    const { good, deploy, read, block, run } = await openService()
+    await deploy({ workers: 'four' })
+    const failure = await read()
     await deploy({ workers: 'five', release: 2 })
     await block({ failure })
     expect((await run('instances live/')).out).toContain(
@@ -291,17 +302,17 @@ describe('--undo-on-reject', () => {
   })
 
   test.each([
-    ['changed', (client) => client.put('app/release', '3')],
-    ['rewritten', (client) => client.put('app/release', '2')],
-    ['reverted', (client) => client.put('app/release', '1')],
-    ['deleted', (client) => client.delete('app/release')],
-  ])('changes nothing if a key was %s since', async (_, write) => {
+    ['changed', (client) => client.put('app/release', '3'), 'no single undo helps'],
+    ['rewritten', (client) => client.put('app/release', '2'), 'has been written since'],
+    ['reverted', (client) => client.put('app/release', '1'), 'has been written since'],
+    ['deleted', (client) => client.delete('app/release'), 'no single undo helps'],
+  ])('changes nothing if a key was %s since', async (_, write, problem) => {
     const { client, deploy, read, block, run, values } = await openService()
     await deploy({ workers: 'four', release: 2 })
     const failure = await read()
     await write(client)
     await block({ failure })
-    expect((await run(undoing)).err).toContain('has been written since')
+    expect((await run(undoing)).err).toContain(problem)
     expect(await values()).toEqual(['four', 'old'])
   })
 
