@@ -27,7 +27,13 @@ function failuresBefore(ledger: Ledger, run: Run): Run[] {
     ...ledger.retries.filter((atMs) => atMs <= run.startMs),
     ...successes.map(({ endMs }) => endMs),
   )
-  return same.filter((each) => each !== run && each.startMs > sinceMs && hasFailed(each) && each.pod.version !== brokenVersion)
+  return same.filter(
+    (each) =>
+      each !== run &&
+      each.startMs > sinceMs &&
+      hasFailed(each) &&
+      each.pod.version !== brokenVersion,
+  )
 }
 
 function checkAttempt(ledger: Ledger, run: Run): void {
@@ -43,12 +49,22 @@ function checkAttempt(ledger: Ledger, run: Run): void {
           !ledger.wasOffline(each.pod, each.startMs, each.endMs + newsMs) &&
           !ledger.wasOffline(pod, each.endMs, startMs))),
   )
-  // Good values that were killed look like values that do not suit the program.
+  // Fallbacks that were killed, or are from before a new version, make the stored values worth a try.
   const recent = pod.runs.slice(0, pod.runs.indexOf(run)).slice(-2)
-  if (recent.some(({ ending }) => ending === 'killed')) return
+  const lacksN = ({ values }: Run) => pod.version === 3 && values.n === undefined
+  if (recent.some((each) => each.ending === 'killed' || lacksN(each))) return
+  if (lacksN(run) && !ledger.hasFallback(pod, run.life.fromMs)) return
   if (ledger.hasFallback(pod, startMs)) {
     const needless = failures.filter((each) => ledger.hasFallback(each.pod, each.startMs))
-    if (isEarly && needless.length >= 2)
+    // A fleet that starts as a whole tries the stored values together.
+    const isColdStart = !ledger.runs.some(
+      (each) => each.readyMs < startMs && each.endMs > ledger.storedAt(startMs).atMs,
+    )
+    if (
+      isEarly &&
+      needless.length >= 2 &&
+      !(isColdStart && failures.every(({ endMs }) => endMs > startMs))
+    )
       ledger.violate('rule 1, a bad change is tried a third time', describe(run))
     if (!isEarly && knownExit) {
       const detail = `${describe(run)}, after ${knownExit.pod.name} exited at ${seconds(knownExit.endMs)}`
@@ -56,7 +72,11 @@ function checkAttempt(ledger: Ledger, run: Run): void {
     }
   } else if (knownExit && knownExit.life !== run.life && pod.runs[0] === run) {
     const isCompacted = ledger.hasHistory(pod, 0) && !ledger.hasHistory(pod, startMs - newsMs)
-    if (isCompacted && !run.life.log.some((line) => line.includes('compacted')))
+    const isLifted = ledger.runs.some(
+      ({ id, startMs: fromMs, readyMs }) =>
+        id === run.id && fromMs > knownExit.endMs && readyMs < startMs,
+    )
+    if (isCompacted && !isLifted && !run.life.log.some((line) => line.includes('compacted')))
       ledger.violate('rule 3, a start does not mention the compaction', describe(run))
   }
 }
@@ -79,9 +99,14 @@ function checkCapacity(ledger: Ledger): void {
     gapsOf(ledger, pod)
       .filter(({ after }) => after?.ending === 'stopped' && after.behaviour === 'good')
       .map(({ fromMs, toMs }) => {
+        // Beside a new version, a rejection comes and goes, and a restarted instance takes no turn.
+        const isMixed = ledger.podsAt(toMs).some(({ version }) => version > pod.version)
         const signals = ledger
           .disturbancesIn(fromMs, toMs)
-          .filter((each) => each.pod === pod && each.kind === 'signal')
+          .filter(
+            (each) =>
+              each.pod === pod && (each.kind === 'signal' || (isMixed && each.kind === 'probe')),
+          )
         // An instance without good values to return to must not hold up their successors.
         const isStuck = !ledger.hasFallback(pod, toMs)
         return { pod, fromMs, toMs: isStuck ? fromMs : (signals[0]?.fromMs ?? toMs) }

@@ -111,7 +111,10 @@ export class Ledger {
   }
 
   hasCache(pod: PodRecord, atMs: number): boolean {
-    return !this.setup.has('uncached') && pod.runs.some((run) => this.hasWorked(run, atMs))
+    // Beside the newest values, a cache has the last that lasted a minute. Those may predate version 3.
+    const isKept = (run: Run) =>
+      pod.version === 3 ? this.servedMs(run, atMs) >= provenMs : this.hasWorked(run, atMs)
+    return !this.setup.has('uncached') && pod.runs.some(isKept)
   }
 
   /** The index of the last change that was good beyond doubt by then. */

@@ -90,6 +90,12 @@ export class Operator {
         key !== 'n' ? 'good' : fleet.version === 3 ? 'next' : undefined
       await fleet.write(Object.fromEntries(bad.map((key) => [key, correct(key)])))
     }
+    // If the values failed after they looked ready, only a minute of running disproves that.
+    if (
+      !fleet.setup.seesReadiness &&
+      ledger.runs.some((run) => run.id === ledger.stored.id && hasFailed(run))
+    )
+      await fleet.settle(provenMs)
     // As documented, an instance that exits leaves its rejection behind for 30 s, not counting outages.
     if (ledger.pods.some(({ toMs }) => toMs < Infinity))
       await fleet.until(

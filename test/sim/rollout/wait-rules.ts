@@ -42,7 +42,8 @@ export function checkWait(ledger: Ledger, result: WaitResult): void {
   for (const revision of [...undoneRevisions(result.text), ...candidatesOf(result.text)]) {
     const change = ledger.changes.find((each) => each.revision === revision)
     if (!change || ranWell(ledger, change, result)) violate('rule 5, a proven change is blamed')
-    else if (followsFailure(ledger, change)) violate('rule 5, a later change is blamed')
+    else if (followsFailure(ledger, change) && !isFirstFailureMoot(ledger, change))
+      violate('rule 5, a later change is blamed')
   }
 }
 
@@ -55,7 +56,9 @@ export function checkBlockedWait(ledger: Ledger, result: WaitResult, version: nu
   const candidates = candidatesOf(result.text)
   const isListed =
     culprits.some(({ revision }) => candidates.includes(revision)) ||
-    result.text.includes('or earlier')
+    result.text.includes('or earlier') ||
+    // What follows the first failure in another prefix must not be a candidate.
+    culprits.every((change) => followsAnyFailure(ledger, change))
   if (
     candidates.length > 0 &&
     !isListed &&
@@ -123,7 +126,8 @@ function isGuilty(ledger: Ledger, change: Change): boolean {
   const isInUse = pods.every((pod) =>
     pod.runs.some((run) => includes(run, change) && ledger.hasWorked(run)),
   )
-  if (hasFailedBefore && !isInUse) return true
+  // Readiness does not disprove a failure that came after it.
+  if (hasFailedBefore && !(isInUse && ledger.setup.seesReadiness)) return true
   const wasHit = runs.some(({ ending }) => ['killed', 'probed', 'fault'].includes(ending))
   // Faults can also end an attempt before its program starts.
   const hasRealCause = runs.some((run) => hasFailed(run) && run.pod.version !== brokenVersion)
@@ -137,6 +141,15 @@ function ranWell(ledger: Ledger, change: Change, { fromMs }: WaitResult): boolea
       includes(run, change) &&
       ledger.servedMs(run, fromMs) >= provenMs &&
       !ledger.wasOffline(run.pod, run.startMs, run.readyMs + provenMs),
+  )
+}
+
+function followsAnyFailure({ changes, runs }: Ledger, change: Change): boolean {
+  const earlier = changes.filter(({ revision }) => revision < change.revision)
+  const isElsewhere = ({ values, pod }: Run) =>
+    badKeys(values, pod.version).some((key) => !change.keys.map(prefixOf).includes(prefixOf(key)))
+  return runs.some(
+    (run) => hasFailed(run) && isElsewhere(run) && earlier.some(({ id }) => id === run.id),
   )
 }
 
@@ -158,6 +171,32 @@ function followsFailure(ledger: Ledger, change: Change): boolean {
       unproven.every(({ keys }) => keys.every((key) => !touched.includes(prefixOf(key))))
     )
   })
+}
+
+/** Whether the first failure has been overwritten, or a program has got past it, so that it proves nothing. */
+function isFirstFailureMoot(ledger: Ledger, change: Change): boolean {
+  const { changes, runs, setup } = ledger
+  const indexOf = ({ id, startMs }: Run) =>
+    changes.findLastIndex((each) => each.id === id && each.atMs <= startMs)
+  const proven = ledger.lastProven(change.atMs)
+  const failures = runs.filter((run) => hasFailed(run) || run.ending === 'killed').map(indexOf)
+  const first = Math.min(...failures.filter((at) => at > proven))
+  const suspects = changes.slice(proven + 1, first + 1).flatMap(({ keys }) => keys)
+  const isOverwritten = changes
+    .slice(first + 1)
+    .some(({ keys }) => keys.some((key) => suspects.includes(key)))
+  const isOutrun = runs.some((run) => {
+    const lookedReady =
+      run.readyMs < Infinity || (!setup.has('ready') && run.endMs > run.startMs + 3000)
+    const at = indexOf(run)
+    return (
+      lookedReady &&
+      at >= first &&
+      changes[at].atMs < ledger.stored.atMs &&
+      run.endMs > changes[at + 1].atMs
+    )
+  })
+  return isOverwritten || isOutrun
 }
 
 /** The most pods that may have counted as current, with any settings stored during the wait. */

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest'
+import { runRolloutSeed } from './explore.js'
+
+/** Faults that few seeds draw. */
+const scenarios = [
+  '1 ready: set y crash, scale 10',
+  '1 ready: crash 0, sleep 1, set a crash, sleep 8, set y crash, scale 10',
+  '1 ready: set a good, set a crash',
+  '2 ready: set ab late, sleep 3, unset',
+  '2: set x soon, sleep 1, set a soon, set x good',
+  '2 ready slow eager: set b crash, sleep 22, set a good',
+  '5 ready min-ready: prepare, sleep 2, set x good, set x crash',
+  '1 ready slow eager: prepare, sleep 1, migrate',
+  '1 slow: prepare, sleep 70, migrate',
+  '2 slow: prepare, sleep 70, migrate, set ab hang',
+  '2 ready slow eager uncached: set ax crash, sleep 13, set a good',
+  '3 ready slow young: set a good, settle, crash last',
+  '3 ready slow: set a late, sleep 35, outage 70, sleep 20, term 2, replace 0',
+]
+
+test.for(scenarios)('the rules hold for %s', async (steps) => {
+  expect((await runRolloutSeed(1, { steps })).failure).toBeUndefined()
+})
+
+test.for(Array.from({ length: 80 }, (_, at) => at + 1))('seed %i passes', async (seed) => {
+  const { failure } = await runRolloutSeed(seed)
+  expect(failure, `npm run sim -- --rollout --seed ${seed} --shrink`).toBeUndefined()
+})
+
+test('a seed repeats exactly', async () => {
+  const traceOf = async () => {
+    const lines: string[] = []
+    const steps = '4 ready eager: set a hang, sleep 3, outage 20, kill last, wait, replace 0'
+    await runRolloutSeed(1, { steps, note: (line) => lines.push(line) })
+    return lines
+  }
+  const first = await traceOf()
+  expect(first.length).toBeGreaterThan(20)
+  expect(await traceOf()).toEqual(first)
+})
