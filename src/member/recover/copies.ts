@@ -9,7 +9,7 @@ import {
 } from '../../archive/format/index.js'
 import { covers, isGivenUp, isReplaced } from '../ancestry/compare.js'
 import { claimedOffer, offerOf } from '../ancestry/offers.js'
-import { type Claim, type RecoveryFacts, runningPeers } from './facts.js'
+import { type Claim, type PeerFacts, type RecoveryFacts, runningPeers } from './facts.js'
 
 export interface Copy {
   readonly kind: 'local' | 'offer' | 'peer' | 'backup'
@@ -80,6 +80,31 @@ function otherOffers(facts: RecoveryFacts): Offer[] {
   return [...all.values()].filter(({ seed }) => seed?.fork.id !== ownId)
 }
 
+/**
+ * A waiting member remembers writes that only a peer has. The operator stops that peer to run `recover` there,
+ * and until that run has stored an offer, nothing else shows them.
+ */
+export function withStoppedPeers(
+  facts: RecoveryFacts,
+  earlier: readonly PeerFacts[],
+): RecoveryFacts {
+  const own = seedsOf(facts).find(({ isOwn }) => isOwn)
+  const isKept = (history: History) =>
+    (own !== undefined && isAccepted(own, history)) ||
+    copiesOf(facts).some((copy) => covers(copy.history, history))
+  const peers = facts.peers.map((peer): PeerFacts => {
+    const { kind, name, url } = peer
+    const isOffered = facts.backup?.offers?.some(({ peerUrls }) => peerUrls.includes(url))
+    const last = earlier.find((each) => each.url === url)
+    if (kind !== 'unreachable' || isOffered || last === undefined) return peer
+    const history =
+      last.kind === 'data' ? last.history : last.kind === 'offer' ? last.offer.history : undefined
+    if (history === undefined || isKept(history)) return peer
+    return { kind: 'offer', name, url, offer: { name, peerUrls: [url], history } }
+  })
+  return { ...facts, peers }
+}
+
 function presentOffers({ peers }: RecoveryFacts): Offer[] {
   return peers.flatMap((peer) => (peer.kind === 'offer' ? peer.offer : []))
 }
@@ -136,10 +161,14 @@ export function seedsOf(facts: RecoveryFacts): Seed[] {
 }
 
 /** The copies that starting `seed` would give up without the operator's consent. */
-export function uncoveredBy(facts: RecoveryFacts, { history, fork }: Seed): Copy[] {
+export function uncoveredBy(facts: RecoveryFacts, seed: Seed): Copy[] {
   return copiesOf(facts)
     .filter(({ kind }) => kind !== 'local' || !waivesLocal(facts))
-    .filter((copy) => !covers(history, copy.history) && !isGivenUp([fork], copy.history))
+    .filter(({ history }) => !isAccepted(seed, history))
+}
+
+function isAccepted({ history, fork }: Seed, other: History): boolean {
+  return covers(history, other) || isGivenUp([fork], other)
 }
 
 /**

@@ -22,7 +22,7 @@ import { describeWaiting } from '../peers/recovered-peers.js'
 import { recoverCommand } from '../recover-command.js'
 import { CleanupStack, type ConfirmSeed, type ConnectedStartup } from '../startup.js'
 import { carryOut, finishInterrupted, whileLocked } from './actions.js'
-import { ownOffer } from './copies.js'
+import { ownOffer, withStoppedPeers } from './copies.js'
 import type { RecoveryFacts } from './facts.js'
 import { look, lookAtConfigured, type OwnFacts, type Run } from './look.js'
 import { lookAtLocal } from './look-local.js'
@@ -88,6 +88,7 @@ async function awaitTurn(
   if (configuration.initialCluster.length > 1) await listen()
   let restores = 0
   let backup: RecoveryFacts['backup']
+  let peers: RecoveryFacts['peers'] = []
   // The pauses differ, so that two seeds that have deferred to each other do not do so again.
   for (let backupDueMs = 0; ; await pause(clock, pollMs + random.below(pollMs), signal)) {
     signal?.throwIfAborted()
@@ -98,7 +99,8 @@ async function awaitTurn(
       backupDueMs = clock.nowMs() + archiveIntervalMs
     }
     const isEarly = clock.nowMs() < metMs
-    const facts = await look(run, { own, backup })
+    const facts = withStoppedPeers(await look(run, { own, backup }), peers)
+    peers = facts.peers
     if (facts.peers.length > 0) await listen()
     await file.requireUnchanged()
     if (isFresh) await run.register.offer(facts, ownOffer(facts))

@@ -113,3 +113,28 @@ test.each([
   expect(plan.action, plan.reason).toBe('join')
   expect(await holders()).toEqual(left)
 })
+
+test.each(['recovered', 'given up'])(
+  'a waiting seed does not start when the member with later writes stops, until it is %s',
+  async (fate) => {
+    const site = await aheadOfBackup()
+    const { cluster } = site
+    cluster.wipeDisk('b')
+    expect(await site.recover('b')).toMatchObject({ action: 'seed', source: 'backup' })
+    site.launch('a', 'b')
+    await cluster.advance(settleMs)
+    cluster.kill('a')
+    await cluster.advance(settleMs)
+    expect(cluster.machine('b').port?.urls).toBeUndefined()
+    if (fate === 'recovered') await site.recover('a')
+    else {
+      await cluster.stop('b')
+      await site.seed('b', 'backup')
+      await site.serve('b')
+      await site.recover('a', { from: 'cluster' })
+    }
+    site.launch('a')
+    await site.expectVoters(['a', 'b'])
+    expect(await read(cluster, 'b', 'key')).toBe(fate === 'recovered' ? 'unarchived' : 'old')
+  },
+)

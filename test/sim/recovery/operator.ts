@@ -1,5 +1,6 @@
 import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
 import { enableAuth } from '../../../src/store/index.js'
+import { peerUrlOf } from '../world/machine.js'
 import type { Oracle } from './oracle.js'
 import type { CommandResult, Site } from './site.js'
 
@@ -54,6 +55,19 @@ export class Operator {
         )
         if (url && oracle.serving.length > 0) {
           await this.#add(name, url[1])
+          continue
+        }
+        const movedId = /first run as root: etcdctl member update (\w+) --peer-urls/.exec(
+          site.adviceOf(name),
+        )?.[1]
+        if (movedId && oracle.serving.length > 0) {
+          const moved = {
+            id: BigInt(`0x${movedId}`),
+            peerUrls: [peerUrlOf(site.machine(name).name)],
+          }
+          await site.attempt(site.store(oracle.serving[0])?.cluster.updateMember(moved), 10_000)
+          site.launch(name)
+          await this.#look(5000, [name])
           continue
         }
         const replace = /move its data directory .*away, and start it with (--replace \w)/.exec(

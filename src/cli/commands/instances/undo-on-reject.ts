@@ -20,8 +20,9 @@ export async function undoRejected(
   for (const { undo, diagnosis } of findings) {
     const isCommand = undo !== undefined && 'command' in undo
     if (isCommand && diagnosis?.isCertain) undos.set(undo.revision, undo)
-    else
-      problems.add(`not undone: ${isCommand ? 'the cause is not certain' : 'no single undo helps'}`)
+    else if (isCommand || diagnosis?.culprit.kind === 'candidates')
+      problems.add('not undone: the cause is not certain')
+    else problems.add('not undone: no single undo is available')
   }
   const revisions = new Map<number, number>()
   for (const [revision, undo] of undos) {

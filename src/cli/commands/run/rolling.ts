@@ -198,7 +198,7 @@ export class Rolling implements RollingPolicy {
       if (hasCrashed) this.#keep()
     } else report(`the last good environment fails too: ${reason}`)
     if (fallback) {
-      report('returning to the last good environment')
+      report(`returning to the last good environment, of revision ${sourceOf(fallback).revision}`)
       return this.#replaceRun({ environment: fallback, isTrial: false, isRetrial: false })
     }
     const skipped = this.#skipped
