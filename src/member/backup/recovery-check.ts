@@ -2,9 +2,12 @@ import {
   type ArchivedMember,
   type BaseManifest,
   isAt,
+  latestTimelines,
   planRestore,
   probePlan,
+  readCatalogue,
   readCurrent,
+  unforkedId,
 } from '../../archive/format/index.js'
 import { restoreSpaceBytes } from '../../archive/replay/restore-space.js'
 import type { Target } from '../../archive/target/index.js'
@@ -127,6 +130,8 @@ export class RecoveryCheck {
     const written = this.#backup.origin()?.timeline
     if (written === undefined && !restoreIfEmpty) return []
     const { facts, source } = await readArchive(this.#data, this.#target, signal)
+    const rivalry = facts.kind === 'unusable' && written && (await this.#rivalry(written, signal))
+    if (rivalry) return [rivalry]
     if (facts.kind === 'unusable' || (facts.kind === 'unreachable' && written)) throw facts.error
     // The writer itself reports a timeline that is not the current one.
     if (written && source && !source.timeline.id.startsWith(written)) return []
@@ -152,6 +157,18 @@ export class RecoveryCheck {
     const base = await probePlan(this.#target, { ...plan, bases }, signal)
     if (restoreIfEmpty) this.#loaded = { base, recordsBytes }
     return []
+  }
+
+  /** A restored cluster can stop before it moves the record, so that this writer still passes for current. */
+  async #rivalry(written: string, signal: AbortSignal): Promise<Problem | undefined> {
+    const catalogue = await readCatalogue(this.#target, signal)
+    const rival = latestTimelines(catalogue).find((each) => unforkedId(each) !== written)
+    if (rival === undefined || catalogue.current?.timeline !== written) return undefined
+    const found = problem(
+      'backup-not-current',
+      `the backup also holds timeline ${rival.id}, which was restored from this cluster's and goes up to revision ${rival.end.revision}`,
+    )
+    return { ...found, remedy: found.remedy.replace('TIMELINE', rival.id) }
   }
 
   /** The writer would restore the archive's voters. Any other member only has to wait for them. */

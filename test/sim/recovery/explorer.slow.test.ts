@@ -6,6 +6,7 @@ import { parseScenario } from './scenario.js'
 
 const scenarios = new Set([
   '3 backup auto: blackout, wipe bc, race',
+  '1 backup auto: wipe a, start a, interrupt a cluster 37, old-disk a',
   '1 backup auto: old-disk a, blackout, prepare a local, backup-down, race',
   '1 backup: wait, boot-copy a, blackout, recover a any',
   '1 backup: recover a local, recover a any, boot-copy a',
