@@ -68,8 +68,7 @@ function judge({ trails, guilty, isNamed, isSole, failedAt, cause }: Case): Blam
     trail.slice(1).some((each) => each.revision > failedAt),
   )
   const isElsewhere = trails.some(([first]) => !prefixes.includes(first.prefix))
-  const hasOthers = hasNeighbors || (isElsewhere && cause === undefined)
-  if (isOverwritten && hasOthers && !isNamed) {
+  if (isOverwritten && (hasNeighbors || isElsewhere) && !isNamed) {
     return { culprit: { kind: 'candidates' }, suspects: neighbors }
   }
   // Unless the change failed alone and every key was written again, an undo may discard a good value.

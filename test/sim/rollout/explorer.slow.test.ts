@@ -6,6 +6,7 @@ const scenarios = [
   '1 ready: set y crash, scale 10',
   '1 ready: crash 0, sleep 1, set a crash, sleep 8, set y crash, scale 10',
   '1 ready: set a good, set a crash',
+  '3 ready young: set a hang, settle, set x hang, set a good, undo',
   '2 ready: set ab late, sleep 3, unset',
   '2: set x soon, sleep 1, set a soon, set x good',
   '2 ready slow eager: set b crash, sleep 22, set a good',

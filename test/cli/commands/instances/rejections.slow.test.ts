@@ -302,10 +302,10 @@ describe('--undo-on-reject', () => {
   })
 
   test.each([
-    ['changed', (client) => client.put('app/release', '3'), 'no single undo helps'],
+    ['changed', (client) => client.put('app/release', '3'), 'the cause is not certain'],
     ['rewritten', (client) => client.put('app/release', '2'), 'has been written since'],
     ['reverted', (client) => client.put('app/release', '1'), 'has been written since'],
-    ['deleted', (client) => client.delete('app/release'), 'no single undo helps'],
+    ['deleted', (client) => client.delete('app/release'), 'the cause is not certain'],
   ])('changes nothing if a key was %s since', async (_, write, problem) => {
     const { client, deploy, read, block, run, values } = await openService()
     await deploy({ workers: 'four', release: 2 })
