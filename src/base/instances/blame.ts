@@ -20,7 +20,7 @@ export type Culprit =
   | { readonly kind: 'revision'; readonly revision: number; readonly isSole: boolean }
   /** It is in a prefix that may not be read, so the revision is an estimate. */
   | { readonly kind: 'denied'; readonly revision: number }
-  /** Bad changes have overwritten each other, and their prefix has no other change. */
+  /** A bad change has overwritten all other changes of its prefix. */
   | { readonly kind: 'prefix'; readonly prefix: string }
   | { readonly kind: 'candidates' }
   | { readonly kind: 'unknown' }
@@ -71,9 +71,8 @@ function judge({ trails, guilty, isNamed, isSole, failedAt, cause }: Case): Blam
   if (isOverwritten && (hasNeighbors || isElsewhere) && !isNamed) {
     return { culprit: { kind: 'candidates' }, suspects: neighbors }
   }
-  // Unless the change failed alone and every key was written again, an undo may discard a good value.
-  const isReplaced = revision <= failedAt && guilty.every((trail) => trail.length > 1)
-  const wasTriedAlone = next === undefined || (next > failedAt && isReplaced) || cause !== undefined
+  const wasTriedAlone =
+    next === undefined || (revision <= failedAt && failedAt < next) || cause !== undefined
   if (!wasTriedAlone || guilty.some(([first]) => first.revision !== revision)) {
     return verdict({ kind: 'candidates' })
   }
@@ -81,11 +80,17 @@ function judge({ trails, guilty, isNamed, isSole, failedAt, cause }: Case): Blam
   if (guilty.some(([first]) => first.before === unknownValue)) return verdict({ kind: 'unknown' })
   // An undo that overwrites part of a later change would put the rest of that change into use.
   const isWhole = involved.every(([first]) => first.revision <= revision)
-  if (isWhole && (next === undefined || (cause ?? revision) <= revision)) {
+  // If a command would remove the values of several revisions, one of those may be good.
+  const removesOne = revisionsOf(involved.flatMap((trail) => trail.slice(-1))).length === 1
+  if (
+    isWhole &&
+    (next === undefined || (cause ?? revision) <= revision) &&
+    (removesOne || isNamed)
+  ) {
     return verdict({ kind: 'revision', revision, isSole })
   }
   const [prefix = ''] = prefixes
-  const isContained = !hasNeighbors && prefixes.length === 1
+  const isContained = removesOne && !hasNeighbors && prefixes.length === 1
   return verdict(isContained ? { kind: 'prefix', prefix } : { kind: 'candidates' })
 }
 

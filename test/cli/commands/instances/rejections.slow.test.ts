@@ -260,6 +260,23 @@ describe('the blame', () => {
     )
   })
 
+  test.each([
+    ['a rollback', [{ workers: 'four' }, { workers: 5, release: 2 }, { workers: 'five' }]],
+    ['an undo', [{ workers: 'four', release: 2 }, { workers: 5 }, { release: 'three' }]],
+  ])(
+    'lists the candidates if %s would remove a value that may be good',
+    async (_, [first, ...later]) => {
+      const { deploy, read, block, run } = await openService()
+      await deploy(first)
+      const failure = await read()
+      for (const settings of later) await deploy(settings)
+      await block({ failure })
+      const { out } = await run('instances live/')
+      expect(out).toContain('candidates:')
+      expect(out).not.toMatch(/metastore (undo|rollback)/)
+    },
+  )
+
   test("without a record, believes what a sibling's report says has worked", async () => {
     const { good, deploy, rotate, read, report, fail, run, values } = await openService()
     const rotated = await rotate()
