@@ -106,6 +106,21 @@ export function fallbackStates(record: RolloutRecord, state?: SettingsState): Se
   return [...new Set([others[0], good ?? others.at(-1)])].flatMap((each) => each ?? [])
 }
 
+/** Whether a state that has worked on one instance may have failed on another since. */
+export function isInDoubt({ good, worked, failure }: RolloutRecord, state: SettingsState): boolean {
+  if (failure === undefined || state.revision <= (good?.revision ?? 0)) return false
+  return ![good, ...worked].some((each) => isSameState(state, each))
+}
+
+/** The record's own version of a state, if it names that state. */
+export function recordedState(
+  record: RolloutRecord,
+  state: SettingsState,
+): SettingsState | undefined {
+  const { candidate, worked, failure } = record
+  return [candidate?.state, ...worked, failure].find((each) => isSameState(state, each))
+}
+
 /**
  * Repeating an event changes nothing. A state that is newer than the candidate replaces it.
  * @param revision the cluster's revision when the record was read

@@ -2,7 +2,7 @@
 //
 //   record       what has worked and what has failed; the only key without a lease
 //   queue/LEASE  a lock, which the instances that need the change pass one by one
-//   turns/LEASE  an instance that is restarting, or starting with an untried change
+//   turns/LEASE  an instance that is restarting, or starting with an untried change; may name its host
 //   verdict      how many instances may restart at once for a change, which is 0 if it has failed
 //
 // 0.8.0 does not know the record, so a rejection is copied between it and the verdict key.
@@ -75,6 +75,8 @@ export interface Reading {
   /** Includes what follows from the other keys, and may not be stored yet. */
   readonly record: RolloutRecord
   readonly traffic: Omit<Traffic, 'width'>
+  /** Those that the turns name. */
+  readonly hosts: readonly string[]
   /** Absent if the key has a newer format, and must be left alone. */
   readonly stored: RolloutRecord | undefined
   readonly writtenAt: number
@@ -92,8 +94,8 @@ export interface WriteOptions {
   readonly signal: CancelSignal
   /** Writes only while this is held. */
   readonly lock?: Ownership | undefined
-  /** Also creates the key of a turn, with this lease. */
-  readonly turn?: bigint | undefined
+  /** Also creates the key of a turn. */
+  readonly turn?: { readonly lease: bigint; readonly host: string } | undefined
 }
 
 /** Reads and writes those keys. It decides nothing, and does not retry. */
@@ -119,7 +121,7 @@ export class FleetKeys {
       rangeOp({ key: this.#key(recordName) }),
       rangeOp({ key: this.#key('verdict') }),
       rangeOp({ ...rangeOf(`${this.#folder}queue/`), countOnly: true }),
-      rangeOp({ ...rangeOf(`${this.#folder}turns/`), keysOnly: true, limit: maxListed }),
+      rangeOp({ ...rangeOf(`${this.#folder}turns/`), limit: maxListed }),
       rangeOp({ ...rangeOf(reportFolder), countOnly: true }),
       rangeOp({ ...rangeOf(`${reportFolder}.rollout/`), countOnly: true }),
     ]
@@ -136,6 +138,7 @@ export class FleetKeys {
         turns: turns?.count ?? 0,
         reports: (all?.count ?? 0) - (own?.count ?? 0),
       },
+      hosts: turns?.kvs.map(({ value }) => value.toString()) ?? [],
       stored,
       writtenAt: record?.kvs[0]?.modRevision ?? 0,
       verdict: verdict?.kvs[0],
@@ -194,8 +197,12 @@ export class FleetKeys {
     const success: RequestOp[] = []
     if (stored && text !== encodeRecord(stored))
       success.push(putOp({ key, value: Buffer.from(text) }))
-    if (turn !== undefined)
-      success.push(putOp({ key: this.#key(`turns/${turnId(turn)}`), lease: turn }))
+    if (turn !== undefined) {
+      const { lease, host } = turn
+      success.push(
+        putOp({ key: this.#key(`turns/${turnId(lease)}`), value: Buffer.from(host), lease }),
+      )
+    }
     const width = candidate && widthOf(verdict, candidate.state)
     const wasRejected = width === 0 || (stored && candidate && verdictOn(stored, candidate.state))
     const rejects = candidate?.verdict !== undefined && !wasRejected

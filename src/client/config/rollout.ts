@@ -14,10 +14,16 @@ import {
   isSameState,
   mayFollow,
   type RolloutEvent,
+  recordedState,
   verdictOn,
   widthFor,
 } from '../../base/instances/rollout-machine.js'
-import { type Attempt, firstFailureOf, type Verdict } from '../../base/instances/rollout-record.js'
+import {
+  type Attempt,
+  firstFailureOf,
+  type RolloutRecord,
+  type Verdict,
+} from '../../base/instances/rollout-record.js'
 import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
 import {
   awaitCleanup,
@@ -147,19 +153,17 @@ export class Rollout {
         const decision = decideStart(record, state, host)
         if (decision === 'retrial') this.note(stored, { type: 'stranded', host: undefined })
         else if (verdict) this.note(stored)
-        const isReturning = decision === 'rejected' && verdict?.host === host && hasFallback
-        if (verdict && !isReturning) return { defers: decision === 'rejected', verdict }
-        if (!hasFallback || decision === 'use') return { defers: false }
-        if (
-          decision === 'join' &&
-          traffic.queued === 0 &&
-          !(await this.#keys.isServing(state, signal))
-        ) {
-          return { defers: false }
-        }
-        // It takes a turn even so. It may have been killed in its attempt, and the next must wait for it.
-        const defers = decision !== 'attempt'
-        const turn = await this.#begin(stored, reading, { phase: 'start', follows: defers }, signal)
+        if (!hasFallback) return { defers: false, verdict }
+        const awaitsOutcome =
+          decision === 'defer' ||
+          (decision === 'join' &&
+            (traffic.queued > 0 || (await this.#keys.isServing(state, signal))))
+        const defers = awaitsOutcome || decision === 'rejected'
+        const follows = decision !== 'attempt'
+        // If it has exited in its turn, the next instance must wait until it serves again.
+        const isReturning = reading.hosts.includes(host)
+        if (follows && !awaitsOutcome && !isReturning) return { defers, verdict }
+        const turn = await this.#begin(stored, reading, { phase: 'start', follows }, signal)
         if (turn) return { defers, verdict, turn }
       }
     })
@@ -197,6 +201,20 @@ export class Rollout {
     return this.#track(retries.run(take))
   }
 
+  /** Passes on the record and each change of it, until `signal` aborts. Outlasts every error. */
+  watch(onRecord: (record: RolloutRecord) => void, signal: CancelSignal): void {
+    const { clock } = this.#options
+    const retries = new Retries({ clock, mayRetry: () => true }, signal, { backoff })
+    const watch = async (): Promise<void> => {
+      while (!signal.aborted) {
+        const reading = await this.#keys.read(signal)
+        onRecord(reading.record)
+        await this.#keys.untilRecordChanges(reading, signal)
+      }
+    }
+    void this.#track(retries.run(watch))
+  }
+
   /** Waits up to 2 s for notes to be written and keys to be deleted. */
   async close(): Promise<void> {
     const drain = async (): Promise<void> => {
@@ -214,12 +232,13 @@ export class Rollout {
     const signal = this.#closed
     const write = async (): Promise<void> => {
       const isCached = this.#options.newest(change).fromCache
-      if (isCached && event?.type !== 'failed') return
+      if (isCached && event?.type !== 'failed' && event?.type !== 'settled') return
       for (;;) {
         const reading = await this.#read(change, signal)
-        const { record, state, revision } = reading
+        const { record, revision } = reading
         // The revisions of a cache may be from another history, unless the record names them too.
-        if (isCached && !isSameState(state, record.candidate?.state)) return
+        const state = isCached ? recordedState(record, reading.state) : reading.state
+        if (state === undefined) return
         const next = event ? advance(record, state, event, revision) : record
         // One stranded host is enough, and many would compete for the field.
         if ((await this.#keys.write(reading, next, { signal })) || event?.type === 'stranded')
@@ -284,9 +303,11 @@ export class Rollout {
     const from = running?.fromCache === false ? stateOf(running) : undefined
     const began = { type: 'began', attempt, running: from } as const
     const next = follows ? record : advance(record, state, began, revision)
+    // Only a restart or an attempt is resumed, so that a crash loop does not keep a turn forever.
+    const turn = { lease: session.lease, host: phase === 'start' && follows ? '' : host }
     const close = () => void this.#track(session.close())
     try {
-      if (!(await this.#keys.write(reading, next, { signal, lock, turn: session.lease }))) {
+      if (!(await this.#keys.write(reading, next, { signal, lock, turn }))) {
         close()
         return undefined
       }

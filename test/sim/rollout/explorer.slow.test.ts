@@ -17,10 +17,26 @@ const scenarios = [
   '2 ready slow eager uncached: set ax crash, sleep 13, set a good',
   '3 ready slow young: set a good, settle, crash last',
   '3 ready slow: set a late, sleep 35, outage 70, sleep 20, term 2, replace 0',
+  '4 eager brutal: set a crash, sleep 8, set ab good, set a hang',
+  '4 ready brutal young: set ab crash, set b good, undo',
+  '2 min-ready slow eager uncached: set ax good, set a soon, guard',
+  '2 ready: set ab good, sleep 3, set a hang, sleep 1, kill last, sleep 8, set x hang, settle, crash 1',
+  '16: set a late, sleep 20, set x late, sleep 35, unset, sleep 8, crash 1',
+  '4 brutal restricted: set x late, cut last 35, sleep 8, set a good, sleep 3, set a good',
+  '4 ready young: set b late, sleep 8, set x good, sleep 2, set a soon',
+  '2 ready slow eager brutal: set a crash, sleep 1, set a good, scale 4',
+  '1 ready eager brutal young: set b hang, replace 0',
+  '4 min-ready young: set a late, settle, set x crash, undo, term last, sleep 13, compact, sleep 70',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {
   expect((await runRolloutSeed(1, { steps })).failure).toBeUndefined()
+})
+
+test('the next instance may restart during a pause that outlasts a turn', async () => {
+  const steps =
+    '3 ready slow eager restricted: botch 13, set y good, sleep 1, set a hang, sleep 70, set x good, retry'
+  expect((await runRolloutSeed(160_003, { steps })).failure).toBeUndefined()
 })
 
 test.for(Array.from({ length: 80 }, (_, at) => at + 1))('seed %i passes', async (seed) => {

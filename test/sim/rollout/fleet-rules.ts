@@ -1,10 +1,20 @@
 // The rules about the programs, checked once a run is over. ./wait-rules.ts has those about the commands.
 
-import { describe, hasFailed, type Ledger, type PodRecord, type Run, seconds } from './ledger.js'
+import {
+  describe,
+  hasFailed,
+  type Ledger,
+  leaseMs,
+  type PodRecord,
+  type Run,
+  seconds,
+} from './ledger.js'
 import { behaviourOf, brokenVersion } from './values.js'
 
 /** The time for news to reach every instance, and for a restart that is under way to start. */
 const newsMs = 2000
+/** The least time for which a turn outlasts its `run` process. */
+const turnLeaseMs = 10_000
 
 export function checkFleet(ledger: Ledger): void {
   for (const run of ledger.runs) {
@@ -36,6 +46,19 @@ function failuresBefore(ledger: Ledger, run: Run): Run[] {
   )
 }
 
+/** If nothing has served since the change, the lease of a killed start looks like a sibling that is starting too. */
+function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
+  const { runs, setup } = ledger
+  const storedMs = ledger.storedAt(startMs).atMs
+  const isKilled = ({ ending }: Run) =>
+    ending === 'fault' || (ending === 'probed' && setup.has('brutal'))
+  const recent = runs.filter(({ endMs }) => startMs - leaseMs < endMs && endMs < startMs)
+  return (
+    recent.some((each) => each.id === id && isKilled(each)) &&
+    !runs.some(({ readyMs, endMs }) => readyMs < startMs && endMs > storedMs)
+  )
+}
+
 function checkAttempt(ledger: Ledger, run: Run): void {
   const { pod, startMs, behaviour } = run
   const failures = failuresBefore(ledger, run)
@@ -55,7 +78,9 @@ function checkAttempt(ledger: Ledger, run: Run): void {
   if (recent.some((each) => each.ending === 'killed' || lacksN(each))) return
   if (lacksN(run) && !ledger.hasFallback(pod, run.life.fromMs)) return
   if (ledger.hasFallback(pod, startMs)) {
-    const needless = failures.filter((each) => ledger.hasFallback(each.pod, each.startMs))
+    const needless = failures.filter(
+      (each) => ledger.hasFallback(each.pod, each.startMs) && !seemsToJoin(ledger, each),
+    )
     // A fleet that starts as a whole tries the stored values together.
     const isColdStart = !ledger.runs.some(
       (each) => each.readyMs < startMs && each.endMs > ledger.storedAt(startMs).atMs,
@@ -63,6 +88,7 @@ function checkAttempt(ledger: Ledger, run: Run): void {
     if (
       isEarly &&
       needless.length >= 2 &&
+      !seemsToJoin(ledger, run) &&
       !(isColdStart && failures.every(({ endMs }) => endMs > startMs))
     )
       ledger.violate('rule 1, a bad change is tried a third time', describe(run))
@@ -92,6 +118,14 @@ function gapsOf(ledger: Ledger, pod: PodRecord) {
   }))
 }
 
+/** When the supervisor had next paused for so long that no sibling could tell it from a scale-down. */
+function lookedRemovedAt({ runs }: PodRecord, sinceMs: number): number {
+  const last = runs.find(
+    ({ endMs }, at) => endMs >= sinceMs && runs[at + 1]?.life.fromMs > endMs + turnLeaseMs,
+  )
+  return (last?.endMs ?? Infinity) + turnLeaseMs
+}
+
 /** Restarts take down at most a quarter of the fleet, or one instance. */
 function checkCapacity(ledger: Ledger): void {
   if (!ledger.setup.seesReadiness) return
@@ -109,7 +143,8 @@ function checkCapacity(ledger: Ledger): void {
           )
         // An instance without good values to return to must not hold up their successors.
         const isStuck = !ledger.hasFallback(pod, toMs)
-        return { pod, fromMs, toMs: isStuck ? fromMs : (signals[0]?.fromMs ?? toMs) }
+        const untilMs = Math.min(signals[0]?.fromMs ?? toMs, lookedRemovedAt(pod, fromMs))
+        return { pod, fromMs, toMs: isStuck ? fromMs : untilMs }
       }),
   )
   for (const { fromMs: atMs } of restarts) {

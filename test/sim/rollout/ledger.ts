@@ -5,6 +5,8 @@ import { behaviourOf, idOf, type Kind, type Values } from './values.js'
 
 /** A program that lasts this long has outlived the minute in which an exit counts. */
 export const provenMs = 75_000
+/** How long the report or the turn of a killed process may last. */
+export const leaseMs = 17_000
 
 /** A revision that changed the settings. */
 export interface Change {

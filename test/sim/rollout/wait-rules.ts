@@ -4,6 +4,7 @@ import {
   type Change,
   hasFailed,
   type Ledger,
+  leaseMs,
   type PodRecord,
   provenMs,
   type Run,
@@ -19,9 +20,6 @@ export interface WaitResult {
   /** Both stdout and stderr. */
   readonly text: string
 }
-
-/** How long the report of a killed process may last. */
-const leaseMs = 17_000
 
 export const isRejection = ({ text }: WaitResult) => /rejected/.test(text)
 
@@ -41,6 +39,8 @@ export function checkWait(ledger: Ledger, result: WaitResult): void {
   }
   for (const revision of [...undoneRevisions(result.text), ...candidatesOf(result.text)]) {
     const change = ledger.changes.find((each) => each.revision === revision)
+    if (change && isCompactedRevert(ledger, change) && candidatesOf(result.text).includes(revision))
+      continue
     if (!change || ranWell(ledger, change, result)) violate('rule 5, a proven change is blamed')
     else if (followsFailure(ledger, change) && !isFirstFailureMoot(ledger, change))
       violate('rule 5, a later change is blamed')
@@ -133,6 +133,13 @@ function isGuilty(ledger: Ledger, change: Change): boolean {
   const hasRealCause = runs.some((run) => hasFailed(run) && run.pod.version !== brokenVersion)
   const wasBotched = runs.some(({ pod }) => pod.version === brokenVersion)
   return ledger.mayLookBad(change.atMs) && (wasHit || wasBotched || !hasRealCause)
+}
+
+/** Whether it restored earlier values, which nobody can see once those are compacted. */
+function isCompactedRevert({ changes, compactions }: Ledger, change: Change): boolean {
+  const isRestored = ({ revision, values }: Change) =>
+    revision < change.revision && change.keys.every((key) => values[key] === change.values[key])
+  return compactions.some((atMs) => atMs >= change.atMs) && changes.some(isRestored)
 }
 
 function ranWell(ledger: Ledger, change: Change, { fromMs }: WaitResult): boolean {

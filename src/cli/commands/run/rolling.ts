@@ -1,6 +1,7 @@
 import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
-import { newestAndOldest } from '../../../base/instances/rollout-machine.js'
-import type { Attempt, Verdict } from '../../../base/instances/rollout-record.js'
+import { stateOf } from '../../../base/instances/instance-report.js'
+import { isInDoubt, newestAndOldest } from '../../../base/instances/rollout-machine.js'
+import type { Attempt, RolloutRecord, Verdict } from '../../../base/instances/rollout-record.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import type { Identity } from '../../../client/config/reporter.js'
 import type { Fallbacks, Rollout, Turn } from '../../../client/config/rollout.js'
@@ -50,6 +51,9 @@ export class Rolling implements RollingPolicy {
   /** The stored values that a start has passed over, which a new program version may need. */
   #skipped: { readonly environment: Environment; readonly isRejected: boolean } | undefined
   #run: Run = { environment: new Map(), isTrial: false, isRetrial: false }
+  /** Watches the record while there is a choice of fallbacks. */
+  #watch: CancelSource | undefined
+  #record: RolloutRecord | undefined
   #turn: Turn | undefined
   #hasTakenTurn = false
   /** Other values have worked in the fleet, but cannot be read. */
@@ -143,8 +147,14 @@ export class Rolling implements RollingPolicy {
   }
 
   started(): void {
-    const { clock } = this.#options
+    const { clock, rollout } = this.#options
     const run = this.#run
+    if (this.#watch === undefined && this.#otherThan(run.environment).length > 1) {
+      this.#watch = new CancelSource()
+      rollout.watch((record) => {
+        this.#record = record
+      }, this.#watch)
+    }
     run.startedMs = clock.nowMs()
     run.probation = clock.schedule(probationMs, () => {
       run.probation = undefined
@@ -184,7 +194,8 @@ export class Rolling implements RollingPolicy {
     const hasCrashed = readyAfterMs !== undefined
     if (hasCrashed) this.#options.onCrashed()
     this.#run.hasEnded = true
-    this.#fallbacks = this.#otherThan(environment)
+    const rankOf = (each: Environment): number => Number(this.#isInDoubt(each))
+    this.#fallbacks = this.#otherThan(environment).sort((a, b) => rankOf(a) - rankOf(b))
     const [fallback] = this.#fallbacks
     if (isTrial || (hasCrashed && fallback)) {
       report(`rejecting revision ${source.revision}: ${reason}`)
@@ -232,6 +243,18 @@ export class Rolling implements RollingPolicy {
     this.stop()
     this.#run.probation?.cancel()
     this.#turn?.abandon()
+    this.#stopWatching()
+  }
+
+  #isInDoubt(fallback: Environment): boolean {
+    if (this.#record === undefined || isSame(fallback, this.#good)) return false
+    return isInDoubt(this.#record, stateOf(this.#options.sourceOf(fallback)))
+  }
+
+  #stopWatching(): void {
+    this.#watch?.abort(undefined)
+    this.#watch = undefined
+    this.#record = undefined
   }
 
   #adopt({ snapshots, good }: Fallbacks): void {
@@ -261,6 +284,7 @@ export class Rolling implements RollingPolicy {
     this.#good = environment
     this.#fallbacks = [environment]
     this.#skipped = undefined
+    this.#stopWatching()
     this.#keep()
   }
 

@@ -110,6 +110,15 @@ describe('a bad change', () => {
       expect([t.serving(), await t.verdict()]).toEqual([all(2, old), 'crashed'])
     }))
 
+  test('that exits late is no fallback once it has failed on another instance', () =>
+    play(2, ['ready', 'slow'], async (t) => {
+      await t.set('late-9')
+      await t.pass(30)
+      await t.fleet.write({ x: 'hang' })
+      await t.pass(50)
+      expect([t.serving(), t.starts('late-9')]).toEqual([all(2, old), 3])
+    }))
+
   test('is taken back during an outage, also by a start from the cache', () =>
     play(1, ['ready'], async (t) => {
       await t.set('late-9')
