@@ -258,6 +258,8 @@ function succeeded(
     return {
       ...record,
       good: state,
+      // These values have not failed on that host.
+      candidate: record.candidate && { ...record.candidate, stranded: undefined },
       worked: others.filter((each) => each.revision > state.revision),
     }
   }

@@ -153,13 +153,12 @@ export class Rollout {
         const decision = decideStart(record, state, host)
         if (decision === 'retrial') this.note(stored, { type: 'stranded', host: undefined })
         else if (verdict) this.note(stored)
-        if (!hasFallback) return { defers: false, verdict }
+        const isAlone = async () =>
+          traffic.queued === 0 && !(await this.#keys.isServing(state, signal))
         const awaitsOutcome =
-          decision === 'defer' ||
-          (decision === 'join' &&
-            (traffic.queued > 0 || (await this.#keys.isServing(state, signal))))
+          hasFallback && (decision === 'defer' || (decision === 'join' && !(await isAlone())))
         const defers = awaitsOutcome || decision === 'rejected'
-        const follows = decision !== 'attempt'
+        const follows = !hasFallback || decision !== 'attempt'
         // If it has exited in its turn, the next instance must wait until it serves again.
         const isReturning = reading.hosts.includes(host)
         if (follows && !awaitsOutcome && !isReturning) return { defers, verdict }

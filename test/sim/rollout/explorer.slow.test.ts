@@ -27,6 +27,10 @@ const scenarios = [
   '2 ready slow eager brutal: set a crash, sleep 1, set a good, scale 4',
   '1 ready eager brutal young: set b hang, replace 0',
   '4 min-ready young: set a late, settle, set x crash, undo, term last, sleep 13, compact, sleep 70',
+  '4 ready eager: set x soon, sleep 8, compact, term 1, sleep 13, crash last',
+  '2 ready brutal: prepare, migrate, set y hang, crash 1',
+  '4 ready slow eager: set x hang, undo, sleep 5, set a good',
+  '4 ready: set a good, sleep 8, crash 1, sleep 1, scale 2',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {

@@ -11,7 +11,7 @@ import { prepareAtomicWrite } from '../../../src/transfer/index.js'
 import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'
 import type { Fleet } from './fleet.js'
-import { hasFailed, provenMs } from './ledger.js'
+import { hasFailed, provenMs, type Run } from './ledger.js'
 import type { User } from './server.js'
 import { badKeys, reportPrefix } from './values.js'
 import { checkBlockedWait, checkUndo, checkWait, type WaitResult } from './wait-rules.js'
@@ -91,10 +91,10 @@ export class Operator {
       await fleet.write(Object.fromEntries(bad.map((key) => [key, correct(key)])))
     }
     // If the values failed after they looked ready, only a minute of running disproves that.
-    if (
-      !fleet.setup.seesReadiness &&
-      ledger.runs.some((run) => run.id === ledger.stored.id && hasFailed(run))
-    )
+    const looksLate = (run: Run): boolean =>
+      (!fleet.setup.seesReadiness && hasFailed(run)) ||
+      (run.ending === 'killed' && run.pod.toMs < Infinity)
+    if (ledger.runs.some((run) => run.id === ledger.stored.id && looksLate(run)))
       await fleet.settle(provenMs)
     // As documented, an instance that exits leaves its rejection behind for 30 s, not counting outages.
     if (ledger.pods.some(({ toMs }) => toMs < Infinity))

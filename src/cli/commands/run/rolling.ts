@@ -292,9 +292,10 @@ export class Rolling implements RollingPolicy {
     const { keep, sourceOf } = this.#options
     const [newest, ...older] = this.#fallbacks
     if (newest === undefined) return
+    // One failure may be an accident, so proven values stay in the cache until others are proven.
     const earlier = isSame(newest, this.#good)
       ? undefined
-      : (older.find((each) => isSame(each, this.#good)) ?? older.at(-1))
+      : (older.find((each) => isSame(each, this.#good)) ?? older.at(-1) ?? this.#good)
     keep(sourceOf(newest), earlier && sourceOf(earlier))
   }
 
