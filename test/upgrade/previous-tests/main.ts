@@ -73,9 +73,12 @@ process.chdir(checkout)
 process.env.METASTORE_TEST_SCOPE = 'all'
 // The random cases of `npm test`, with its fixed seed.
 process.env.METASTORE_TEST_EFFORT = '0.1'
+const expected = exceptions[commit] ?? []
+const hanging = expected.filter(({ hangs }) => hangs).map(({ test }) => test.replace(/\W/g, '\\$&'))
 const { state } = await startVitest('test', publicSuites, {
   watch: false,
   passWithNoTests: true,
+  testNamePattern: hanging.length > 0 ? new RegExp(`^(?!.*(?:${hanging.join('|')}))`) : undefined,
   reporters: [{}],
   // These tests often wait for a timer or a process.
   maxWorkers: availableParallelism() + 1,
@@ -83,7 +86,6 @@ const { state } = await startVitest('test', publicSuites, {
 })
 const modules = state.getTestModules()
 const passed = modules.flatMap((module) => [...module.children.allTests('passed')]).length
-const expected = exceptions[commit] ?? []
 const problems = [
   ...problemsOf(modules.flatMap(failuresOf), expected),
   ...state.getUnhandledErrors(),

@@ -23,7 +23,7 @@ export function problemsOf(
       .filter((failure) => !exceptions.some((exception) => explains(exception, failure)))
       .map((failure) => `${nameOf(failure)} failed: ${failure.message}`),
     ...exceptions
-      .filter(({ mayFailWith }) => mayFailWith === undefined)
+      .filter(({ mayFailWith, hangs }) => mayFailWith === undefined && !hangs)
       .filter((exception) => !failures.some((failure) => explains(exception, failure)))
       .map((exception) => `${nameOf(exception)} did not fail: remove its exception`),
   ]
