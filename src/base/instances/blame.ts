@@ -38,7 +38,10 @@ export function blame({ changes, failedAt, key, cause, emptied = [] }: Evidence)
   const trails = trailsOf(changes)
   const named = trails.filter(([first]) => key !== undefined && first.key === key)
   const missing = trails.filter(([first]) => emptied.includes(first.prefix))
-  const early = trails.filter(([first]) => first.revision <= failedAt)
+  // Once part of what failed first is reverted, that failure says nothing against the rest.
+  const tried = trailsOf(changes.filter(({ revision }) => revision <= failedAt))
+  const isReverted = tried.some(([first]) => trails.every((trail) => trail[0] !== first))
+  const early = trails.filter(([first]) => !isReverted && first.revision <= failedAt)
   const possible = [named, missing, early].find(({ length }) => length > 0) ?? trails
   // An instance names the oldest change that it has not run with.
   const untried = possible.filter((trail) => trail.some((each) => each.revision >= (cause ?? 0)))

@@ -6,8 +6,8 @@ import { blame, type Culprit, lastingChanges, revisionsOf } from './blame.js'
 import { differsAt, hasSamePrefixes } from './fleets.js'
 import { type InstanceReport, parseReport, type SettingsState } from './instance-report.js'
 import type { Rejected } from './rejections.js'
-import { isSameState } from './rollout-machine.js'
-import { firstFailureOf, ranWellOf } from './rollout-record.js'
+import { advance, isSameState } from './rollout-machine.js'
+import { firstFailureOf, type RolloutRecord, ranWellOf } from './rollout-record.js'
 import {
   type PastEntry,
   type ReadPast,
@@ -93,10 +93,12 @@ export async function diagnose(
   const oldest = runningStates(rejected.siblings.map(reportOf)).reduce<Point>(older, good)
   const pending = await changesSince(inquiry, { ...trials, good: oldest })
   const isSuspect = ({ revision }: ChangeSummary) => suspects.includes(revision)
+  // Every live instance has got past the failure, so an undo may take them all down.
+  const isInUse = blocked && blocked.verdict.kind !== 'crashed' && isAllCurrent(rejected)
   const hasDoubt = trials.isDisputed || good.marks === undefined || clientKeys.length > 0
   return {
-    culprit,
-    isCertain: culprit.kind === 'revision' && culprit.isSole && !hasDoubt,
+    culprit: isInUse && suspects.length > 0 ? { kind: 'candidates' } : culprit,
+    isCertain: culprit.kind === 'revision' && culprit.isSole && !hasDoubt && !isInUse,
     goodAt: good.revision,
     suspects: summariesOf(changes).filter(isSuspect),
     heldUp: summariesOf(lastingChanges(pending.changes)).filter((each) => !isSuspect(each)),
@@ -104,12 +106,12 @@ export async function diagnose(
 }
 
 async function recordedTrials(inquiry: Inquiry): Promise<Trials | undefined> {
-  const { blocked, rejection, siblings } = inquiry
-  if (blocked === undefined) return undefined
-  const { record } = blocked.fleet
+  const { rejection, siblings } = inquiry
+  const record = rejectingRecord(inquiry)
+  if (record === undefined) return undefined
   const failed = firstFailureOf(record) ?? rejection
   // Having been ready does not clear a state of a late crash, unless instances still serve with it.
-  const isLate = blocked.verdict.kind === 'crashed'
+  const isLate = record.candidate?.verdict?.kind === 'crashed'
   const recorded = isLate ? (record.good ?? record.worked.at(-1)) : ranWellOf(record)
   const serving = siblings.filter(({ state }) => state !== 'rejecting').map(reportOf)
   const good = newestBefore(failed, [recorded ?? [], runningStates(serving)].flat())
@@ -126,9 +128,27 @@ async function recordedTrials(inquiry: Inquiry): Promise<Trials | undefined> {
   }
   if (outruns(runningStates(serving), failed, rejection))
     return { good, failed: rejection, isDisputed: true }
+  return { good, failed, isDisputed: isAllCurrent(inquiry) }
+}
+
+/** The record, if it has this rejection or is about to. An instance's report may be written first. */
+function rejectingRecord({
+  blocked,
+  record,
+  rejection,
+  until,
+}: Inquiry): RolloutRecord | undefined {
+  if (blocked) return blocked.fleet.record
+  const candidate = record?.candidate
+  if (!record || !candidate || !isSameState(rejection, candidate.state)) return undefined
+  const kind = candidate.readyMs === undefined ? 'failed' : 'crashed'
+  const verdict = { kind, reason: rejection.reason } as const
+  return advance(record, candidate.state, { type: 'failed', verdict }, until)
+}
+
+function isAllCurrent({ siblings }: Rejected): boolean {
   const live = siblings.filter(({ report }) => !report.exited)
-  const isDisputed = live.length > 0 && live.every(({ state }) => state === 'current')
-  return { good, failed, isDisputed }
+  return live.length > 0 && live.every(({ state }) => state === 'current')
 }
 
 /** Whether instances run with what failed first, so that this failure narrows nothing down. */

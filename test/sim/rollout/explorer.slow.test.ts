@@ -31,6 +31,15 @@ const scenarios = [
   '2 ready brutal: prepare, migrate, set y hang, crash 1',
   '4 ready slow eager: set x hang, undo, sleep 5, set a good',
   '4 ready: set a good, sleep 8, crash 1, sleep 1, scale 2',
+  '2 ready young: set x soon, sleep 3, kill last, sleep 8, unset',
+  '2 ready slow uncached restricted: kill last, prepare, migrate, sleep 3, undo',
+  '2 ready eager young restricted: set y hang, replace 1, term 0',
+  '5 ready min-ready brutal uncached: set y late, sleep 20, set x good, guard',
+  '1 ready brutal: prepare, migrate, set ab crash, sleep 35, set x soon',
+  '17 ready uncached: set x good, sleep 3, set a good, set a soon, guard',
+  '2 ready slow eager young restricted: set a good, sleep 1, prepare, sleep 13, migrate',
+  '2 eager restricted: set y soon, set ax good, set ab good',
+  '1 ready min-ready slow eager brutal young: set y hang, kill last, scale 4',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {

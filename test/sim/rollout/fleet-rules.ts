@@ -46,17 +46,17 @@ function failuresBefore(ledger: Ledger, run: Run): Run[] {
   )
 }
 
-/** If nothing has served since the change, the lease of a killed start looks like a sibling that is starting too. */
+/** In a fleet that was stopped, a start joins one that is under way, or whose lease is. */
 function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
   const { runs, setup } = ledger
   const storedMs = ledger.storedAt(startMs).atMs
   const isKilled = ({ ending }: Run) =>
     ending === 'fault' || (ending === 'probed' && setup.has('brutal'))
-  const recent = runs.filter(({ endMs }) => startMs - leaseMs < endMs && endMs < startMs)
-  return (
-    recent.some((each) => each.id === id && isKilled(each)) &&
-    !runs.some(({ readyMs, endMs }) => readyMs < startMs && endMs > storedMs)
-  )
+  const isServing = ({ readyMs, endMs, ending }: Run) =>
+    readyMs + setup.minReadyMs < startMs && endMs > (ending === 'fault' ? startMs : storedMs)
+  const looksAlive = (each: Run) =>
+    each.startMs < startMs && startMs < each.endMs + (isKilled(each) ? leaseMs : 0)
+  return runs.some((each) => each.id === id && looksAlive(each)) && !runs.some(isServing)
 }
 
 function checkAttempt(ledger: Ledger, run: Run): void {
@@ -81,16 +81,7 @@ function checkAttempt(ledger: Ledger, run: Run): void {
     const needless = failures.filter(
       (each) => ledger.hasFallback(each.pod, each.startMs) && !seemsToJoin(ledger, each),
     )
-    // A fleet that starts as a whole tries the stored values together.
-    const isColdStart = !ledger.runs.some(
-      (each) => each.readyMs < startMs && each.endMs > ledger.storedAt(startMs).atMs,
-    )
-    if (
-      isEarly &&
-      needless.length >= 2 &&
-      !seemsToJoin(ledger, run) &&
-      !(isColdStart && failures.every(({ endMs }) => endMs > startMs))
-    )
+    if (isEarly && needless.length >= 2 && !seemsToJoin(ledger, run))
       ledger.violate('rule 1, a bad change is tried a third time', describe(run))
     if (!isEarly && knownExit) {
       const detail = `${describe(run)}, after ${knownExit.pod.name} exited at ${seconds(knownExit.endMs)}`

@@ -196,11 +196,13 @@ function isFirstFailureMoot(ledger: Ledger, change: Change): boolean {
     const lookedReady =
       run.readyMs < Infinity || (!setup.has('ready') && run.endMs > run.startMs + 3000)
     const at = indexOf(run)
+    // The report of a killed process still says that it runs.
+    const lingerMs = run.ending === 'fault' ? leaseMs : 0
     return (
       lookedReady &&
       at >= first &&
       changes[at].atMs < ledger.stored.atMs &&
-      run.endMs > changes[at + 1].atMs
+      run.endMs + lingerMs > changes[at + 1].atMs
     )
   })
   return isOverwritten || isOutrun

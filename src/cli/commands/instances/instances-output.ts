@@ -73,7 +73,7 @@ function describeRejection(finding: Finding, listing: Listing): string[] {
 function describeChanges(changes: readonly ChangeSummary[]): string[] {
   return changes.map(({ revision, keys, hidden }) => {
     const names = [...keys.map(quote), ...hidden.map((each) => `keys under ${quote(each)}`)]
-    return `  revision ${revision}${keys.length > 0 ? '' : ' or earlier'}: ${listOf(names)}`
+    return `  revision ${revision}${hidden.length > 0 ? ' or earlier' : ''}: ${listOf(names)}`
   })
 }
 

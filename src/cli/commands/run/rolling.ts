@@ -56,6 +56,8 @@ export class Rolling implements RollingPolicy {
   #record: RolloutRecord | undefined
   #turn: Turn | undefined
   #hasTakenTurn = false
+  /** The record says that the last good values fail on this host. */
+  #isStranded = false
   /** Other values have worked in the fleet, but cannot be read. */
   #hasLostFallback = false
   /** Set while a rejection keeps the instance out of the queue. */
@@ -170,6 +172,9 @@ export class Rolling implements RollingPolicy {
     run.readyAfterMs ??= this.#ageMs()
     const { readyAfterMs: afterMs, isRetrial } = run
     rollout.note(sourceOf(environment), { type: 'ready', afterMs, isRetrial })
+    if (this.#isStranded && this.#skipped)
+      rollout.note(sourceOf(this.#skipped.environment), { type: 'stranded', host: undefined })
+    this.#isStranded = false
     this.#turn?.end()
     this.#turn = undefined
     const earlier = isSame(environment, this.#good) ? [] : this.#otherThan(environment)
@@ -208,15 +213,18 @@ export class Rolling implements RollingPolicy {
         rollout.note(source, { type: 'failed', verdict })
       if (hasCrashed) this.#keep()
     } else report(`the last good environment fails too: ${reason}`)
+    const skipped = this.#skipped
+    if (skipped && !(fallback && hasCrashed)) {
+      // The supervisor may not allow the time for a second start.
+      rollout.note(sourceOf(skipped.environment), { type: 'stranded', host: identity.host })
+      this.#isStranded = true
+    }
     if (fallback) {
       report(`returning to the last good environment, of revision ${sourceOf(fallback).revision}`)
       return this.#replaceRun({ environment: fallback, isTrial: false, isRetrial: false })
     }
-    const skipped = this.#skipped
     if (skipped === undefined) return undefined
     report('trying the stored values')
-    // The supervisor may not allow the time for a second start.
-    rollout.note(sourceOf(skipped.environment), { type: 'stranded', host: identity.host })
     this.#skipped = undefined
     return this.#replaceRun({
       environment: skipped.environment,
