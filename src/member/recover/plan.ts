@@ -105,7 +105,10 @@ export function keyFlag({ keyFile }: RecoveryFacts): string {
 export function rehearsal(facts: RecoveryFacts): string {
   const { backup } = facts
   const source = backup?.kind === 'data' ? shellWord(backup.location) : 'FILE'
-  return `to rehearse, create a separate cluster in an empty directory: metastore init trial=127.0.0.31 && metastore recover --config-file trial/metastore.yaml --from ${source}${keyFlag(facts)}`
+  // Peer certificates keep the trial out. Without them, it finds the running cluster and rejects the restore.
+  const isOpen = facts.peerUrls.some((url) => url.startsWith('http:'))
+  const place = isOpen ? ', on a machine that cannot reach the peer ports' : ''
+  return `to rehearse, create a separate cluster in an empty directory${place}: metastore init trial=127.0.0.31 && metastore recover --config-file trial/metastore.yaml --from ${source}${keyFlag(facts)}`
 }
 
 export function describeEnd({ point, position }: NamedSource): string {

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { type RecoveryRequest, recover } from '../../../src/member/recover/recover.js'
-import { runRestore } from '../archive/restore-command.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
@@ -144,10 +143,16 @@ test.each(['peers', 'backup'])(
       expect(await planOf('a', { from }, copy)).toMatchObject({ action: 'reject' })
     }
     expect(cluster.bucket.objects).toEqual(before)
-    expect((await planOf('a', {}, copy)).next.at(-1)).toContain(
-      `snapshot restore --from ${bucketUrl}`,
-    )
-    await cluster.complete(runRestore(copy, [`--data-dir=${dataDirectory}`]))
+    const advice = (await planOf('a', {}, copy)).next.at(-1)
+    expect(advice).toContain(`recover --config-file trial/metastore.yaml --from ${bucketUrl}`)
+    expect(advice).toContain('cannot reach the peer ports')
+    const trial = configurationOf(clusterFlags('trial', ['trial']))
+    const rehearsed = cluster
+      .addIsolatedMachine('trial')
+      .runCommand((environment) => recover(trial, environment, { from: { url: bucketUrl } }))
+    const { plan, isDone } = await cluster.complete(rehearsed)
+    expect(isDone, plan.reason).toBe(true)
+    expect(cluster.bucket.objects).toEqual(before)
     await expectOneCluster('old')
   },
 )
