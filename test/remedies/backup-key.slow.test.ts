@@ -83,7 +83,9 @@ test('a key for an unencrypted backup needs a new URL', async () => {
   await restart('a', withKey, ...remedy.flag('--backup-directory', { BACKUP_URL: '/new' }))
   expect(await findingsOf(cluster, 'a')).toEqual([])
   expect(cluster.logs('a', 'saved backup').at(-1).fields.path).toMatch(/^\/new\//)
-  expect(cluster.bucket.objects).toEqual(before)
+  const after = [...cluster.bucket.objects]
+  const unmarked = after.filter(([name]) => !name.endsWith('-abandoned'))
+  expect([new Map(unmarked), after.length]).toEqual([before, before.size + 1])
 })
 
 test.for(faults)(

@@ -153,15 +153,21 @@ export class Operator {
       // The next round starts them with the current list.
       if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))
         return site.stop(site.names).then(() => obstacle)
-      // Every machine serves, so this one was added at an address that its machine has left.
-      const lostId = /member-unreachable \(member ([\da-f]{16})/.exec(obstacle)?.[1]
-      if (waitMs > 4000 && lostId)
-        await site.attempt(
-          site.store('a').cluster.removeMember({ id: BigInt(`0x${lostId}`) }),
-          10_000,
-        )
+      if (waitMs > 4000 && findings.some(({ id }) => id === 'member-unreachable'))
+        await this.#removeLeftovers()
       if (waitMs > 32_000) return obstacle
       await site.wait(waitMs)
+    }
+  }
+
+  /** Every machine serves, so an unreachable member was added at an address that its machine has left. */
+  async #removeLeftovers(): Promise<void> {
+    const { site } = this
+    const ids = site.names.map((name) => site.store(name)?.getRaftStatus().nodeId)
+    const store = site.store('a')
+    if (store === undefined || ids.includes(undefined)) return
+    for (const { id } of (await site.attempt(store.members(), 10_000)) ?? []) {
+      if (!ids.includes(id)) await site.attempt(store.cluster.removeMember({ id }), 10_000)
     }
   }
 
