@@ -9,7 +9,7 @@ import { hasPresence, messageOf, propertyName } from './field-kind.js'
 const addedFields: Record<string, readonly string[]> = {
   AddedMember: ['isReadmitted', 'membershipId'],
   AppendRequest: ['topicId'],
-  BackupStatus: ['overdue'],
+  BackupStatus: ['encrypted', 'overdue'],
   BrokerRequest: [
     'acceptLoss',
     'admission',
@@ -31,8 +31,16 @@ const addedFields: Record<string, readonly string[]> = {
   ],
   ForwardedRequest: ['user'],
   GetClusterStatusResponse: ['problems'],
-  Introduction: ['bootstrapId', 'expectsData', 'lastWriteMs', 'restoredHash', 'revision'],
+  Introduction: [
+    'bootstrapId',
+    'expectsData',
+    'lastWriteMs',
+    'restoredHash',
+    'revision',
+    'youAreOverruled',
+  ],
   ListHistoryRequest: ['skipLeased'],
+  MemberChangeRequest: ['confirmAuthOff'],
   MemberStatus: [
     'recovery',
     'archive',

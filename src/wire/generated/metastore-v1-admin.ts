@@ -818,7 +818,7 @@ export interface BackupStatus {
   ageSeconds: number
   failing: boolean
   overdue?: boolean | undefined
-  encrypted: boolean | undefined
+  encrypted?: boolean | undefined
 }
 
 export const BackupStatus: MessageCodec<BackupStatus> = {

@@ -143,7 +143,7 @@ export interface MemberChangeRequest {
   remove: MemberRemoveRequest | undefined
   update: MemberUpdateRequest | undefined
   promote: MemberPromoteRequest | undefined
-  confirmAuthOff: ConfirmAuthOffRequest | undefined
+  confirmAuthOff?: ConfirmAuthOffRequest | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -700,7 +700,7 @@ export interface Introduction {
   revision?: number | undefined
   lastWriteMs?: number | undefined
   expectsData?: boolean | undefined
-  youAreOverruled: boolean | undefined
+  youAreOverruled?: boolean | undefined
 }
 
 export const Introduction: MessageCodec<Introduction> = {
