@@ -17,7 +17,7 @@ export interface Era {
     /** The erased eras of which it could find no write either. */
     readonly traceless: readonly Era[]
   }
-  /** Whether the backup was replaced with a copy from before it began. */
+  /** Whether the backup has no record of its start: it was read-only then, or an earlier copy has replaced it. */
   isErased?: boolean
   /** The eras whose writes it began with, oldest first. Set at its first write. */
   ancestors?: Era[]

@@ -98,6 +98,7 @@ export class Oracle {
         each.ancestors ? each === sources.at(-1) : each === disks.get(leader ?? name).era
       const era = eras.findLast((each) => held.includes(each) && isContinued(each)) ?? {
         beganMs: site.nowMs,
+        isErased: site.backup.access === 'read-only',
       }
       if (!eras.includes(era)) eras.push(era)
       const isNew = era.ancestors === undefined
