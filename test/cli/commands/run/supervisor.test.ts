@@ -22,6 +22,7 @@ async function play(onChange, steps: string): Promise<string> {
   const rollout = {
     fallbacks: async () => ({ snapshots: [] }),
     start: async () => ({ defers: false }),
+    watch() {},
     take: ({ wanted }) =>
       new Promise((resolve) => {
         actions.admit = () => resolve({ change: wanted(), turn })
