@@ -98,7 +98,11 @@ export class Ledger {
     const site = this.#site
     const disk = this.disks.get(name)
     const hadBackup = site.has('backup') && site.backup.access === 'working'
-    if (hadBackup) for (const key of disk.keys) this.#everOffered.add(key)
+    // A member that exits because it was replaced leaves an offer too.
+    const isReplaced = (each: string) =>
+      site.machine(each).failure?.message.includes('a recovery has replaced member')
+    for (const each of hadBackup ? [name, ...site.names.filter(isReplaced)] : [])
+      for (const key of this.disks.get(each).keys) this.#everOffered.add(key)
     if (hadBackup && plan && plan.action !== 'reject') disk.offered = site.backup.losses
     // A run that failed or was killed may have taken effect.
     if (plan && !isDone) return
