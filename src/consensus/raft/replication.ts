@@ -189,7 +189,10 @@ export function handleAppendResponse(
   )
   if (message.reject) {
     const hint = member.log.findConflictByTerm(message.hintIndex, message.hintTerm)
-    progress.rejected(message.index, hint.index, member.log.firstIndex)
+    const { firstIndex } = member.log
+    // Repeating the entry that seems to match lets the follower compare it: see `hasOtherVersionOf`.
+    const repeats = hint.term === message.hintTerm && hint.index >= firstIndex
+    progress.rejected(message.index, repeats ? hint.index - 1 : hint.index, firstIndex)
     probeTermStart(member, leaderState, message)
     return
   }
