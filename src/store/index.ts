@@ -23,3 +23,4 @@ export type {
   Store,
   WatchStatus,
 } from './store.js'
+export { type TermStart, TermStarts } from './term-starts.js'

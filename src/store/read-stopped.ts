@@ -8,6 +8,7 @@ import { type BootstrapRecord, recordedBootstrap } from './membership/bootstrap-
 import { type MemberInfo, Members, type StaticMember } from './membership/members.js'
 import { type AuthContents, specOf, withRemovedNames } from './mvcc/index.js'
 import { ReplicatedState } from './replicated-state.js'
+import { type TermStart, TermStarts } from './term-starts.js'
 
 export interface StoppedStoreOptions {
   /** The caller closes it. */
@@ -26,7 +27,7 @@ export interface StoppedStore {
   /** No later entry changes keys, leases, users or roles. */
   readonly lastWrite: LogPosition
   /** The first entry of each term, in the part of the log that was read. */
-  readonly terms: readonly LogPosition[]
+  readonly terms: readonly TermStart[]
   readonly members: readonly MemberInfo[]
   readonly committedVoters: readonly bigint[]
   readonly bootstrap: BootstrapRecord | undefined
@@ -59,12 +60,12 @@ export async function readStoppedStore(
   const isSoleVoter = committedVoters.length === 1 && committedVoters[0] === memberId
   let committed = end
   let lastWrite = log.previous
-  const terms = [log.previous]
+  const terms = new TermStarts(log.previous)
   for (const { index, term, payload } of log.entries) {
     const command = payload.length === 0 ? undefined : Command.decode(payload)
     const spec = command && specOf(command)
     if (spec?.revision || spec?.changesLeasesOrAuth) lastWrite = { index, term }
-    if (term !== terms.at(-1)?.term) terms.push({ index, term })
+    terms.add({ index, term }, payload)
     if (index <= end.index) continue
     const outcome = await state.apply(index, term, command, false)
     end = { index, term, revision: outcome?.revision ?? end.revision, timeMs: state.lastTimeMs }
@@ -82,7 +83,7 @@ export async function readStoppedStore(
     end,
     committed,
     lastWrite,
-    terms,
+    terms: terms.list,
     members,
     committedVoters,
     bootstrap: recordedBootstrap(engine),

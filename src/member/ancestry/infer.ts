@@ -18,7 +18,12 @@ export function logContains(holder: Extent, other: Extent): boolean {
       ? undefined
       : holder.terms?.findLast(({ index }) => index <= lastWrite.index)
   // A voter on an old disk can elect a second leader in that term, which only the times of the writes show.
-  if (known?.term === lastWrite.term) return holder.hasUnapplied || mayFollow(end, other.end)
+  if (known?.term === lastWrite.term) {
+    const own = other.terms?.find(({ term }) => term === known.term)
+    if (own?.firstWriteMs && known.firstWriteMs && own.firstWriteMs !== known.firstWriteMs)
+      return false
+    return holder.hasUnapplied || mayFollow(end, other.end)
+  }
   if (known !== undefined && lastWrite.index <= committed.index) return false
   // Leader completeness: the more up-to-date log has every committed entry of the other.
   const isUpToDate = (end.term - lastWrite.term || end.index - lastWrite.index) >= 0

@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { parseJson } from '../../../base/encoding/parse-json.js'
 import { currentFormat } from '../../../base/formats.js'
 import { toHexId, withHexIds } from '../../../base/ids.js'
+import type { TermStart } from '../../../store/index.js'
 import type { Target } from '../../target/index.js'
 import { readRecord, writeRecord } from './envelope.js'
 import { archiveFolder } from './names.js'
@@ -28,8 +29,7 @@ export interface Extent {
   readonly hasUnapplied?: boolean | undefined
   /** No later entry changes keys, leases, users or roles. Default: {@link end}. */
   readonly lastWrite?: LogPosition | undefined
-  /** The first known entry of each term. */
-  readonly terms?: readonly LogPosition[] | undefined
+  readonly terms?: readonly TermStart[] | undefined
   /** Whether the member has seen proof that its cluster went on without some of its writes. */
   readonly isForked?: boolean | undefined
   /** Topic records have their own logs, so no position accounts for them. */
@@ -99,7 +99,9 @@ const extent = v.object({
   committed: v.optional(v.omit(positionSchema, ['term'])),
   hasUnapplied: v.optional(v.boolean()),
   lastWrite: v.optional(logPosition),
-  terms: v.optional(v.array(logPosition)),
+  terms: v.optional(
+    v.array(v.object({ ...logPosition.entries, firstWriteMs: v.optional(v.number()) })),
+  ),
   isForked: v.optional(v.boolean()),
   hasTopics: v.optional(v.boolean()),
 })
