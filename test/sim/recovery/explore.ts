@@ -43,6 +43,7 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
     site.note(step)
     const [name, ...operands] = step.split(' ')
     await steps[name].run(stage, ...operands)
+    oracle.ledger.noteStops()
     await site.settle()
     await oracle.observe()
   }

@@ -14,6 +14,9 @@ const scenarios = new Set([
   '1 backup: kill a, recover a to, kill a, backup-old, wipe a, recover a backup',
   '1 backup: wipe a, recover a any, wipe a, move a, start a, recover a local',
   '3 users: restrict, blackout, recover a local, move b',
+  '3: partition b, blackout, old-disk a, heal, start ab, start c',
+  '3: partition b, kill a, wait, blackout, old-disk a, heal, start ab, start c',
+  '3 backup: backup-down, blackout, start ac, blackout, old-disk a, backup-up, start ab, wait, wait, wait, blackout, recover c any',
   ...recoveryBugs.map(({ steps }) => steps),
 ])
 

@@ -36,6 +36,8 @@ export interface DiskRecord {
   readonly id?: bigint
   readonly voters?: readonly bigint[]
   isOld?: boolean
+  /** When its member first stopped after serving these keys. */
+  stoppedMs?: number
   /** Whether the operator has chosen the cluster's data over these keys. */
   isWaived?: boolean
   /** Set once `recover` may have changed the disk. */
@@ -58,11 +60,16 @@ const noticeMs = 1000
 /** A writer compares its timeline's end every minute, and then needs a base and a look at the record. */
 const forkNoticeMs = 70_000
 
+/** A member stores its commit index with its rows, at most this long after a write. */
+const commitLagMs = 5000
+
 export class Ledger {
   readonly writes = new Map<string, Write>()
   readonly disks = new Map<string, DiskRecord>()
   readonly eras: Era[] = []
   readonly givenUp = new Set<string>()
+  /** The writes that a voter had served before it returned on an older disk. */
+  readonly retracted = new Set<string>()
   /** When a prepared member was last running, and so may have begun a recovery. */
   recoveringMs = -1
   /** When a booted copy of a disk last ran. */
@@ -92,6 +99,22 @@ export class Ledger {
     return keys.filter(
       (key) => this.writes.has(key) && !group.keys.includes(key) && !this.givenUp.has(key),
     )
+  }
+
+  noteStops(): void {
+    for (const [name, disk] of this.disks)
+      if (!this.#site.machine(name).process) disk.stoppedMs ??= this.#site.nowMs
+  }
+
+  /**
+   * Whether the disks look as if the write had never reached a quorum: one voter has retracted it, and this
+   * one crashed before it stored the commit. Raft must overwrite such an entry. `recover` has no such excuse.
+   */
+  looksUncommitted(name: string, key: string, group: Group): boolean {
+    const { id, stoppedMs = Infinity } = this.disks.get(name)
+    const { era, atMs } = this.writes.get(key)
+    const isRestart = era === group.era && id === this.#site.store(name)?.getRaftStatus().nodeId
+    return isRestart && this.retracted.has(key) && stoppedMs - atMs < commitLagMs
   }
 
   recordRun(name: string, { from, to }: RecoveryRequest, { plan, isDone }: CommandResult): void {

@@ -42,7 +42,9 @@ function keepsWrites({ ledger, groups, report }: Evidence): void {
   for (const group of groups) {
     for (const name of group.names) {
       const { keys, isWaived } = ledger.disks.get(name)
-      const lost = isWaived ? [] : ledger.dropped(keys, group)
+      const lost = ledger
+        .dropped(isWaived ? [] : keys, group)
+        .filter((key) => !ledger.looksUncommitted(name, key, group))
       if (lost.length > 0) report('a member drops its writes unasked', `${name} had ${lost}`)
     }
     for (const [place, keys] of (group.isNew && group.era.recovery?.findable) || []) {

@@ -64,6 +64,8 @@ export const steps: Record<string, Step> = {
     const { disk, record } = images.get(name)
     site.machine(name).kill()
     site.machine(name).disk = site.copyOf(disk)
+    for (const key of oracle.ledger.disks.get(name).keys)
+      if (!record.keys.includes(key)) oracle.ledger.retracted.add(key)
     oracle.ledger.disks.set(name, { ...record, isOld: true, offered: undefined })
   }),
   damage: step(2, ['one'], (stage, name) => {
