@@ -9,6 +9,7 @@ const execArgv = [
   '--import=tsx',
   '--min-semi-space-size=64',
   '--max-semi-space-size=64',
+  '--initial-old-space-size=1024',
   '--single-threaded-gc',
 ]
 
@@ -36,8 +37,8 @@ export async function runSeeds(seeds: Generator<number>, options: PoolOptions): 
 async function work(seeds: Generator<number>, options: PoolOptions): Promise<void> {
   let child: ChildProcess | undefined
   let startMs = 0
-  // Rollouts leave nothing behind, and a new worker is slow for its first few hundred seeds.
-  const lifeMs = options.simulation.mode === 'rollout' ? Infinity : workerLifeMs
+  // The explorers leave nothing behind, and a new worker is slow for its first few hundred seeds.
+  const lifeMs = ['rollout', 'recovery'].includes(options.simulation.mode) ? Infinity : workerLifeMs
   for (const seed of seeds) {
     if (child === undefined) {
       const worker = new URL('../worker.ts', import.meta.url)
