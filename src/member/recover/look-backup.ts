@@ -5,6 +5,7 @@ import {
   type History,
   hasWrites,
   latestTimelines,
+  listRestores,
   type Point,
   type Position,
   pendingClaim,
@@ -63,8 +64,11 @@ export async function lookAtBackup(
     const clusterId = ownClusterId ?? claim?.clusterId
     const highestOf = (field: keyof Position) =>
       Math.max(0, ...timelines.map(({ end }) => end[field]))
-    // A recovered cluster may have served before it had a timeline, and under another cluster ID.
-    const raised = (await readAllRecovered(target, signal)).map(({ revision }) => revision)
+    // A recovered or restored cluster may have served before it had a timeline, and under another cluster ID.
+    const raised = [
+      ...(await readAllRecovered(target, signal)),
+      ...(await listRestores(target, signal)),
+    ].map(({ revision }) => revision)
     found = {
       ...found,
       offers: await readOffers(target, signal),

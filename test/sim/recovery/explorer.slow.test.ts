@@ -17,6 +17,7 @@ const scenarios = new Set([
   '3: partition b, blackout, old-disk a, heal, start ab, start c',
   '3: partition b, kill a, wait, blackout, old-disk a, heal, start ab, start c',
   '3 backup: backup-down, blackout, start ac, blackout, old-disk a, backup-up, start ab, wait, wait, wait, blackout, recover c any',
+  '1 backup auto: wipe a, start a, old-disk a, move a, recover a local',
   ...recoveryBugs.map(({ steps }) => steps),
 ])
 
