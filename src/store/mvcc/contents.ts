@@ -1,4 +1,4 @@
-import { type Alarm, KeyValue, type RevisionInfo } from '../../wire/index.js'
+import { type Alarm, KeyValue, type PublishMember, type RevisionInfo } from '../../wire/index.js'
 import { BatchMeter } from '../engine/batch-meter.js'
 import { bulkLoad } from '../engine/bulk-load.js'
 import type { Engine, EngineView, Row, RowChanges, RowRange } from '../engine/engine.js'
@@ -37,6 +37,7 @@ import type { Pause } from './steps.js'
 import { leaseOf } from './stored-state.js'
 import { AlarmTable } from './tables/alarm-table.js'
 import { encodeLease, type Lease } from './tables/lease-table.js'
+import { recordAttributes } from './tables/member-record.js'
 import { Stage } from './writes/stage.js'
 
 /** A change to a key. For a deletion, `keyValue` contains only the key. */
@@ -58,6 +59,8 @@ export interface StateContents {
   readonly auth: AuthContents
   /** Who owns the keys under `__metastore/`. Undefined in backups from before version 0.2.0. */
   readonly prefixOwner?: PrefixOwner | undefined
+  /** The ancestry row, which no backup contains, if the restored cluster keeps it. */
+  readonly ancestry?: PublishMember | undefined
   /** Ordered by unsigned ID. */
   leases(): AsyncIterable<readonly Lease[]>
   /** All uncompacted changes, in order. The last one has the current revision. */
@@ -262,6 +265,7 @@ async function* restoredRows(
   const { attached } = new KeyIndex()
   new AuthTable(() => attached).restore(stage, contents.auth)
   if (contents.auth.removedNames) stage.set(removedUsersRow, contents.auth.removedNames)
+  if (contents.ancestry) recordAttributes(stage, contents.ancestry)
   prefix.finish(stage, contents.prefixOwner)
   if (gaps.latest !== undefined) stage.set(revisionGapsRow, gaps.encode())
   // etcd may have removed the last change, if that was a deletion.

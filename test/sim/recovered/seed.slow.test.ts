@@ -232,3 +232,18 @@ test('of two seeds that miss each other while they decide, one serves', async ()
   await cluster.advance(settleMs)
   expect(cluster.running).toEqual(['a'])
 })
+
+test('an automatic restore does not complete an unfinished recovery', async () => {
+  const site = await Site.start(backupFlags)
+  site.killAll()
+  await site.seed('a', 'local')
+  await site.serve('a')
+  await site.join('b')
+  expect(await site.problems()).toContain('recovery-incomplete')
+  await site.cluster.advance(settleMs)
+  for (const name of 'ab') site.cluster.wipeDisk(name)
+  site.names = ['a', 'b']
+  site.launch('a', 'b')
+  await site.expectVoters()
+  expect(await site.problems()).toContain('recovery-incomplete')
+})

@@ -171,6 +171,6 @@ function restarts(other: Timeline, { periods, clusterId, end, unreadable }: Time
   return other.clusterId === clusterId && isLater
 }
 
-export function unforkedId({ id }: Timeline): string {
+export function unforkedId({ id }: Pick<Timeline, 'id'>): string {
   return id.replace(/\..*/, '')
 }

@@ -1,3 +1,9 @@
+import {
+  encodeAncestry,
+  readAncestry,
+  timelineAncestryKey,
+  unforkedId,
+} from '../../../archive/format/index.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../../environment.js'
 import { withManualRestore } from '../../errors.js'
@@ -14,8 +20,12 @@ const progressIntervalMs = 5000
 export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveSeed> {
   const { clock, logger } = options.environment
   let loggedMs = Number.NEGATIVE_INFINITY
+  // The cluster stays the same, so an unfinished recovery is still unfinished.
+  const key = timelineAncestryKey(unforkedId({ id: options.timeline }))
+  const forks = await readAncestry(options.target, key, options.signal)
   const restored = await restoreFromArchive({
     ...options,
+    ancestry: forks.length > 0 ? encodeAncestry(forks) : undefined,
     isSeed: true,
     raisedBy: defaultRaise,
     point: { kind: 'latest' },

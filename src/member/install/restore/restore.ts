@@ -12,7 +12,7 @@ import {
 } from '../../../consensus/driver/index.js'
 import { EtcdSnapshot, raiseRevision } from '../../../store/backup/index.js'
 import { MemoryEngine } from '../../../store/engine/index.js'
-import { ReplicatedState } from '../../../store/index.js'
+import { ancestryCommand, ReplicatedState } from '../../../store/index.js'
 import {
   type Change,
   type Lease,
@@ -94,6 +94,8 @@ export interface RestoreOptions extends InstallOptions {
   readonly term?: number | undefined
   /** What members are known to have reached beyond the source. The restore continues above it. */
   readonly highest?: { readonly revision: number; readonly term: number } | undefined
+  /** The encoded ancestry to keep. Needs a raised revision. */
+  readonly ancestry?: string | undefined
   /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
   readonly raisedBy: number
   /** Called with the number of changes read so far. */
@@ -234,7 +236,8 @@ export async function restore(
   const term = recoveryTerm(knownTerm, environment.clock.dateMs())
   let summary = found?.summary
   await create(identity, async (directory) => {
-    const raised = raisedBy === 0 ? contents : raiseRevision(contents, revision)
+    const ancestry = options.ancestry ? ancestryCommand(options.ancestry) : undefined
+    const raised = raisedBy === 0 ? contents : { ...raiseRevision(contents, revision), ancestry }
     await fill(directory, raised, source.spill, { ...options, term })
     // Without the file, 0.4.0 would take the directory for one that has already run.
     const directoryId = randomPositiveId(environment.random)
