@@ -409,7 +409,9 @@ export class ArchiveWriter {
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
     const bootstrap = { clusterId, directories: await directories() }
     const timelines = await this.#call(2 * timeoutMs, (signal) =>
-      findOwnTimelines(target, bootstrap, this.#id, signal),
+      findOwnTimelines(target, bootstrap, this.#id, signal, (timeline) =>
+        hasForkedFrom(target, timeline, this.#options.ancestry?.() ?? [], signal),
+      ),
     )
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
     const found = await chooseStartingPoint(timelines, log, this.#reader)

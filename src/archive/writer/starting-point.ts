@@ -56,16 +56,21 @@ export async function findOwnTimelines(
   bootstrap: Bootstrap,
   writer: string,
   signal: AbortSignal,
+  isOfOtherFork?: (timeline: string) => Promise<boolean>,
 ): Promise<OwnTimelines> {
   const files = await target.list(archiveFolder, { signal })
   const listed = new Set(
     files.flatMap((name) => (parseRunName(name) ?? parseBaseName(name))?.timeline ?? []),
   )
   const generations = await findGenerations(bootstrap, async (timeline) => {
-    const tip = listed.has(timeline) ? await findTip(target, timeline, signal) : undefined
-    return tip && { timeline, tip }
+    if (!listed.has(timeline)) return undefined
+    const tip = await findTip(target, timeline, signal)
+    if (tip !== undefined) return [{ timeline, tip }]
+    // Even an empty run of another history would make a fork of it.
+    return (await isOfOtherFork?.(timeline)) ? [] : undefined
   })
-  const { found: existing, firstName } = generations
+  const { firstName } = generations
+  const existing = generations.found.flat()
   let { next } = generations
   // Both sides of a fork may leave it at once, and would fork the next generation too.
   const randomDigit = Number.parseInt(writer.charAt((next + 1) % writer.length), 16)
