@@ -101,9 +101,18 @@ function highestOf(facts: RecoveryFacts, start: SeedRecord['highest']): SeedReco
   const starting = seedsOf(facts).flatMap(({ isStarting, fork }) => (isStarting ? fork : []))
   const revisions = [...ends, ...startedForks(facts), ...starting].map(({ revision }) => revision)
   return {
-    revision: Math.max(backup?.snapshot?.revision ?? 0, ...revisions),
+    revision: Math.max(backup?.snapshot?.revision ?? 0, claimedRevision(facts), ...revisions),
     term: Math.max(...ends.map(({ term }) => term)),
   }
+}
+
+/** Where a seed may have continued, if its claim is all that is left of it. */
+function claimedRevision(facts: RecoveryFacts): number {
+  const { claim, offers = [], highest } = facts.backup ?? {}
+  const own = facts.prepared?.kind === 'seed' ? facts.prepared : undefined
+  const known = [own, ...startedForks(facts), ...offers.map(({ seed }) => seed?.fork)]
+  if (claim === undefined || known.some((each) => each?.id === claim.id)) return 0
+  return raisedRevision(claim.position.revision, defaultRaise, highest?.revision ?? 0)
 }
 
 /** What naming `source` gives up: each copy that the plan has shown, as far as it went then. */

@@ -247,3 +247,29 @@ test('an automatic restore does not complete an unfinished recovery', async () =
   await site.expectVoters()
   expect(await site.problems()).toContain('recovery-incomplete')
 })
+
+test.for([
+  { trace: 'its claim', kept: /\/recovery$/ },
+  { trace: 'an empty run', kept: /(\/recovery|-recovered|-ancestry|-lineage|\/run)$/ },
+])('a recovery stays clear of a lost one that left only $trace', async ({ kept }) => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  const { objects } = cluster.bucket
+  site.killAll()
+  const before = new Map(objects)
+  await site.seed('a', 'local')
+  await site.serve('a')
+  await cluster.advance(2000)
+  const lost = cluster.store('a').header().revision
+  cluster.wipeDisk('a')
+  for (const key of objects.keys()) if (!kept.test(key)) objects.delete(key)
+  for (const [key, bytes] of before) objects.set(key, bytes)
+  await site.seed('b', 'local')
+  await site.serve('b')
+  expect(cluster.store('b').header().revision).toBeGreaterThan(lost + 1_000_000)
+  await site.join('a', 'c')
+  await site.expectVoters()
+  expect(await site.problems()).toEqual([])
+  const started = cluster.logs('b').filter(({ message }) => message.includes('same timeline'))
+  expect(started).toEqual([])
+})
