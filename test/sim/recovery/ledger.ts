@@ -101,6 +101,12 @@ export class Ledger {
     )
   }
 
+  /** Whether two recoveries began at once without a backup, so that not even the clock orders them. */
+  areSimultaneous(a: Era, b: Era): boolean {
+    const isUnrecorded = [a, b].some(({ recovery }) => recovery?.published === undefined)
+    return !!a.recovery && !!b.recovery && isUnrecorded && Math.abs(a.beganMs - b.beganMs) < 200
+  }
+
   noteStops(): void {
     for (const [name, disk] of this.disks)
       if (!this.#site.machine(name).process) disk.stoppedMs ??= this.#site.nowMs

@@ -92,7 +92,9 @@ export class Oracle {
       if (new Set(names.map(acknowledged)).size > 1)
         this.report(1, 'members of one cluster serve different data', `${names}`)
       const leader = names.find((each) => site.store(each)?.getRaftStatus().state === 'leader')
-      const held = names.map((each) => disks.get(each).era)
+      const hasJoined = (each: string) =>
+        disks.get(each).prepared && disks.get(each).id !== site.store(each)?.getRaftStatus().nodeId
+      const held = names.flatMap((each) => (hasJoined(each) ? [] : disks.get(each).era))
       const sources = eras.filter((each) => keys.some((key) => writes.get(key)?.era === each))
       const isContinued = (each: Group['era']) =>
         each.ancestors ? each === sources.at(-1) : each === disks.get(leader ?? name).era

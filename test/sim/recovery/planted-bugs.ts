@@ -27,7 +27,7 @@ export const recoveryBugs: readonly ExplorerBug[] = [
   },
   {
     name: 'a member ignores its replacement',
-    steps: '3 backup: blackout, partition a, recover a local, start bc',
+    steps: '3 backup: blackout, partition a, recover a local, wait, start bc',
     violation: 'rule 3, a replaced member starts despite the backup',
     inject: () => vi.spyOn(compare, 'isReplaced').mockReturnValue(false),
   },

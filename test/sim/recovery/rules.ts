@@ -111,7 +111,10 @@ async function raisesRevision({ site, ledger, groups, report }: Evidence): Promi
     const revisions = written.map((key) => ledger.writes.get(key).revision)
     const absent = [...ledger.writes].filter(
       ([key, write]) =>
-        write.era !== era && !keys.includes(key) && !era.recovery.traceless.includes(write.era),
+        write.era !== era &&
+        !keys.includes(key) &&
+        !era.recovery.traceless.includes(write.era) &&
+        !ledger.areSimultaneous(era, write.era),
     )
     for (const [key, { revision }] of absent)
       if (revisions.includes(revision)) report('a revision is reused', `${revision} was ${key}`)
