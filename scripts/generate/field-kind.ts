@@ -34,6 +34,7 @@ const idFields = new Set([
   'node_id',
   'leader_id',
   'group_id',
+  'owner_id',
   'broker_id',
   'producer_id',
   'target_id',

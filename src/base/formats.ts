@@ -32,6 +32,8 @@ const storedFormats = {
   replicaInventory: { name: 'replica inventory', introducedIn: { 1: '0.2.1' } },
   /** A key under `__metastore/deletions/`. Earlier releases ignore it, so it does not raise `min-version`. */
   topicDeletion: { name: 'topic deletion record', introducedIn: { 1: '0.5.0' } },
+  /** A key under `__metastore/lineages/`. Earlier releases ignore it, and its absence needs no migration. */
+  partitionLineage: { name: 'partition lineage', introducedIn: { 1: '0.9.0' } },
   /** A member row. It stays at 1 without early compaction, and 0.5.0 reads 2 as 1. */
   bootstrapRecord: { name: 'bootstrap record', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
   /** A row, also in backups, that earlier releases ignore, so it does not raise `min-version`. Its absence needs no migration. */

@@ -17,7 +17,7 @@ import { withAuditLog } from './open/open-audit-log.js'
 import { openBackupTarget } from './open/open-backup-target.js'
 import { type OpenedData, openData } from './open/open-data.js'
 import type { PeerHost } from './peers/peer-host.js'
-import type * as RecoverySteps from './recover/member-steps.js'
+import { loadRecovery } from './recover/load-steps.js'
 import { programStoreOf } from './serve/serve-clients.js'
 import { startServing } from './serve/start-serving.js'
 import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
@@ -26,15 +26,6 @@ import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
 export function mayRejoinAfter(error: unknown, { autoReplace }: MemberConfiguration): boolean {
   const isLost = hasCode(error, 'data-lost', 'data-corrupt', 'log-corrupt')
   return isLost && (autoReplace || error instanceof OutdatedStart)
-}
-
-/** A simulation supplies the module, because simulated time would not wait for an import. */
-async function loadRecovery({
-  recoverySteps,
-}: MemberEnvironment & { readonly recoverySteps?: typeof RecoverySteps }): Promise<
-  typeof RecoverySteps
-> {
-  return recoverySteps ?? import('./recover/member-steps.js')
 }
 
 const lastReportTimeoutMs = 30_000

@@ -1,7 +1,9 @@
+import { program } from '../base/caller.js'
 import type { ByteString } from '../base/encoding/bytes.js'
+import { reservedSpan } from '../base/keys/reserved-keys.js'
 import { type LogPosition, type NodeStorage, readStoredLog } from '../consensus/driver/index.js'
-import { Command } from '../wire/index.js'
-import type { ReplaceableEngine } from './engine/index.js'
+import { Command, type KeyValue, RangeRequest } from '../wire/index.js'
+import type { EngineView, ReplaceableEngine } from './engine/index.js'
 import type { AppliedPosition } from './maintenance/applied-log.js'
 import { recordedAncestry } from './membership/ancestry-record.js'
 import { type BootstrapRecord, recordedBootstrap } from './membership/bootstrap-record.js'
@@ -33,6 +35,7 @@ export interface StoppedStore {
   readonly bootstrap: BootstrapRecord | undefined
   readonly ancestry: string
   readonly hasTopics: boolean
+  readonly topicMetadata: readonly KeyValue[]
   readonly auth: AuthContents
 }
 
@@ -79,6 +82,7 @@ export async function readStoppedStore(
     staticMembers,
   }).list()
   const hasTopics = state.reservation.isReserved
+  const reserved = RangeRequest.create({ key: reservedSpan.start, rangeEnd: reservedSpan.end })
   return {
     end,
     committed,
@@ -89,11 +93,12 @@ export async function readStoppedStore(
     bootstrap: recordedBootstrap(engine),
     ancestry: recordedAncestry(engine),
     hasTopics,
+    topicMetadata: hasTopics ? (await stateMachine.readsOf(program).range(reserved)).keyValues : [],
     auth: withRemovedNames(state.auth.contents, engine),
   }
 }
 
-/** Keeps commits in memory. Only `get` sees them, so commit once, after the last entry. */
+/** Keeps commits in memory. Scans do not see them, so commit once, after the last entry. */
 function withoutWrites(engine: ReplaceableEngine): ReplaceableEngine {
   const rows = new Map<ByteString, Buffer | undefined>()
   const unsupported = () => Promise.reject(new Error('the engine is read-only'))
@@ -103,7 +108,7 @@ function withoutWrites(engine: ReplaceableEngine): ReplaceableEngine {
     failure: undefined,
     congested: false,
     get: (key) => (rows.has(key) ? rows.get(key) : engine.get(key)),
-    view: () => engine.view(),
+    view: () => withRows(engine.view(), rows),
     sizes: () => engine.sizes(),
     commit: (changes) => {
       for (const [key, value] of changes) rows.set(key, value)
@@ -115,5 +120,16 @@ function withoutWrites(engine: ReplaceableEngine): ReplaceableEngine {
     reclaim: unsupported,
     replacement: unsupported,
     replaceBy: unsupported,
+  }
+}
+
+function withRows(view: EngineView, rows: ReadonlyMap<ByteString, Buffer | undefined>): EngineView {
+  if (rows.size === 0) return view
+  const get = (key: ByteString) => (rows.has(key) ? rows.get(key) : view.get(key))
+  return {
+    get,
+    getMany: (keys) => keys.map(get),
+    scan: (range) => view.scan(range),
+    close: () => view.close(),
   }
 }

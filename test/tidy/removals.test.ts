@@ -108,7 +108,10 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '2 remove, 1 rename, 1 replaceFile',
     'fills a new copy; deletes a log that it has copied, and the copies of a deleted topic',
   ],
-  'topics/partitions/partition-groups.ts': ['1 remove', 'passes a removal on to the storage'],
+  'topics/partitions/partition-groups.ts': [
+    '2 remove',
+    'passes a removal on to the storage; sets a replica aside for a better copy',
+  ],
   'topics/partitions/records/record-files.ts': [
     '2 remove, 1 truncate',
     'retention, and bytes after the checkpoint, which the log or the leader still has',

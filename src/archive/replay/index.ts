@@ -1,5 +1,6 @@
 export { endNotice, rejectFutureTime, timeAfterEnd } from './archive-end.js'
 export { estimatePeakBytes } from './log-growth.js'
+export { lastMomentOf } from './moment.js'
 export { type Replayed, replayArchive, replayPlan } from './replay.js'
 export { agreeOnPoint, type Choice } from './restore-agreement.js'
 export { maxCopiedBytes, type RestoreSizes, restoreSpaceBytes } from './restore-space.js'

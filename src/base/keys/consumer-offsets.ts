@@ -30,6 +30,21 @@ export function withoutOffsets(value: string, topicIds: readonly number[]): stri
   return JSON.stringify(cleared)
 }
 
+/** Returns a value with each offset set back to its partition's end, or undefined if none is beyond it. */
+export function withOffsetsUpTo(
+  value: string,
+  endOf: (topicId: number, partition: number) => number | undefined,
+): string | undefined {
+  const stored = parseOffsets(value)
+  if (stored === undefined) return undefined
+  const ahead = Object.entries(stored.offsets).flatMap(([partition, offset]) => {
+    const end = endOf(stored.topicId, Number(partition)) ?? offset
+    return offset > end ? [[partition, end] as const] : []
+  })
+  if (ahead.length === 0) return undefined
+  return JSON.stringify({ ...stored, offsets: { ...stored.offsets, ...Object.fromEntries(ahead) } })
+}
+
 /** Returns undefined if the text is not a consumer's value. Apply depends on this: see client-keys.ts. */
 export function parseOffsets(text: string): StoredValue | undefined {
   const isWhole = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0

@@ -73,8 +73,7 @@ export function withReport(
   const member =
     members.find((each) => each.name === name) ?? members.find((each) => isAt(each, peerUrls))
   if (member === undefined || member.isClosed) return fork
-  // No position shows whether topics have gained records, so they would always raise the alarm.
-  if (covers({ ...fork.parent, ancestry }, { ...history, hasTopics: false })) return fork
+  if (covers({ ...fork.parent, ancestry }, history)) return fork
   const strandedRevision = member.strandedRevision ?? history.end.revision
   return withChanged(fork, member.id, (each) => ({ ...each, strandedRevision }))
 }

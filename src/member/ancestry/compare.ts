@@ -17,16 +17,12 @@ export function hasWritesOf(holder: History, other: Extent): boolean {
 
 /** Whether the operator has given up all of `other` in one of these forks. */
 export function isGivenUp(ancestry: Ancestry | undefined, other: Extent): boolean {
-  return (ancestry ?? []).some(({ givenUp }) => givenUp.some((each) => holds(each, other)))
+  return (ancestry ?? []).some(({ givenUp }) => givenUp.some((each) => hasWritesOf(each, other)))
 }
 
 /** Whether continuing from `source` loses nothing of `other`, except what the operator has given up. */
 export function covers(source: History, other: Extent): boolean {
-  return holds(source, other) || isGivenUp(source.ancestry, other)
-}
-
-function holds(holder: History, other: Extent): boolean {
-  return hasWritesOf(holder, other) && (holder.hasTopics === true || !other.hasTopics)
+  return hasWritesOf(source, other) || isGivenUp(source.ancestry, other)
 }
 
 export function isSameHistory(a: Extent, b: Extent): boolean {

@@ -42,7 +42,7 @@ export class DataCopies {
 
   /** The paths of all copies, oldest first. */
   async paths(): Promise<string[]> {
-    return (await this.#numbers()).flatMap((number) => this.#partsOf(number))
+    return (await this.numbers()).flatMap((number) => this.#partsOf(number))
   }
 
   /**
@@ -50,7 +50,7 @@ export class DataCopies {
    * @throws MetastoreError `data-directory-unusable`, with instructions for the operator
    */
   async requireRoom(): Promise<void> {
-    const numbers = await this.#numbers()
+    const numbers = await this.numbers()
     const surplus = surplusCopies([...numbers, nextCopyNumber(numbers)])
     // Directories that report the same space are on one disk.
     const spaces = await Promise.all(
@@ -86,7 +86,7 @@ export class DataCopies {
     const number = await this.#mark()
     for (const directory of this.#directories) await this.#move(directory, number)
     const deleted: string[] = []
-    for (const surplus of keepsAll ? [] : surplusCopies(await this.#numbers())) {
+    for (const surplus of keepsAll ? [] : surplusCopies(await this.numbers())) {
       deleted.push(...(await this.#removeCopy(surplus)))
     }
     for (const { directory, name } of await this.#markers()) {
@@ -99,7 +99,7 @@ export class DataCopies {
   /** The number of the copy that {@link add} makes, which is the same after an interruption. */
   async nextNumber(): Promise<number> {
     const marked = (await this.#markers()).map(({ name }) => /\d+$/.exec(name)?.[0]).find(Boolean)
-    return marked === undefined ? nextCopyNumber(await this.#numbers()) : Number(marked)
+    return marked === undefined ? nextCopyNumber(await this.numbers()) : Number(marked)
   }
 
   async #mark(): Promise<number> {
@@ -161,7 +161,7 @@ export class DataCopies {
     return markers
   }
 
-  #numbers(): Promise<number[]> {
+  numbers(): Promise<number[]> {
     const folders = this.#directories.map(({ path }) => join(path, setAsideFolderName))
     return copyNumbers(this.#files, ...folders)
   }

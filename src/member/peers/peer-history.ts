@@ -7,12 +7,40 @@ import {
   timelineOf,
 } from '../../archive/format/index.js'
 import type { BootstrapRecord, ReplicatedStore } from '../../store/index.js'
-import { type PeerCluster, PeerHistory, type PeerRecovery } from '../../wire/index.js'
+import { encodeLineage, readStandings } from '../../topics/controller/index.js'
+import {
+  type PeerCluster,
+  PeerHistory,
+  type PeerLineages,
+  type PeerRecovery,
+} from '../../wire/index.js'
 import { withAncestry } from '../ancestry/compare.js'
 
 /** The ID of a bootstrap's first timeline. It is a hash, so it does not reveal the directory ID. */
-export function originOf(clusterId: bigint, { memberId, directoryId }: BootstrapRecord): string {
-  return timelineOf(clusterId, `${memberId}:${directoryId}:0`)
+export function originOf(
+  clusterId: bigint,
+  { memberId, directoryId }: BootstrapRecord,
+  generation = 0,
+): string {
+  return timelineOf(clusterId, `${memberId}:${directoryId}:${generation}`)
+}
+
+/** Each recovery or fork takes up to four. */
+const maxGenerations = 128
+
+/** The IDs that a bootstrap's timelines can have, oldest first. */
+export function timelinesOf(clusterId: bigint, bootstrap: BootstrapRecord | undefined): string[] {
+  if (bootstrap === undefined) return []
+  return Array.from({ length: maxGenerations }, (_, at) => originOf(clusterId, bootstrap, at))
+}
+
+/** Has no names, because a peer port may be open to anyone. */
+export async function describeLineages(store: ReplicatedStore): Promise<PeerLineages> {
+  const partitions = [...(await readStandings(store))].map(([groupId, { lineage }]) => ({
+    groupId,
+    lineage: lineage ? encodeLineage({ epochs: lineage.epochs }) : Buffer.alloc(0),
+  }))
+  return { partitions }
 }
 
 export function describeHistory(

@@ -26,7 +26,7 @@ import {
   openPeers,
   quorumNeedsOldLinks,
 } from './peer-connections.js'
-import { describeHistory } from './peer-history.js'
+import { describeHistory, describeLineages } from './peer-history.js'
 import type { PeerRejections } from './peer-rejections.js'
 import { PeerRequests } from './peer-requests.js'
 import { describeSeed, describeWaiting, readmit } from './recovered-peers.js'
@@ -184,9 +184,12 @@ export class PeerHost {
     const history =
       store &&
       describeHistory(store, this.#options.identity, recorded, (id) => this.isConnected(id))
+    const lineages =
+      request.wantsLineages && store?.gate.isOpen ? await describeLineages(store) : undefined
     return (
       cluster && {
         ...cluster,
+        lineages,
         history,
         recovery,
         restoredRevision: this.directory.standing.restoredRevision,

@@ -26,7 +26,7 @@ export interface Seed extends OfferedSeed, Pick<Offer, 'name' | 'peerUrls'> {
   readonly isPresent: boolean
 }
 
-/** In order of preference: a member's data keeps its history and topic records. */
+/** In order of preference: a member's data keeps its key history. */
 export function copiesOf(facts: RecoveryFacts): Copy[] {
   const { local, backup } = facts
   const copies: Copy[] = []
@@ -89,9 +89,10 @@ export function withStoppedPeers(
   earlier: readonly PeerFacts[],
 ): RecoveryFacts {
   const own = seedsOf(facts).find(({ isOwn }) => isOwn)
+  const copies = copiesOf(facts)
   const isKept = (history: History) =>
     (own !== undefined && isAccepted(own, history)) ||
-    copiesOf(facts).some((copy) => covers(copy.history, history))
+    copies.some((copy) => covers(copy.history, history))
   const peers = facts.peers.map((peer): PeerFacts => {
     const { kind, name, url } = peer
     const isOffered = facts.backup?.offers?.some(({ peerUrls }) => peerUrls.includes(url))

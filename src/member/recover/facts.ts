@@ -11,6 +11,7 @@ import type {
   RecoveryClaim,
 } from '../../archive/format/index.js'
 import type { AuthContents } from '../../store/mvcc/index.js'
+import type { Epoch, Lineage, Standings } from '../../topics/controller/index.js'
 import type { RecoveryRecord } from '../data-directory/recovery-record.js'
 
 export type SourceKind = 'local' | 'backup' | 'snapshot'
@@ -59,11 +60,24 @@ export interface LocalData {
   readonly auth?: AuthContents
   /** They differ from {@link members} while a membership change may be uncommitted. */
   readonly committedVoters?: readonly bigint[]
+  /** Undefined without topics. */
+  readonly topics?:
+    | { readonly standings: Standings; readonly origins: readonly string[] }
+    | undefined
+  /** Those that have records. */
+  readonly replicas?: readonly LocalReplica[]
   readonly isRemoved: boolean
   /** Whether an unfinished start has rewritten the log. {@link history} is then the one before. */
   readonly isForced: boolean
   /** The number of the copy that holds it, if an unfinished recovery has set it aside. */
   readonly copy?: number | undefined
+}
+
+export interface LocalReplica {
+  readonly groupId: bigint
+  readonly epochs: readonly Epoch[]
+  readonly committedOffset: number
+  readonly endOffset: number
 }
 
 export type PeerFacts = { readonly name: string; readonly url: string } & (
@@ -85,6 +99,8 @@ export interface RunningPeer {
   readonly isServing: boolean
   /** Undefined before 0.8.0. */
   readonly history: History | undefined
+  /** Its partitions, by group ID. Undefined before 0.9.0, while it catches up, or if the local data has no records. */
+  readonly lineages?: ReadonlyMap<bigint, Lineage | undefined> | undefined
   /** What it began with, if it was the seed of a recovery that recorded no fork. */
   readonly source?: History | undefined
 }
@@ -130,6 +146,8 @@ export interface NamedSource {
   readonly hasRecords: boolean
   readonly abandoned?: Abandonment | undefined
   readonly point: Point
+  /** The requested time. Topic records end there, even if the keys end earlier. */
+  readonly untilMs?: number | undefined
   /** Where the restore ends. Whatever is unknown is 0. */
   readonly position: Position
 }

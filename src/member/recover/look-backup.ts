@@ -139,6 +139,7 @@ export async function lookAtPoint(
     hasRecords: await hasRecords(target, signal),
     abandoned: await findAbandonment(target, timeline, signal),
     point,
+    untilMs: plan.point.kind === 'time' ? plan.point.timeMs : undefined,
     // Only the replay finds an earlier point's entry, and a later one would vouch for writes that are given up.
     position:
       point.kind === 'latest'

@@ -1,21 +1,28 @@
+import { join } from 'node:path'
 import { decodeAncestry } from '../../archive/format/index.js'
 import { DirectoryInUse } from '../../base/disk/directory-errors.js'
+import { readWholeFile } from '../../base/disk/file-system.js'
 import { MemoryEngine } from '../../store/engine/index.js'
 import { readStoppedStore } from '../../store/index.js'
+import { epochsOfCopy, standingsIn } from '../../topics/controller/index.js'
+import { readReplicaCopies } from '../../topics/partitions/index.js'
 import { readIdentities } from '../admission/identities-file.js'
 import { withAncestry } from '../ancestry/compare.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { isDamage } from '../data-directory/damage.js'
 import { DataDirectory } from '../data-directory/data-directory.js'
+import { recordFileName } from '../data-directory/entries.js'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
 import { Markers } from '../data-directory/markers.js'
+import type { MemberIdentity } from '../data-directory/member-identity.js'
+import { readRecord } from '../data-directory/member-record.js'
 import { readRecoveryRecord } from '../data-directory/recovery-record.js'
 import { locationWithin } from '../data-directory/swap.js'
 import { inspectDisk } from '../decide/inspect-disk.js'
 import type { MemberEnvironment } from '../environment.js'
 import { migrationAdvice } from '../etcd/etcd-source.js'
-import { originOf } from '../peers/peer-history.js'
-import type { LocalFacts, RecoveryFacts } from './facts.js'
+import { originOf, timelinesOf } from '../peers/peer-history.js'
+import type { LocalData, LocalFacts, LocalReplica, RecoveryFacts } from './facts.js'
 
 type Environment = Pick<MemberEnvironment, 'clock' | 'disk'>
 
@@ -30,7 +37,7 @@ export async function lookAtLocal(
   const place = locationOf(configuration, environment.disk)
   const location = place.dataDirectory
   const record = await readRecoveryRecord(place)
-  const found = await readPlace(place, environment)
+  const found = await readWithReplicas(place, environment)
   if (record === undefined || found.kind === 'running') return { local: found }
   const { own, isMoved } = record
   // A log that lists the joining member has everything that the cluster had before it.
@@ -38,7 +45,7 @@ export async function lookAtLocal(
   if (record.kind === 'join' && !record.awaitsSeed && isMoved && hasJoined) return { local: found }
   const isSeed = record.kind === 'seed'
   const prepared = isSeed && found.kind !== 'data' ? { ...record, isReady: false } : record
-  const moved = own?.copy && (await readPlace(locationWithin(place, own.copy), environment))
+  const moved = own?.copy && (await readWithReplicas(locationWithin(place, own.copy), environment))
   const local = isMoved ? moved || ({ kind: 'empty', location } as const) : found
   const restoredAuth = isMoved && found.kind === 'data' ? found.auth : undefined
   if (local.kind !== 'data') return { local, prepared, restoredAuth }
@@ -53,7 +60,47 @@ export async function lookAtLocal(
   }
 }
 
-async function readPlace(place: DirectoryLocation, environment: Environment): Promise<LocalFacts> {
+export function partitionsOf({ walDirectory, dataDirectory }: DirectoryLocation): string {
+  return join(walDirectory ?? dataDirectory, 'partitions')
+}
+
+/** Whose log and partitions the directories have, even if the rest is damaged. */
+export async function readLogOwner(place: DirectoryLocation): Promise<MemberIdentity | undefined> {
+  const { disk, walDirectory, dataDirectory, engine } = place
+  const path = join(walDirectory ?? dataDirectory, recordFileName)
+  if (!(await disk.fileSystem.exists(path))) return undefined
+  const text = (await readWholeFile(disk.fileSystem, path)).toString()
+  const owner = readRecord(text, engine, walDirectory === undefined ? 'everything' : 'log')
+  return typeof owner === 'object' ? owner : undefined
+}
+
+async function readReplicas(
+  place: DirectoryLocation,
+  { topics }: LocalData,
+): Promise<LocalReplica[]> {
+  if (topics === undefined) return []
+  const copies = await readReplicaCopies(place.disk.fileSystem, partitionsOf(place))
+  return [...copies].flatMap(([groupId, copy]) => {
+    const { firstOffset, endOffset } = copy.records
+    const standing = topics.standings.get(groupId)
+    if (standing === undefined || endOffset === firstOffset) return []
+    const epochs = epochsOfCopy(copy, standing, topics.origins[0] ?? '')
+    return { groupId, epochs, endOffset, committedOffset: copy.committedOffset }
+  })
+}
+
+async function readWithReplicas(
+  place: DirectoryLocation,
+  environment: Environment,
+): Promise<LocalFacts> {
+  const found = await readPlace(place, environment)
+  return found.kind === 'data' ? { ...found, replicas: await readReplicas(place, found) } : found
+}
+
+export async function readPlace(
+  place: DirectoryLocation,
+  environment: Environment,
+): Promise<LocalFacts> {
   const location = place.dataDirectory
   let clusterId: bigint | undefined
   try {
@@ -87,7 +134,7 @@ async function readData(
     const options = { ...identity, engine, storage, pause: clock.nextTurn }
     const stored = await readStoppedStore(options).finally(() => engine.close())
     if (stored === undefined) return { kind: 'empty', location }
-    const { members, bootstrap, ancestry, committedVoters, auth, ...log } = stored
+    const { members, bootstrap, ancestry, committedVoters, auth, topicMetadata, ...log } = stored
     const markers = new Markers(disk.fileSystem, location)
     const memberIds = members.map(({ id }) => id)
     const origins = bootstrap ? [originOf(clusterId, bootstrap)] : []
@@ -105,6 +152,9 @@ async function readData(
       members,
       history,
       auth,
+      topics: log.hasTopics
+        ? { standings: standingsIn(topicMetadata), origins: timelinesOf(clusterId, bootstrap) }
+        : undefined,
       isRemoved,
       isForced: false,
       committedVoters,

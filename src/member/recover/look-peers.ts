@@ -1,5 +1,6 @@
 import { decodeOffer, isAt } from '../../archive/format/index.js'
 import { describeFailureOf, isPeerUrl } from '../../consensus/peers/index.js'
+import { decodeLineage } from '../../topics/controller/index.js'
 import type { PeerCluster } from '../../wire/index.js'
 import { extentAt } from '../ancestry/infer.js'
 import { claimedOffer } from '../ancestry/offers.js'
@@ -34,6 +35,7 @@ export async function lookAtPeers(
     clusterIds.length > 0 &&
     !clusterIds.includes(clusterId) &&
     !initialCluster.some((each) => isAt(each, [url]))
+  const hasRecords = local.kind === 'data' && (local.replicas?.length ?? 0) > 0
   const peers: PeerFacts[] = []
   const asked = new Set<string>(stored.isStarting ? stored.peerUrls : [])
   let members: readonly Addressed[] = [
@@ -52,7 +54,7 @@ export async function lookAtPeers(
       for (const url of peerUrls.filter(isPeerUrl)) {
         if (asked.has(url) || asked.size >= maxUrls) continue
         asked.add(url)
-        asking.push(ask(name || url, url, open(url), signal))
+        asking.push(ask(name || url, url, open(url), hasRecords, signal))
       }
     }
     const found = (await Promise.all(asking)).map(
@@ -73,11 +75,12 @@ async function ask(
   name: string,
   url: string,
   describer: Describer,
+  wantsLineages: boolean,
   signal: AbortSignal | undefined,
 ): Promise<PeerFacts> {
   try {
     const cluster = await describer.describe(
-      { wantsSeedOffer: true, wantsRecoveryOffer: true },
+      { wantsSeedOffer: true, wantsRecoveryOffer: true, wantsLineages },
       { signal },
     )
     const { clusterId, recovery, recoveryOffer = '' } = cluster
@@ -128,6 +131,11 @@ function runningPeer(listedName: string, url: string, cluster: PeerCluster): Run
     members,
     isServing,
     history: reported,
+    lineages:
+      cluster.lineages &&
+      new Map(
+        cluster.lineages.partitions.map((each) => [each.groupId, decodeLineage(each.lineage)]),
+      ),
     source: recovery && !isRecorded ? extentAt(clusterId, positionOf(recovery)) : undefined,
   }
 }

@@ -44,18 +44,18 @@ import {
   movedLosses,
   nothing,
   type RecoveryPlan,
-  recordLosses,
-  recordsOf,
   rehearsal,
   stop,
   writesOf,
 } from './plan.js'
+import { joinLosses, seedLosses } from './record-losses.js'
 
 /** A cluster that runs, or whose first member is about to start. */
 interface Cluster
   extends Pick<JoinPlan, 'peerUrls' | 'clusterId' | 'isRunning' | 'reason' | 'next'> {
   readonly name: string
   readonly histories: readonly History[]
+  readonly live?: readonly RunningPeer[]
 }
 
 export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
@@ -216,6 +216,7 @@ function planBesideCluster(
     ...first,
     peerUrls: live.map(({ url }) => url),
     histories: live.flatMap(({ history, source }) => [history ?? [], source ?? []].flat()),
+    live,
     isRunning: true,
     reason: 'it is already running',
     next: [],
@@ -256,16 +257,14 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   if (local.kind !== 'data') return { ...join, givesUp: damageLosses(facts) }
   const own = local.history
   const hasWrites = histories.some((each) => hasWritesOf(each, own))
-  const givesUp = [
-    ...(hasWrites ? [] : [writesOf('the local data', own)]),
-    ...(own.hasTopics ? [recordsOf('the local data')] : []),
-  ]
+  const records = cluster.live ? joinLosses(facts, cluster.live, hasWrites) : []
+  const givesUp = [...(hasWrites ? [] : [writesOf('the local data', own)]), ...records]
   const isAccepted =
     waivesLocal(facts) || histories.some(({ ancestry }) => isGivenUp(ancestry, own))
   if (givesUp.length === 0 || isAccepted) return { ...join, givesUp }
   return stop(
     'choose',
-    `this member may have ${hasWrites ? 'topic records' : 'writes'} that the cluster of member ${name} lacks`,
+    `this member may have ${hasWrites ? 'topic records' : 'writes'} that the cluster of member ${name} lacks${records.map((loss) => `; joining gives up ${loss}`).join('')}`,
     [
       `to join it, and set the local data aside: ${command} --from cluster`,
       `to keep the local data instead, stop every member and run: ${command} --from local`,
@@ -286,7 +285,7 @@ function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
     const givesUp = [
       `every write after ${describeEnd(named)}`,
       ...movedLosses(named.abandoned ?? backup?.abandoned),
-      ...recordLosses(facts, named.kind, named.hasRecords),
+      ...seedLosses(facts, undefined),
       ...claimLosses(facts),
     ]
     return {
@@ -369,16 +368,7 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
     ])
   }
   const best = copies.find((copy) => copies.every((other) => covers(copy.history, other.history)))
-  if (best === undefined) {
-    const latest = copies.find((copy) =>
-      copies.every((other) => hasWritesOf(copy.history, other.history)),
-    )
-    return choose(
-      latest
-        ? `${latest.label} has the latest writes, but may lack topic records`
-        : 'each source may have writes that another lacks',
-    )
-  }
+  if (best === undefined) return choose('each source may have writes that another lacks')
   if (hasNewerSnapshot(facts, best)) {
     return choose(`a snapshot is newer than ${best.label}`)
   }
@@ -461,13 +451,11 @@ function seedFrom(facts: RecoveryFacts, chosen: Copy, reason: string): RecoveryP
   const givesUp = damageLosses(facts)
   for (const { label, history } of copiesOf(facts)) {
     if (!hasWritesOf(chosen.history, history)) givesUp.push(writesOf(label, history))
-    if (chosen.kind === 'local' && history.hasTopics && history !== chosen.history)
-      givesUp.push(recordsOf(label))
   }
   if (hasNewerSnapshot(facts, chosen)) givesUp.push('the later writes in the newest snapshot')
   if (backup && 'problem' in backup) givesUp.push('any later writes in the backup')
   givesUp.push(...movedLosses(backup?.abandoned))
-  if (chosen.kind === 'backup') givesUp.push(...recordLosses(facts, 'backup', backup?.hasRecords))
+  givesUp.push(...seedLosses(facts, chosen.history))
   givesUp.push(...claimLosses(facts))
   const unread = peers.filter((peer) =>
     peer.kind === 'data' ? !peer.history : peer.kind === 'unreachable' && peer.name !== name,

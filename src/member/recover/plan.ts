@@ -116,19 +116,6 @@ export function describeEnd({ point, position }: NamedSource): string {
   return point.kind === 'revision' ? `revision ${point.revision}` : describePosition(position)
 }
 
-export function recordLosses(
-  facts: RecoveryFacts,
-  source: SourceKind,
-  hasRecords = false,
-): string[] {
-  if (!copiesOf(facts).some(({ history }) => history.hasTopics)) return []
-  return [
-    hasRecords
-      ? 'the topic records since the last restored snapshot that includes records'
-      : `all topic records: the ${source} has none, so every partition starts empty`,
-  ]
-}
-
 export function claimLosses(facts: RecoveryFacts): string[] {
   const claim = openClaim(facts)
   if (claim === undefined || claim.name === facts.name) return []
@@ -148,8 +135,4 @@ export function damageLosses({ local }: RecoveryFacts): string[] {
 
 export function writesOf(label: string, { end }: History): string {
   return `the writes that only ${label} has, up to ${describePosition(end)}`
-}
-
-export function recordsOf(label: string): string {
-  return `any topic records that only ${label} has`
 }

@@ -121,10 +121,7 @@ export function consentTo(facts: RecoveryFacts, source: History): Extent[] {
   const isReturn = facts.named !== undefined
   return copiesOf(facts)
     .filter(({ history }) => isReturn || !covers(source, history))
-    .map(({ history }) => ({
-      ...extentOf(history),
-      hasTopics: isReturn || (history.hasTopics && !source.hasTopics),
-    }))
+    .map(({ history }) => extentOf(history))
 }
 
 /**

@@ -68,6 +68,7 @@ export async function stageRestore(
   const restored = await restoreFromArchive({
     ...options,
     ...source,
+    holdsPartitions: true,
     relativeText: undefined,
     signal,
     onProgress,
@@ -78,8 +79,9 @@ export async function stageRestore(
   const warnings = [
     ...damagedBaseWarnings(restored),
     ...restored.warnings,
-    ...restored.missingRecords,
-    ...recordsTimeWarnings(restored),
+    ...[...restored.missingRecords, ...recordsTimeWarnings(restored)].map(
+      (warning) => `${warning}; any better copies on the recovered machines take their place`,
+    ),
   ]
   return {
     history: await historyOf(source.target, plan.timeline, end, signal),

@@ -3,6 +3,7 @@
 import { asProgram } from '../../base/caller.js'
 import type { DiskGuard } from '../../base/disk/disk-guard.js'
 import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
+import { namePartitions } from '../../base/keys/topic-names.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../store/index.js'
 import type { TopicCounts } from '../../topics/controller/index.js'
@@ -73,4 +74,14 @@ export function partitionProblems(totals: ReturnType<TopicCounts['unhealthy']>):
     const subject = count === 1 ? '1 partition is' : `${count} partitions are`
     return problem(`partitions-${state}`, `${subject} ${state}`)
   })
+}
+
+export function heldProblems({
+  partitions,
+  awaited,
+}: ReturnType<TopicCounts['waiting']>): Problem[] {
+  if (partitions.length === 0) return []
+  const state =
+    awaited.length > 0 ? `waiting for ${awaited.join(', ')}` : 'comparing and copying records'
+  return [problem('partitions-waiting', `${namePartitions(partitions)}: ${state}`)]
 }

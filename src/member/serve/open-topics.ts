@@ -4,8 +4,9 @@ import { Topics } from '../../topics/controller/index.js'
 import type { PartitionGroups } from '../../topics/partitions/index.js'
 import { AlarmType } from '../../wire/index.js'
 import type { OpenedData } from '../open/open-data.js'
-import { partitionProblems } from '../report/local-problems.js'
+import { heldProblems, partitionProblems } from '../report/local-problems.js'
 import { startsEmpty } from '../startup.js'
+import { recoverySourcesOf } from './recovery-sources.js'
 
 /** Election timeouts without a heartbeat before a broker is considered offline. */
 const brokerElectionTimeouts = 5
@@ -21,9 +22,11 @@ export function openTopics(data: OpenedData): Topics {
   const isNew = () =>
     startsEmpty(data.start.kind) || (!hadTopics && store.getRaftStatus().applied >= commit)
   data.problems.register(() => partitionProblems(work.topics.unhealthy()))
+  data.problems.register(() => heldProblems(work.topics.waiting()))
   return new Topics({
     store,
     network: peers,
+    sources: recoverySourcesOf(data),
     clock,
     logger,
     counts: work.topics,

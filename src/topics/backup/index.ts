@@ -2,9 +2,8 @@ export { describeMissingRecords } from './missing-records.js'
 export {
   isRecordsFile,
   recordsPathOf,
-  type SavedPartition,
 } from './records-file.js'
-export { RestorePlan } from './restore-plan.js'
+export { RestorePlan, type Resumption } from './restore-plan.js'
 export { rewindConsumers } from './rewind-consumers.js'
 export {
   type ExportRecords,

@@ -6,18 +6,18 @@ const maxNamedTopics = 100
 /**
  * Returns warnings that name the topics which a restore brings back incomplete.
  *
- * @param endOffsets those of the saved partitions, by group ID
+ * @param spans the saved partitions, by group ID
  * @param isOlder whether keys have changed since the records were saved
  */
 export function describeMissingRecords(
   restored: SavedTopics,
-  endOffsets: ReadonlyMap<bigint, number> | undefined,
+  spans: ReadonlyMap<bigint, unknown> | undefined,
   isOlder: boolean,
 ): string[] {
   const empty: string[] = []
   const older: string[] = []
   for (const { id, name, partitions } of restored.topics()) {
-    const saved = partitions.filter((_, partition) => endOffsets?.has(groupIdOf(id, partition)))
+    const saved = partitions.filter((_, partition) => spans?.has(groupIdOf(id, partition)))
     if (saved.length === 0) empty.push(name)
     else if (isOlder || saved.length < partitions.length) older.push(name)
   }

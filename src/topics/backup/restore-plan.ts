@@ -7,21 +7,37 @@ import {
   decodeBroker,
   encodeBroker,
   encodeLeader,
+  encodeLineage,
   encodeTopic,
+  epochsOf,
   folders,
   groupIdOf,
   idIn,
   leaderKey,
+  lineageKey,
+  type Standing,
   substitute,
   type TopicMetadata,
   topicKey,
   withReplicas,
 } from '../controller/index.js'
+import type { RecordsSummary } from './saved-records.js'
 import type { SavedTopics } from './saved-topics.js'
 
 interface InitialMember {
   readonly id: bigint
   readonly name: string
+}
+
+/** How the restore goes into the partitions' lineages. */
+export interface Resumption {
+  readonly spans: RecordsSummary['spans'] | undefined
+  readonly epochId: string
+  /** Names the first epoch. Undefined for a new cluster, in which no old copy counts. */
+  readonly origin: string | undefined
+  /** Which partitions wait for copies on the machines: all, those that already did, or none. */
+  readonly holds: 'all' | 'held' | 'none'
+  readonly untilMs: number | undefined
 }
 
 /**
@@ -33,11 +49,18 @@ export class RestorePlan {
   readonly replicas = new Map<bigint, readonly bigint[]>()
   /** The metadata updates, all in one revision. */
   readonly changes: Change[] = []
+  /** The partitions whose end is still open. */
+  readonly held = new Set<bigint>()
   readonly #saved: SavedTopics
   readonly #revision: number
 
   /** `revision` is the first one after the snapshot. */
-  constructor(saved: SavedTopics, members: readonly InitialMember[], revision: number) {
+  constructor(
+    saved: SavedTopics,
+    members: readonly InitialMember[],
+    revision: number,
+    resumption: Resumption,
+  ) {
     this.#saved = saved
     this.#revision = revision
     const sorted = members.toSorted((left, right) => (left.id < right.id ? -1 : 1))
@@ -61,6 +84,7 @@ export class RestorePlan {
     }
     for (const id of lost.keys()) this.#delete(brokerKey(id))
     for (const { key } of saved.under(folders.online)) this.#delete(key)
+    for (const [groupId, standing] of saved.standings()) this.#resume(groupId, standing, resumption)
   }
 
   /**
@@ -71,6 +95,22 @@ export class RestorePlan {
     const hash = createHash('sha256').update(`${configuredId}:`).update(recordsChecksum)
     for (const { keyValue } of this.changes) hash.update(keyValue.encoded)
     return hash.digest().readBigUInt64BE()
+  }
+
+  #resume(groupId: bigint, { lineage, placement }: Standing, resumption: Resumption): void {
+    const { spans, epochId: id, origin, holds } = resumption
+    if (origin === undefined && lineage === undefined) return
+    const epochs = epochsOf(lineage, origin ?? '')
+    const isHeld = holds === 'all' || (holds === 'held' && lineage?.hold !== undefined)
+    // An earlier hold is of an earlier moment.
+    const untilMs = lineage?.hold?.untilMs ?? resumption.untilMs
+    const hold = { ...placement, untilMs, isRestored: true, isAccepted: undefined }
+    const epoch = { id, offset: spans?.get(groupId)?.endOffset ?? 0, term: 1 }
+    if (isHeld) this.held.add(groupId)
+    this.#put(
+      lineageKey(groupId),
+      encodeLineage(isHeld ? { epochs, hold } : { epochs: [...epochs, epoch] }),
+    )
   }
 
   #place(topic: TopicMetadata): void {

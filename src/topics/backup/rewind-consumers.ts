@@ -1,4 +1,4 @@
-import { offsetsFolder, parseOffsets } from '../../base/keys/consumer-offsets.js'
+import { offsetsFolder, parseOffsets, withOffsetsUpTo } from '../../base/keys/consumer-offsets.js'
 import { KeyValue } from '../../wire/index.js'
 import { groupIdOf } from '../controller/index.js'
 import type { SavedTopics } from './saved-topics.js'
@@ -7,11 +7,11 @@ import type { SavedTopics } from './saved-topics.js'
  * Returns the consumers' keys that are ahead of a restored partition, set back to its end as of
  * `modRevision`. New records reuse the offsets of the lost ones, so those consumers would skip them.
  *
- * @param endOffsets by group ID; any other partition starts empty
+ * @param endOf returns undefined for a partition whose end is still open
  */
 export function rewindConsumers(
   saved: SavedTopics,
-  endOffsets: ReadonlyMap<bigint, number> | undefined,
+  endOf: (groupId: bigint) => number | undefined,
   modRevision: number,
 ): KeyValue[] {
   const names = new Map(saved.topics().map(({ id, name }) => [id, name]))
@@ -20,14 +20,9 @@ export function rewindConsumers(
     const stored = parseOffsets(value.toString())
     const name = stored && names.get(stored.topicId)
     if (stored === undefined || !name || !key.includes(`${offsetsFolder}${name}/`)) return []
-    const ahead = Object.entries(stored.offsets).flatMap(([partition, offset]) => {
-      const end = endOffsets?.get(groupIdOf(stored.topicId, Number(partition))) ?? 0
-      return offset > end ? [[partition, end] as const] : []
-    })
-    if (ahead.length === 0) return []
-    const offsets = { ...stored.offsets, ...Object.fromEntries(ahead) }
-    const rewound = Buffer.from(JSON.stringify({ ...stored, offsets }))
+    const rewound = withOffsetsUpTo(value.toString(), (...place) => endOf(groupIdOf(...place)))
+    if (rewound === undefined) return []
     const fields = { key, createRevision, modRevision, version: version + 1, lease }
-    return KeyValue.of({ ...fields, value: rewound })
+    return KeyValue.of({ ...fields, value: Buffer.from(rewound) })
   })
 }

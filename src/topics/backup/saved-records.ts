@@ -18,7 +18,7 @@ export interface RecordsSummary {
   readonly records: number
   readonly checksum: Buffer
   /** By group ID. Lacks the partitions that were deleted before they could be saved. */
-  readonly endOffsets: ReadonlyMap<bigint, number>
+  readonly spans: ReadonlyMap<bigint, { readonly firstOffset: number; readonly endOffset: number }>
 }
 
 /**
@@ -44,17 +44,18 @@ export function readRecords(
     const reader = new RecordsFileReader(file, path)
     const groupIds = topics.groupIds()
     let records = 0
-    const endOffsets = new Map<bigint, number>()
+    const spans = new Map<bigint, { firstOffset: number; endOffset: number }>()
     async function* counted(): AsyncGenerator<SavedPartition, void> {
       for await (const partition of reader.partitions(await snapshot.checksum(), groupIds)) {
-        records += partition.endOffset - partition.offset
-        if (partition.summary.length > 0) endOffsets.set(partition.groupId, partition.endOffset)
+        const { groupId, offset: firstOffset, endOffset, summary } = partition
+        records += endOffset - firstOffset
+        if (summary.length > 0) spans.set(groupId, { firstOffset, endOffset })
         yield partition
       }
     }
     await consume(counted())
     const { checksum } = reader
     invariant(checksum !== undefined, 'all partitions were consumed')
-    return { path, partitions: groupIds.length, records, checksum, endOffsets }
+    return { path, partitions: groupIds.length, records, checksum, spans }
   })
 }

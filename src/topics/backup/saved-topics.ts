@@ -2,7 +2,14 @@ import { offsetsFolder } from '../../base/keys/consumer-offsets.js'
 import { isReservedKey, reservedSpan } from '../../base/keys/reserved-keys.js'
 import type { KeyValueState, StateContents } from '../../store/mvcc/index.js'
 import { KeyValue, RangeRequest } from '../../wire/index.js'
-import { decodeTopic, folders, groupIdOf, type TopicMetadata } from '../controller/index.js'
+import {
+  decodeTopic,
+  folders,
+  groupIdOf,
+  type Standings,
+  standingsIn,
+  type TopicMetadata,
+} from '../controller/index.js'
 
 const offsetsMarker = Buffer.from(offsetsFolder)
 
@@ -69,6 +76,10 @@ export class SavedTopics {
     return this.topics().flatMap(({ id, partitions }) =>
       partitions.map((_, partition) => groupIdOf(id, partition)),
     )
+  }
+
+  standings(): Standings {
+    return standingsIn(this.keys.values())
   }
 
   under(folder: string): KeyValue[] {

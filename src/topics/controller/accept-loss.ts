@@ -4,7 +4,12 @@ import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { CallerOptions, ReplicatedStore } from '../../store/index.js'
-import { AcceptDataLossResponse, ReadRequest, type ReadResponse } from '../../wire/index.js'
+import {
+  AcceptDataLossResponse,
+  type ImpairedReplica,
+  ReadRequest,
+  type ReadResponse,
+} from '../../wire/index.js'
 import type { LocalBroker } from './local-broker.js'
 import { groupIdOf, hostsOf, type TopicMetadata } from './metadata/metadata-schema.js'
 import type { PartitionCalls } from './routing/partition-calls.js'
@@ -39,7 +44,35 @@ export async function acceptLoss(
   }
   const hosts = hostsOf(topic, partition)
   await broker.metadata.until(() => broker.metadata.revision >= topic.modRevision, signal)
-  const lost = await broker.health.lostReplicas(topic, partition, signal)
+  const groupId = groupIdOf(topic.id, partition)
+  const isHeld = broker.held.has(groupId)
+  const lost = isHeld ? [] : await broker.health.lostReplicas(topic, partition, signal)
+  if (isHeld) await broker.held.accept(groupId, signal)
+  else await restart(topic, partition, lost, parts, what, signal)
+  const current = broker.metadata.topicWithId(topic.id) ?? topic
+  // No copy was found.
+  if (isHeld && broker.stranded.needsOperator(current, partition))
+    return acceptLoss(current, partition, parts, { signal, caller: program })
+  const found = await readWhenLed(topic.name, partition, parts, signal)
+  if (found === undefined) {
+    const message = `the loss was accepted, but ${what} has no leader yet`
+    throw new MetastoreError('partition-leaderless', message)
+  }
+  await broker.health.refresh(hosts, signal)
+  const { firstOffset, endOffset } = found
+  return AcceptDataLossResponse.create({ lost, firstOffset, endOffset })
+}
+
+async function restart(
+  topic: TopicMetadata,
+  partition: number,
+  lost: readonly ImpairedReplica[],
+  parts: AcceptLossParts,
+  what: string,
+  signal: CancelSignal,
+): Promise<void> {
+  const { broker } = parts
+  const hosts = hostsOf(topic, partition)
   const survivors = broker.stranded.survivorsOf(topic, partition)
   const running = survivors.filter((id) => broker.reaches(id))
   const damaged = lost.find(({ brokerId }) => survivors.includes(brokerId))?.brokerId
@@ -55,14 +88,6 @@ export async function acceptLoss(
     const message = `${what} is not lost, so there is no loss to accept${advice}`
     throw new MetastoreError('partition-not-lost', message)
   }
-  const found = await readWhenLed(topic.name, partition, parts, signal)
-  if (found === undefined) {
-    const message = `the loss was accepted, but ${what} has no leader yet`
-    throw new MetastoreError('partition-leaderless', message)
-  }
-  await broker.health.refresh(hosts, signal)
-  const { firstOffset, endOffset } = found
-  return AcceptDataLossResponse.create({ lost, firstOffset, endOffset })
 }
 
 async function accepts(

@@ -1,20 +1,17 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { Job } from '../../base/async/jobs.js'
-import { essentialTopicController, program } from '../../base/caller.js'
+import { essentialTopicController } from '../../base/caller.js'
 import { offsetsFolder, withoutOffsets } from '../../base/keys/consumer-offsets.js'
-import { pause } from '../../base/time/clock.js'
 import { isAtRevision, type RequestOp } from '../../wire/index.js'
 import { startBrokerJob } from './broker-jobs.js'
 import type { BrokerContext } from './context.js'
+import { offsetKeys, updateOffsets } from './metadata/consumer-keys.js'
 import type { Metadata } from './metadata/metadata.js'
 import { type Deletion, deletionKey, encodeDeletion } from './metadata/metadata-schema.js'
 import { put, remove, txn } from './metadata/requests.js'
 
-const keysPerPage = 1_000
-const pagePauseMs = 10
 /** A broker that misses more deletions sets the replicas of the oldest aside. */
 const defaultMaxDeletions = 10_000
-const zeroByte = Buffer.from([0])
 
 export interface SweeperOptions extends Pick<BrokerContext, 'store' | 'clock' | 'warnings'> {
   readonly metadata: Pick<Metadata, 'deletions'>
@@ -36,7 +33,12 @@ async function sweep(options: SweeperOptions, signal: CancelSignal): Promise<voi
   if (pending.length === 0 && all.length <= maxDeletions) return
   for await (const key of offsetKeys(options, signal)) {
     const owners = pending.filter(({ name }) => key.includes(`${offsetsFolder}${name}/`))
-    if (owners.length > 0) await clearOffsets(options, key, owners, signal)
+    const clear = (value: string) =>
+      withoutOffsets(
+        value,
+        owners.map(({ topicId }) => topicId),
+      )
+    if (owners.length > 0) await updateOffsets(options, key, clear, signal)
   }
   const change = ({ topicId, modRevision }: Deletion, operation: RequestOp) => {
     const request = txn([isAtRevision(deletionKey(topicId), modRevision)], [operation])
@@ -46,41 +48,5 @@ async function sweep(options: SweeperOptions, signal: CancelSignal): Promise<voi
   for (const old of all.splice(maxDeletions)) await change(old, remove(deletionKey(old.topicId)))
   for (const each of all.filter(({ isSwept }) => !isSwept)) {
     await change(each, put(deletionKey(each.topicId), encodeDeletion({ ...each, isSwept: true })))
-  }
-}
-
-/** Any prefix can be a client's namespace, so this reads the names of all keys. */
-async function* offsetKeys(
-  { store, clock }: SweeperOptions,
-  signal: CancelSignal,
-): AsyncGenerator<Buffer> {
-  const page = { rangeEnd: zeroByte, limit: keysPerPage, keysOnly: true, serializable: true }
-  for (let from = zeroByte; ; ) {
-    const { kvs, more } = await store.range({ ...page, key: from }, { signal, caller: program })
-    yield* kvs.map(({ key }) => key).filter((key) => key.includes(offsetsFolder))
-    const last = kvs.at(-1)
-    if (!more || last === undefined) return
-    from = Buffer.concat([last.key, zeroByte])
-    await pause(clock, pagePauseMs, signal)
-    if (signal.aborted) throw signal.reason
-  }
-}
-
-async function clearOffsets(
-  { store }: SweeperOptions,
-  key: Buffer,
-  deletions: readonly Deletion[],
-  signal: CancelSignal,
-): Promise<void> {
-  const topicIds = deletions.map(({ topicId }) => topicId)
-  for (;;) {
-    const [found] = (await store.range({ key }, { signal, caller: program })).kvs
-    const cleared = found && withoutOffsets(found.value.toString(), topicIds)
-    if (found === undefined || cleared === undefined) return
-    const request = txn(
-      [isAtRevision(key, found.modRevision)],
-      [put(key, Buffer.from(cleared), found.lease)],
-    )
-    if ((await store.txn(request, { signal, caller: program })).succeeded) return
   }
 }

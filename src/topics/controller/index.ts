@@ -1,5 +1,16 @@
 export { describeTotals } from './health/partition-health.js'
 export { TopicCounts } from './health/topic-counts.js'
+export {
+  decodeLineage,
+  type Epoch,
+  encodeLineage,
+  epochIdOf,
+  epochsOf,
+  type Lineage,
+  lineageKey,
+  offsetOfEpoch,
+  sharedOffset,
+} from './metadata/lineage.js'
 export type { BackupDatabase } from './metadata/metadata-backup.js'
 export {
   brokerKey,
@@ -12,11 +23,16 @@ export {
   groupIdOf,
   idIn,
   leaderKey,
+  partitionOf,
   type TopicMetadata,
+  topicIdOf,
   topicKey,
   withReplicas,
 } from './metadata/metadata-schema.js'
+export { readStandings, type Standing, type Standings, standingsIn } from './metadata/standings.js'
 export { substitute } from './placement/healer.js'
 export { checkTopic } from './placement/placement.js'
+export { epochsOfCopy } from './recovery/choose-source.js'
+export type { RecoverySources, SavedCopies, SavedSpan, StoppedDisk } from './recovery/sources.js'
 export { readConfig } from './retention.js'
 export { Topics } from './topics.js'

@@ -8,6 +8,7 @@ import {
   AppendResponse,
   BrokerDone,
   type BrokerRequest,
+  CopiesResponse,
   DescribeQuorumResponse,
   type ExportRecordsRequest,
   ExportRecordsResponse,
@@ -28,6 +29,9 @@ import { Metadata } from './metadata/metadata.js'
 import { partitionOf, topicIdOf } from './metadata/metadata-schema.js'
 import { Reconciler } from './placement/reconciler.js'
 import { StrandedPartitions } from './placement/stranded-partitions.js'
+import { Coordinator } from './recovery/coordinator.js'
+import { HeldPartitions } from './recovery/held-partitions.js'
+import type { RecoverySources } from './recovery/sources.js'
 import { startCleaner } from './retention.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './routing/broker-calls.js'
 import { needsConfirmation, readAsLeader } from './routing/leader-reads.js'
@@ -42,6 +46,7 @@ export interface BrokerNetwork {
 
 export interface LocalBrokerOptions extends BrokerContext {
   readonly network: BrokerNetwork
+  readonly sources: RecoverySources
   /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
 }
@@ -58,6 +63,8 @@ export class LocalBroker {
   readonly reconciler: Reconciler
   readonly health: HealthMonitor
   readonly stranded: StrandedPartitions
+  readonly held: HeldPartitions
+  readonly coordinator: Coordinator
   readonly #context: BrokerContext
   readonly #network: BrokerNetwork
   readonly #calls: BrokerCalls
@@ -78,7 +85,15 @@ export class LocalBroker {
     this.metadata = metadata
     const ask = this.ask.bind(this)
     const reaches = this.reaches.bind(this)
-    this.stranded = new StrandedPartitions({ ...options, metadata })
+    const held = new HeldPartitions({
+      ...options,
+      metadata,
+      logger: logger.with({ caller: 'topics/controller/local-broker.ts' }),
+      settled: (revision, signal) => this.reconciler.compared(revision, signal),
+    })
+    this.held = held
+    const isHeld = (id: bigint) => held.has(id)
+    this.stranded = new StrandedPartitions({ ...options, metadata, isHeld })
     this.health = new HealthMonitor({
       stranded: this.stranded,
       memberId,
@@ -101,6 +116,16 @@ export class LocalBroker {
       logger,
       ask,
       warnings,
+      isHeld,
+    })
+    this.coordinator = new Coordinator({
+      ...options,
+      metadata,
+      held,
+      stranded: this.stranded,
+      reaches,
+      ask,
+      onSeeded: () => this.reconciler.compareHeld(),
     })
     this.#heartbeat = new Heartbeat({
       memberId,
@@ -159,6 +184,8 @@ export class LocalBroker {
   async close(): Promise<void> {
     await this.health.close()
     await this.stranded.close()
+    await this.coordinator.close()
+    await this.held.close()
     await this.#heartbeat.close()
     await this.#calls.close()
     await this.#waitingReads.close()
@@ -250,7 +277,10 @@ export class LocalBroker {
         groupId === 0n ? local.report(digest) : local.reportOne(groupId),
       )
     }
+    if (request.copies !== undefined)
+      return CopiesResponse.encode({ copies: await this.held.describe(request.copies, signal) })
     if (targetId !== undefined) await groups.transferLeadership(groupId, targetId, { signal })
+    else if (request.resume !== undefined) await this.held.resume(request.resume, signal)
     else if (request.acceptLoss !== undefined) {
       await acceptLocalLoss(this.#context, groupId, () => this.stranded.acceptLoss(groupId, signal))
     } else if (started !== undefined) {

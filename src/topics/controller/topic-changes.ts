@@ -28,6 +28,7 @@ import type { Catalog, FoundTopic } from './catalog.js'
 import type { BrokerContext } from './context.js'
 import type { LocalBroker } from './local-broker.js'
 import type { Brokers } from './metadata/brokers.js'
+import { lineagesOf } from './metadata/lineage.js'
 import {
   allHostsOf,
   deletionKey,
@@ -416,7 +417,7 @@ export class TopicChanges {
   ): Promise<TxnResponse> {
     const { store } = this.#parts
     const conditions = [isAtRevision(topicKey(name), modRevision)]
-    const removals = [remove(topicKey(name)), removeAll(leadersOf(name))]
+    const removals = [remove(topicKey(name)), removeAll(leadersOf(name)), removeAll(lineagesOf(id))]
     const record = put(deletionKey(id), encodeDeletion({ name, isSwept: false }))
     try {
       const essential = { ...options, caller: essentialTopicController }

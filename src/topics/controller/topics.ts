@@ -37,6 +37,7 @@ import { type ReplicaCapacity, replicaCapacity } from './placement/replica-capac
 import { alterReplicas } from './placement/replica-count.js'
 import { Resizer } from './placement/resizer.js'
 import { describeQuorum } from './quorum.js'
+import type { RecoverySources } from './recovery/sources.js'
 import { AppendOrder, type OrderOptions } from './routing/append-order.js'
 import { PartitionCalls } from './routing/partition-calls.js'
 import { indexesOf } from './routing/record-waits.js'
@@ -45,6 +46,7 @@ import { admitCreation, callTimeoutMs, TopicChanges } from './topic-changes.js'
 export interface TopicsOptions {
   readonly store: ReplicatedStore
   readonly network: BrokerNetwork
+  readonly sources: RecoverySources
   /** Called once topics or brokers exist. */
   readonly openGroups: () => Promise<PartitionGroups>
   /** Opens the database for {@link startMetadataBackup}. Undefined disables the backup. */
@@ -212,10 +214,10 @@ export class Topics {
     return (await this.#begin()).partitions.exportRecords(request, admitted)
   }
 
-  /** Whether a forced start has yet to claim this member's partitions. */
+  /** Whether a forced start has yet to claim or hold this member's partitions. */
   async isForcing(): Promise<boolean> {
     const work = await this.#work?.catch(() => undefined)
-    return work?.broker.stranded.isForcing === true
+    return work?.broker.stranded.isForcing === true || work?.broker.held.isSeeding === true
   }
 
   /** Takes this broker offline and stops its partitions. Idempotent. */
@@ -290,12 +292,14 @@ export class Topics {
     const { openGroups, openBackup: open, heapBytes, maxReplicas } = this.#options
     const capacity = replicaCapacity(heapBytes, maxReplicas)
     const groups = await openGroups()
+    const { sources } = this.#options
     const warnings = this.#warnings
     const broker = new LocalBroker({
       memberId: store.getRaftStatus().nodeId,
       store,
       groups,
       network,
+      sources,
       capacity,
       counts,
       clock,
@@ -304,6 +308,7 @@ export class Topics {
       warnings,
     })
     counts.isStorageFailing = false
+    counts.waiting = () => broker.coordinator.waiting
     counts.unhealthy = () => broker.health.summary().totals
     const { catalog, brokers } = this
     const { metadata, health } = broker

@@ -1,4 +1,10 @@
-import { type Entry, initialHardState } from '../../consensus/raft/index.js'
+import {
+  type Configuration,
+  changed,
+  decodeChange,
+  type Entry,
+  initialHardState,
+} from '../../consensus/raft/index.js'
 import type { GroupCheckpoint, RecoveredGroup } from '../../consensus/wal/shared-log.js'
 
 /** What is known of a group's log. Read from a damaged log, its entries may have gaps. */
@@ -39,4 +45,26 @@ export class GroupLog {
   snapshot(): void {}
 
   configuration(): void {}
+}
+
+/** `first`, followed by the configurations that `entries` establish. */
+export function configurationsFrom(
+  first: Configuration,
+  entries: readonly Entry[],
+): Configuration[] {
+  let configuration = first
+  const configurations = [first]
+  for (const { kind, data } of entries) {
+    if (kind !== 'configuration') continue
+    configuration = changed(configuration, decodeChange(data)) ?? configuration
+    configurations.push(configuration)
+  }
+  return configurations
+}
+
+export function longer(
+  one: GroupLog | undefined,
+  other: GroupLog | undefined,
+): GroupLog | undefined {
+  return (other?.lastIndex ?? -1) > (one?.lastIndex ?? -1) ? other : one
 }

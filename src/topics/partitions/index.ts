@@ -4,7 +4,15 @@ export {
   openPartitionGroups,
   type PartitionGroups,
 } from './partition-groups.js'
+export { countRecords } from './records/record-batch.js'
+export { type Cut, type RecordSpan, SpanMeter } from './records/record-span.js'
 export type { Retention } from './records/record-store.js'
-export { type RestoredReplica, restoreReplicas } from './recovery/restored-replicas.js'
+export { type ReplicaCopy, readReplicaCopies } from './recovery/replica-copy.js'
+export {
+  type RecordRun,
+  type RecordSource,
+  type RestoredReplica,
+  restoreReplicas,
+} from './recovery/restored-replicas.js'
 export type { PartitionStatus, ReplicaCondition } from './status.js'
 export type { RemovalReason } from './storage.js'

@@ -16,6 +16,13 @@ import type { ExportRange } from './records/record-export.js'
 import type { ReadLimits, Retention } from './records/record-store.js'
 import { Rebuild } from './recovery/rebuild.js'
 import type { RebuildSources } from './recovery/rebuild-plan.js'
+import type { ReplicaCopy } from './recovery/replica-copy.js'
+import { followRestart, type Restart } from './recovery/restart.js'
+import {
+  fillReplicas,
+  type RecordSource,
+  type RestoredReplica,
+} from './recovery/restored-replicas.js'
 import type { Seed } from './recovery/stranded.js'
 import { maxTransfers } from './replica/catch-up.js'
 import { Replica } from './replica/replica.js'
@@ -44,6 +51,8 @@ export interface PartitionGroup {
   readonly joins?: boolean | undefined
   /** The metadata records a leader, so a replica without local data may have lost it. */
   readonly hadLeader?: boolean | undefined
+  /** Set if a recovery has restarted the group. */
+  readonly restart?: Restart | undefined
 }
 
 export type LeaderListener = (id: bigint, leaderId: MemberId, term: number) => void
@@ -148,6 +157,7 @@ export class PartitionGroups {
   start(group: PartitionGroup): Promise<void> {
     return this.#change(group.id, async () => {
       if (this.has(group.id)) return
+      if (this.#storage instanceof DiskStorage) await followRestart(this.#storage, group)
       const stored = await this.#storage.open(group)
       if (this.#closing !== undefined) throw new MetastoreError('server-stopped')
       if ('damage' in stored) this.#rebuild(group, stored.damage)
@@ -158,17 +168,29 @@ export class PartitionGroups {
   /** Stops the replica, if any, and removes its data. `reason` defaults to `deleted`. */
   remove(id: bigint, reason?: RemovalReason): Promise<void> {
     return this.#change(id, async () => {
-      // A rebuild may finish, and another begin, while this waits.
-      for (let rebuild = this.#rebuilds.get(id); rebuild; rebuild = this.#rebuilds.get(id)) {
-        await rebuild.close()
-        if (this.#rebuilds.get(id) === rebuild) this.#rebuilds.delete(id)
-      }
-      const replica = this.#replicas.get(id)
-      this.#replicas.delete(id)
-      this.#peers.changed(id)
-      await replica?.stop()
+      await this.#stop(id)
       await this.#storage.remove(id, reason)
     })
+  }
+
+  /** Stops the replica, if any, and keeps its data. */
+  stop(id: bigint): Promise<void> {
+    return this.#change(id, () => this.#stop(id))
+  }
+
+  /** What the disk has of a group that takes no appends. */
+  async copyOf(id: bigint): Promise<ReplicaCopy | undefined> {
+    return this.#storage instanceof DiskStorage ? this.#storage.copyOf(id) : undefined
+  }
+
+  /** Replaces stopped replicas with the records of `source`, and sets their data aside. */
+  async fill(replicas: readonly RestoredReplica[], source: RecordSource): Promise<void> {
+    const storage = this.#storage
+    invariant(storage instanceof DiskStorage, 'only a member with a disk has copies')
+    if (this.#closing !== undefined) throw new MetastoreError('server-stopped')
+    const cleared = Promise.all(replicas.map(({ id }) => this.remove(id, 'unexplained')))
+    const filled = cleared.then(() => fillReplicas(storage, replicas, source))
+    await Promise.all([filled, ...replicas.map(({ id }) => this.#change(id, () => filled))])
   }
 
   /**
@@ -321,6 +343,18 @@ export class PartitionGroups {
     this.#replicas.clear()
     await this.#presence.close()
     await this.#storage.close()
+  }
+
+  async #stop(id: bigint): Promise<void> {
+    // A rebuild may finish, and another begin, while this waits.
+    for (let rebuild = this.#rebuilds.get(id); rebuild; rebuild = this.#rebuilds.get(id)) {
+      await rebuild.close()
+      if (this.#rebuilds.get(id) === rebuild) this.#rebuilds.delete(id)
+    }
+    const replica = this.#replicas.get(id)
+    this.#replicas.delete(id)
+    this.#peers.changed(id)
+    await replica?.stop()
   }
 
   #change(id: bigint, change: () => Promise<void>): Promise<void> {

@@ -22,7 +22,7 @@ import type {
   SharedLogOptions,
 } from '../../consensus/wal/shared-log.js'
 import type { ReplicaDamage } from './damage.js'
-import { GroupLog } from './group-log.js'
+import { GroupLog, longer } from './group-log.js'
 import { LogEraser } from './log-eraser.js'
 import { RecordFiles } from './records/record-files.js'
 import { MemoryRecordStore, type RecordBatch } from './records/record-store.js'
@@ -32,6 +32,7 @@ import { findMissingRecords, scrubLog, scrubRecords } from './recovery/checks.js
 import { Inventory } from './recovery/inventory.js'
 import { KeptCopies } from './recovery/kept-copies.js'
 import { openLog } from './recovery/open-log.js'
+import { ReplicaCopy } from './recovery/replica-copy.js'
 import {
   type Remains,
   readableBatches,
@@ -293,9 +294,9 @@ export class DiskStorage implements PartitionStorage {
     if (checkpoint === undefined || hardState === undefined) {
       // Record files that the log does not know would be overwritten.
       await this.#keepAll(id)
-      return this.#create(id, newReplica(group), new Records(this.#filesOf(id)))
+      return this.#create(id, newReplica(group), new Records(this.filesOf(id)))
     }
-    const records = new Records(this.#filesOf(id), checkpoint.state)
+    const records = new Records(this.filesOf(id), checkpoint.state)
     // The log already shows that the replica exists, so a full disk need not keep it from starting.
     await this.#list(id).catch(() => {})
     return {
@@ -321,7 +322,7 @@ export class DiskStorage implements PartitionStorage {
       return setReplicaAside(this.#fileSystem, folder, this.#groups.get(id))
     })
     const replica = newReplica({ id, replicas: [], joins: true })
-    return this.#create(id, replica, new Records(this.#filesOf(id)))
+    return this.#create(id, replica, new Records(this.filesOf(id)))
   }
 
   async markRebuilt(id: bigint, salvagedLog?: GroupLog): Promise<void> {
@@ -341,6 +342,14 @@ export class DiskStorage implements PartitionStorage {
     })
   }
 
+  /** Returns undefined if nothing is stored of the group. */
+  async copyOf(id: bigint): Promise<ReplicaCopy | undefined> {
+    if (!this.#inventory.replicas.has(id) || this.#quarantined.has(id)) return undefined
+    const isDamaged = this.#inventory.markOf(id) !== undefined
+    const log = isDamaged ? await this.#longestLogOf(id) : this.#groups.get(id)
+    return new ReplicaCopy(this.#fileSystem, this.#recordsOf(id), log, isDamaged)
+  }
+
   /** Bypasses `#fileWork`, or members that salvage from each other could deadlock. */
   readableBatches(id: bigint, includesAside: boolean): AsyncIterator<RecordBatch> {
     return readableBatches(this.#fileSystem, this.#recordsOf(id), includesAside)
@@ -357,7 +366,7 @@ export class DiskStorage implements PartitionStorage {
     const checkpoint = { index, term: 1, configuration: configurationOf(replicas) }
     const hardState = { ...initialHardState, term, commit: index }
     const replica = { isNew: false, checkpoint, hardState, entries: [] }
-    const stored = await this.#create(id, replica, new Records(this.#filesOf(id), records.state))
+    const stored = await this.#create(id, replica, new Records(this.filesOf(id), records.state))
     await this.markRebuilt(id, log)
     return stored
   }
@@ -555,7 +564,8 @@ export class DiskStorage implements PartitionStorage {
     return result as T
   }
 
-  #filesOf(id: bigint): RecordFiles {
+  /** Replaces the files of the group's previous replica. */
+  filesOf(id: bigint): RecordFiles {
     const files: RecordFiles = new RecordFiles(this.#fileSystem, this.#recordsOf(id), {
       maxFileBytes: this.#recordFileBytes,
       onDamage: (damage) => {
@@ -569,10 +579,6 @@ export class DiskStorage implements PartitionStorage {
   #recordsOf(id: bigint): string {
     return join(this.#directory, 'records', toHexId(id))
   }
-}
-
-function longer(one: GroupLog | undefined, other: GroupLog | undefined): GroupLog | undefined {
-  return (other?.lastIndex ?? -1) > (one?.lastIndex ?? -1) ? other : one
 }
 
 /**

@@ -65,6 +65,7 @@ export interface PeerClusterRequest {
   mayBeRemoved?: boolean | undefined
   wantsRecoveryOffer?: boolean | undefined
   strandedOffer?: string | undefined
+  wantsLineages?: boolean | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -82,6 +83,7 @@ export const PeerClusterRequest: PeerClusterRequestCodec = {
     mayBeRemoved: init.mayBeRemoved,
     wantsRecoveryOffer: init.wantsRecoveryOffer,
     strandedOffer: init.strandedOffer,
+    wantsLineages: init.wantsLineages,
   }),
   encode: (message: PeerClusterRequest) => {
     const writer = messageWriter.begin()
@@ -103,6 +105,7 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
   let mayBeRemoved: boolean | undefined
   let wantsRecoveryOffer: boolean | undefined
   let strandedOffer: string | undefined
+  let wantsLineages: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -133,6 +136,9 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
       case 74:
         strandedOffer = reader.string()
         break
+      case 80:
+        wantsLineages = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -147,10 +153,12 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
     mayBeRemoved,
     wantsRecoveryOffer,
     strandedOffer,
+    wantsLineages,
   }
 }
 
 function writePeerClusterRequest(message: PeerClusterRequest, writer: Writer): void {
+  if (message.wantsLineages !== undefined) writer.bool(80, message.wantsLineages)
   if (message.strandedOffer !== undefined) writer.string(74, message.strandedOffer)
   if (message.wantsRecoveryOffer !== undefined) writer.bool(64, message.wantsRecoveryOffer)
   if (message.mayBeRemoved !== undefined) writer.bool(56, message.mayBeRemoved)
@@ -177,6 +185,7 @@ export interface PeerCluster {
   history?: PeerHistory | undefined
   recovery?: PeerRecovery | undefined
   recoveryOffer?: string | undefined
+  lineages?: PeerLineages | undefined
 }
 
 export const PeerCluster: MessageCodec<PeerCluster> = {
@@ -194,6 +203,7 @@ export const PeerCluster: MessageCodec<PeerCluster> = {
     history: init.history,
     recovery: init.recovery,
     recoveryOffer: init.recoveryOffer,
+    lineages: init.lineages,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -218,6 +228,7 @@ function readPeerCluster(reader: Reader): PeerCluster {
   let history: PeerHistory | undefined
   let recovery: PeerRecovery | undefined
   let recoveryOffer: string | undefined
+  let lineages: PeerLineages | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -275,6 +286,13 @@ function readPeerCluster(reader: Reader): PeerCluster {
       case 250:
         recoveryOffer = reader.string()
         break
+      case 258: {
+        const outer = reader.enter()
+        reader.once(lineages)
+        lineages = readPeerLineages(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -292,10 +310,16 @@ function readPeerCluster(reader: Reader): PeerCluster {
     history,
     recovery,
     recoveryOffer,
+    lineages,
   }
 }
 
 function writePeerCluster(message: PeerCluster, writer: Writer): void {
+  if (message.lineages !== undefined) {
+    const mark = writer.mark()
+    writePeerLineages(message.lineages, writer)
+    writer.message(258, mark)
+  }
   if (message.recoveryOffer !== undefined) writer.string(250, message.recoveryOffer)
   if (message.recovery !== undefined) {
     const mark = writer.mark()
@@ -328,6 +352,101 @@ function writePeerCluster(message: PeerCluster, writer: Writer): void {
     writer.message(18, mark)
   }
   if (message.clusterId !== 0n) writer.id(8, message.clusterId)
+}
+
+export interface PeerLineages {
+  partitions: readonly PeerLineage[]
+}
+
+export const PeerLineages: MessageCodec<PeerLineages> = {
+  name: 'metastore.v1.PeerLineages',
+  create: (init = {}) => ({
+    partitions: init.partitions ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePeerLineages(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPeerLineages(new Reader(bytes)),
+  read: readPeerLineages,
+  write: writePeerLineages,
+}
+
+function readPeerLineages(reader: Reader): PeerLineages {
+  const partitions: PeerLineage[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        partitions.push(readPeerLineage(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    partitions,
+  }
+}
+
+function writePeerLineages(message: PeerLineages, writer: Writer): void {
+  for (let index = message.partitions.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writePeerLineage(message.partitions[index] as PeerLineage, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface PeerLineage {
+  groupId: bigint
+  lineage: Buffer
+}
+
+export const PeerLineage: MessageCodec<PeerLineage> = {
+  name: 'metastore.v1.PeerLineage',
+  create: (init = {}) => ({
+    groupId: init.groupId ?? 0n,
+    lineage: init.lineage ?? emptyBuffer,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePeerLineage(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPeerLineage(new Reader(bytes)),
+  read: readPeerLineage,
+  write: writePeerLineage,
+}
+
+function readPeerLineage(reader: Reader): PeerLineage {
+  let groupId = 0n
+  let lineage = emptyBuffer
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        groupId = reader.unsignedId()
+        break
+      case 18:
+        lineage = reader.bytes()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    groupId,
+    lineage,
+  }
+}
+
+function writePeerLineage(message: PeerLineage, writer: Writer): void {
+  if (message.lineage.length > 0) writer.bytes(18, message.lineage)
+  if (message.groupId !== 0n) writer.id(8, message.groupId)
 }
 
 export interface PeerRecovery {

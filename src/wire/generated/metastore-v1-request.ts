@@ -17,6 +17,7 @@ import { HashKVRequest } from './etcdserverpb-maintenance.js'
 import { GetClientActivityRequest } from './metastore-v1-admin.js'
 import {
   AppendRequest,
+  Broker,
   ExportRecordsRequest,
   ImpairedReplica,
   ReadRequest,
@@ -943,6 +944,8 @@ export interface BrokerRequest {
   impairments?: ImpairmentsRequest | undefined
   acceptLoss?: TopicAt | undefined
   wait?: WaitRequest | undefined
+  copies?: CopiesRequest | undefined
+  resume?: ResumeRequest | undefined
   groupId: bigint
   roomBytes: number
   admission?: Admission | undefined
@@ -965,6 +968,8 @@ export const BrokerRequest: BrokerRequestCodec = {
     impairments: init.impairments,
     acceptLoss: init.acceptLoss,
     wait: init.wait,
+    copies: init.copies,
+    resume: init.resume,
     groupId: init.groupId ?? 0n,
     roomBytes: init.roomBytes ?? 0,
     admission: init.admission,
@@ -991,6 +996,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
   let impairments: ImpairmentsRequest | undefined
   let acceptLoss: TopicAt | undefined
   let wait: WaitRequest | undefined
+  let copies: CopiesRequest | undefined
+  let resume: ResumeRequest | undefined
   let groupId = 0n
   let roomBytes = 0
   let admission: Admission | undefined
@@ -1011,6 +1018,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         impairments = undefined
         acceptLoss = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1027,6 +1036,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         impairments = undefined
         acceptLoss = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1041,6 +1052,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         impairments = undefined
         acceptLoss = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         break
       case 34: {
         const outer = reader.enter()
@@ -1055,6 +1068,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         impairments = undefined
         acceptLoss = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1071,6 +1086,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         impairments = undefined
         acceptLoss = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1087,6 +1104,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         impairments = undefined
         acceptLoss = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1103,6 +1122,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         impairments = undefined
         acceptLoss = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1119,6 +1140,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         exportRecords = undefined
         acceptLoss = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1135,6 +1158,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         exportRecords = undefined
         impairments = undefined
         wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1151,6 +1176,44 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         exportRecords = undefined
         impairments = undefined
         acceptLoss = undefined
+        copies = undefined
+        resume = undefined
+        reader.leave(outer)
+        break
+      }
+      case 202: {
+        const outer = reader.enter()
+        reader.once(copies)
+        copies = readCopiesRequest(reader)
+        append = undefined
+        read = undefined
+        targetId = undefined
+        started = undefined
+        stopped = undefined
+        quorum = undefined
+        exportRecords = undefined
+        impairments = undefined
+        acceptLoss = undefined
+        wait = undefined
+        resume = undefined
+        reader.leave(outer)
+        break
+      }
+      case 210: {
+        const outer = reader.enter()
+        reader.once(resume)
+        resume = readResumeRequest(reader)
+        append = undefined
+        read = undefined
+        targetId = undefined
+        started = undefined
+        stopped = undefined
+        quorum = undefined
+        exportRecords = undefined
+        impairments = undefined
+        acceptLoss = undefined
+        wait = undefined
+        copies = undefined
         reader.leave(outer)
         break
       }
@@ -1185,6 +1248,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
     impairments,
     acceptLoss,
     wait,
+    copies,
+    resume,
     groupId,
     roomBytes,
     admission,
@@ -1193,6 +1258,16 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
 }
 
 function writeBrokerRequest(message: BrokerRequest, writer: Writer): void {
+  if (message.resume !== undefined) {
+    const mark = writer.mark()
+    writeResumeRequest(message.resume, writer)
+    writer.message(210, mark)
+  }
+  if (message.copies !== undefined) {
+    const mark = writer.mark()
+    writeCopiesRequest(message.copies, writer)
+    writer.message(202, mark)
+  }
   if (message.topic !== undefined) writer.string(194, message.topic)
   if (message.admission !== undefined) {
     const mark = writer.mark()
@@ -1431,6 +1506,449 @@ export const BrokerDone: MessageCodec<BrokerDone> = {
 function readBrokerDone(reader: Reader): BrokerDone {
   while (reader.more()) reader.skip(reader.tag())
   return {}
+}
+
+export interface CopiesRequest {
+  groups: readonly GroupName[]
+  revision: number
+}
+
+export const CopiesRequest: MessageCodec<CopiesRequest> = {
+  name: 'metastore.v1.CopiesRequest',
+  create: (init = {}) => ({
+    groups: init.groups ?? [],
+    revision: init.revision ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeCopiesRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readCopiesRequest(new Reader(bytes)),
+  read: readCopiesRequest,
+  write: writeCopiesRequest,
+}
+
+function readCopiesRequest(reader: Reader): CopiesRequest {
+  const groups: GroupName[] = []
+  let revision = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        groups.push(readGroupName(reader))
+        reader.leave(outer)
+        break
+      }
+      case 16:
+        revision = reader.uint64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    groups,
+    revision,
+  }
+}
+
+function writeCopiesRequest(message: CopiesRequest, writer: Writer): void {
+  if (message.revision !== 0) writer.uint64(16, message.revision)
+  for (let index = message.groups.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeGroupName(message.groups[index] as GroupName, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface GroupName {
+  groupId: bigint
+}
+
+export const GroupName: MessageCodec<GroupName> = {
+  name: 'metastore.v1.GroupName',
+  create: (init = {}) => ({
+    groupId: init.groupId ?? 0n,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeGroupName(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readGroupName(new Reader(bytes)),
+  read: readGroupName,
+  write: writeGroupName,
+}
+
+function readGroupName(reader: Reader): GroupName {
+  let groupId = 0n
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        groupId = reader.unsignedId()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    groupId,
+  }
+}
+
+function writeGroupName(message: GroupName, writer: Writer): void {
+  if (message.groupId !== 0n) writer.id(8, message.groupId)
+}
+
+export interface CopiesResponse {
+  copies: readonly PartitionCopy[]
+}
+
+export const CopiesResponse: MessageCodec<CopiesResponse> = {
+  name: 'metastore.v1.CopiesResponse',
+  create: (init = {}) => ({
+    copies: init.copies ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeCopiesResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readCopiesResponse(new Reader(bytes)),
+  read: readCopiesResponse,
+  write: writeCopiesResponse,
+}
+
+function readCopiesResponse(reader: Reader): CopiesResponse {
+  const copies: PartitionCopy[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        copies.push(readPartitionCopy(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    copies,
+  }
+}
+
+function writeCopiesResponse(message: CopiesResponse, writer: Writer): void {
+  for (let index = message.copies.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writePartitionCopy(message.copies[index] as PartitionCopy, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface PartitionCopy {
+  groupId: bigint
+  source: string
+  ownerId: bigint
+  isWitness: boolean
+  lastIndex: number
+  term: number
+  voterSets: readonly VoterSet[]
+  firstOffset: number
+  committedOffset: number
+  endOffset: number
+  missing: number
+  lastMs: number
+}
+
+export const PartitionCopy: MessageCodec<PartitionCopy> = {
+  name: 'metastore.v1.PartitionCopy',
+  create: (init = {}) => ({
+    groupId: init.groupId ?? 0n,
+    source: init.source ?? '',
+    ownerId: init.ownerId ?? 0n,
+    isWitness: init.isWitness ?? false,
+    lastIndex: init.lastIndex ?? 0,
+    term: init.term ?? 0,
+    voterSets: init.voterSets ?? [],
+    firstOffset: init.firstOffset ?? 0,
+    committedOffset: init.committedOffset ?? 0,
+    endOffset: init.endOffset ?? 0,
+    missing: init.missing ?? 0,
+    lastMs: init.lastMs ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePartitionCopy(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPartitionCopy(new Reader(bytes)),
+  read: readPartitionCopy,
+  write: writePartitionCopy,
+}
+
+function readPartitionCopy(reader: Reader): PartitionCopy {
+  let groupId = 0n
+  let source = ''
+  let ownerId = 0n
+  let isWitness = false
+  let lastIndex = 0
+  let term = 0
+  const voterSets: VoterSet[] = []
+  let firstOffset = 0
+  let committedOffset = 0
+  let endOffset = 0
+  let missing = 0
+  let lastMs = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        groupId = reader.unsignedId()
+        break
+      case 18:
+        source = reader.string()
+        break
+      case 24:
+        ownerId = reader.unsignedId()
+        break
+      case 32:
+        isWitness = reader.bool()
+        break
+      case 40:
+        lastIndex = reader.uint64()
+        break
+      case 48:
+        term = reader.uint64()
+        break
+      case 58: {
+        const outer = reader.enter()
+        voterSets.push(readVoterSet(reader))
+        reader.leave(outer)
+        break
+      }
+      case 64:
+        firstOffset = reader.int64()
+        break
+      case 72:
+        committedOffset = reader.int64()
+        break
+      case 80:
+        endOffset = reader.int64()
+        break
+      case 88:
+        missing = reader.int64()
+        break
+      case 96:
+        lastMs = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    groupId,
+    source,
+    ownerId,
+    isWitness,
+    lastIndex,
+    term,
+    voterSets,
+    firstOffset,
+    committedOffset,
+    endOffset,
+    missing,
+    lastMs,
+  }
+}
+
+function writePartitionCopy(message: PartitionCopy, writer: Writer): void {
+  if (message.lastMs !== 0) writer.int64(96, message.lastMs)
+  if (message.missing !== 0) writer.int64(88, message.missing)
+  if (message.endOffset !== 0) writer.int64(80, message.endOffset)
+  if (message.committedOffset !== 0) writer.int64(72, message.committedOffset)
+  if (message.firstOffset !== 0) writer.int64(64, message.firstOffset)
+  for (let index = message.voterSets.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeVoterSet(message.voterSets[index] as VoterSet, writer)
+    writer.message(58, mark)
+  }
+  if (message.term !== 0) writer.uint64(48, message.term)
+  if (message.lastIndex !== 0) writer.uint64(40, message.lastIndex)
+  if (message.isWitness) writer.bool(32, message.isWitness)
+  if (message.ownerId !== 0n) writer.id(24, message.ownerId)
+  if (message.source !== '') writer.string(18, message.source)
+  if (message.groupId !== 0n) writer.id(8, message.groupId)
+}
+
+export interface VoterSet {
+  voters: readonly Broker[]
+}
+
+export const VoterSet: MessageCodec<VoterSet> = {
+  name: 'metastore.v1.VoterSet',
+  create: (init = {}) => ({
+    voters: init.voters ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeVoterSet(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readVoterSet(new Reader(bytes)),
+  read: readVoterSet,
+  write: writeVoterSet,
+}
+
+function readVoterSet(reader: Reader): VoterSet {
+  const voters: Broker[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        voters.push(Broker.read(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    voters,
+  }
+}
+
+function writeVoterSet(message: VoterSet, writer: Writer): void {
+  for (let index = message.voters.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    Broker.write(message.voters[index] as Broker, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface ResumeRequest {
+  choices: readonly ChosenCopy[]
+  revision: number
+}
+
+export const ResumeRequest: MessageCodec<ResumeRequest> = {
+  name: 'metastore.v1.ResumeRequest',
+  create: (init = {}) => ({
+    choices: init.choices ?? [],
+    revision: init.revision ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeResumeRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readResumeRequest(new Reader(bytes)),
+  read: readResumeRequest,
+  write: writeResumeRequest,
+}
+
+function readResumeRequest(reader: Reader): ResumeRequest {
+  const choices: ChosenCopy[] = []
+  let revision = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        choices.push(readChosenCopy(reader))
+        reader.leave(outer)
+        break
+      }
+      case 16:
+        revision = reader.uint64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    choices,
+    revision,
+  }
+}
+
+function writeResumeRequest(message: ResumeRequest, writer: Writer): void {
+  if (message.revision !== 0) writer.uint64(16, message.revision)
+  for (let index = message.choices.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeChosenCopy(message.choices[index] as ChosenCopy, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface ChosenCopy {
+  copy: PartitionCopy | undefined
+  term: number
+  isComplete: boolean
+}
+
+export const ChosenCopy: MessageCodec<ChosenCopy> = {
+  name: 'metastore.v1.ChosenCopy',
+  create: (init = {}) => ({
+    copy: init.copy,
+    term: init.term ?? 0,
+    isComplete: init.isComplete ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeChosenCopy(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readChosenCopy(new Reader(bytes)),
+  read: readChosenCopy,
+  write: writeChosenCopy,
+}
+
+function readChosenCopy(reader: Reader): ChosenCopy {
+  let copy: PartitionCopy | undefined
+  let term = 0
+  let isComplete = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(copy)
+        copy = readPartitionCopy(reader)
+        reader.leave(outer)
+        break
+      }
+      case 16:
+        term = reader.uint64()
+        break
+      case 24:
+        isComplete = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    copy,
+    term,
+    isComplete,
+  }
+}
+
+function writeChosenCopy(message: ChosenCopy, writer: Writer): void {
+  if (message.isComplete) writer.bool(24, message.isComplete)
+  if (message.term !== 0) writer.uint64(16, message.term)
+  if (message.copy !== undefined) {
+    const mark = writer.mark()
+    writePartitionCopy(message.copy, writer)
+    writer.message(10, mark)
+  }
 }
 
 export interface ImpairmentsRequest {

@@ -43,7 +43,7 @@ const recovered = (givenUp = []) =>
 test('consent covers one history, up to one position', () => {
   const source = recovered([history(at(20))])
   expect(covers(source, history(at(20)))).toBe(true)
-  for (const more of [{ end: at(21) }, { forkId: '2' }, { origins: ['y'] }, { hasTopics: true }])
+  for (const more of [{ end: at(21) }, { forkId: '2' }, { origins: ['y'] }])
     expect(covers(source, history(at(20), more))).toBe(false)
 })
 
@@ -132,7 +132,7 @@ const dimensions = {
     old: own('o', history()),
     new: own('on', history(at(20))),
     forked: own('of', forced(11), { members: [members[0]] }),
-    topics: own('oT', history(at(10), { hasTopics: true })),
+    topics: own('o', history(at(10), { hasTopics: true })),
     removed: own('o', history(), { isRemoved: true }),
     empty: { kind: 'empty' },
     damaged: { kind: 'damaged' },
@@ -215,7 +215,9 @@ function decide(given: Case) {
     peers: [values.peer],
     backup: values.backup && { ...values.backup, location: '/backup', isContinuous: true },
     named:
-      given.from === 'snapshot' ? { point: { kind: 'latest' }, position: at(0, 0, 5) } : undefined,
+      given.from === 'snapshot'
+        ? { kind: 'snapshot', point: { kind: 'latest' }, position: at(0, 0, 5) }
+        : undefined,
   }
   return { values, plan: planRecovery(facts as RecoveryFacts) }
 }
@@ -225,7 +227,7 @@ test.each<[Case, string]>([
   [{ backup: 'old' }, 'seed local'],
   [{ backup: 'new' }, 'seed backup'],
   [{ backup: 'new', from: 'local' }, 'seed local'],
-  [{ backup: 'new', local: 'topics' }, 'choose'],
+  [{ backup: 'new', local: 'topics' }, 'seed backup'],
   [{ backup: 'new', local: 'forked' }, 'choose'],
   [{ backup: 'old', local: 'forked' }, 'nothing'],
   [{ backup: 'old', local: 'damaged' }, 'seed backup'],
@@ -264,7 +266,8 @@ test.each(['backup', 'snapshot'] as const)(
   'a restore from a %s says beforehand what else it gives up',
   (from) => {
     const { givesUp } = decide({ from, local: 'topics', backup: 'claimed' }).plan
-    expect(givesUp.join('\n')).toMatch(/^all topic records.*\nthe recovery that member c began/m)
+    expect(givesUp.join('\n')).toMatch(/^the recovery that member c began/m)
+    expect(givesUp.some((loss) => loss.startsWith('all topic records'))).toBe(from === 'snapshot')
   },
 )
 

@@ -32,6 +32,7 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
   const { site, oracle, operator } = stage
   for (const name of site.names) site.launch(name)
   await site.settle(30_000)
+  if (site.has('topics')) await oracle.records.create('a')
   if (site.has('users')) await addUsers(site)
   await oracle.observe()
   while (site.has('backup') && site.backup.held.length === 0) {
@@ -41,6 +42,7 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
   }
   for (const step of ['save', ...scenario.steps]) {
     site.note(step)
+    if (site.has('topics')) await site.backup.audit()
     const [name, ...operands] = step.split(' ')
     await steps[name].run(stage, ...operands)
     oracle.ledger.noteStops()

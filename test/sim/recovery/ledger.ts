@@ -16,6 +16,8 @@ export interface Era {
     readonly published: number | undefined
     /** The erased eras of which it could find no write either. */
     readonly traceless: readonly Era[]
+    /** A time by which the revision that the operator has returned to was over. */
+    readonly untilMs: number | undefined
   }
   /** Whether the backup has no record of its start: it was read-only then, or an earlier copy has replaced it. */
   isErased?: boolean
@@ -41,7 +43,12 @@ export interface DiskRecord {
   /** Whether the operator has chosen the cluster's data over these keys. */
   isWaived?: boolean
   /** Set once `recover` may have changed the disk. */
-  prepared?: { promised?: readonly string[]; hadBackup: boolean; isIdle?: boolean }
+  prepared?: {
+    promised?: readonly string[]
+    hadBackup: boolean
+    isIdle?: boolean
+    untilMs?: number
+  }
   /** The backup's losses when `recover` ran here, and could write to it. */
   offered?: number
 }
@@ -142,6 +149,10 @@ export class Ledger {
     const source = (from === 'local' ? disk.keys : site.backup.held).filter(
       (key) => this.writes.get(key)?.revision <= last,
     )
+    if (isDone)
+      disk.prepared.untilMs = [...this.writes.values()].find(
+        ({ revision }) => revision === last + 1,
+      )?.atMs
     const isKnown = from === 'local' ? !disk.isWaived : hadBackup
     if (isDone && isKnown) disk.prepared.promised = source
     const seen = site.names
@@ -183,14 +194,14 @@ export class Ledger {
       if (!isWaived && (isReachable || (isReadable && offered === backup.losses)))
         findable.set(other, keys)
     }
-    const { promised, hadBackup } = disk.prepared
+    const { promised, hadBackup, untilMs } = disk.prepared
     const published =
       hadBackup && isSteady && backup.access === 'working' ? backup.losses : undefined
     const traced = [...disk.keys, ...[...findable.values()].flat()]
       .flatMap((key) => this.writes.get(key)?.era ?? [])
       .flatMap((era) => [era, ...era.ancestors])
     const traceless = this.eras.filter((era) => era.isErased && !traced.includes(era))
-    disk.era = { beganMs: nowMs, recovery: { findable, promised, published, traceless } }
+    disk.era = { beganMs: nowMs, recovery: { findable, promised, published, traceless, untilMs } }
     disk.prepared = undefined
     this.eras.push(disk.era)
   }

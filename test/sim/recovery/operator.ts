@@ -26,6 +26,13 @@ export class Operator {
       const result = await site.recoverOn(site.machine(name), site.flagsOf(name), request)
       site.note(`  recover ${name} ${JSON.stringify(request)}: ${printed(result).join(' | ')}`)
       oracle.ledger.recordRun(name, request, result)
+      if (result.isDone || !result.plan) {
+        const kept = [...oracle.ledger.writes.values()].filter(
+          ({ revision }) => revision <= request.to?.revision,
+        )
+        const last = kept.sort((x, y) => y.revision - x.revision || x.atMs - y.atMs)[0]
+        oracle.records.recordRun(name, result.plan?.givesUp ?? [], request.to && (last?.atMs ?? 0))
+      }
       if (starts && succeeded(result)) site.launch(name)
       return result
     })
@@ -76,6 +83,7 @@ export class Operator {
         if (replace) {
           // The ledger keeps the disk's writes, which the cluster must still have.
           site.machine(name).wipeDisk()
+          oracle.records.forget(name)
           site.launch(name, ...replace[1].split(' '))
           await this.#look(5000, [name])
           continue
@@ -85,7 +93,7 @@ export class Operator {
         await this.#follow(name, (isStuck && requestIn(site.adviceOf(name))) || {})
       }
       obstacle = await this.#checkStatus()
-      if (obstacle === undefined) return
+      if (obstacle === undefined) return site.has('topics') ? oracle.observe() : undefined
       site.note(`  ${obstacle}`)
     }
     oracle.report(6, 'the printed steps never end', obstacle)
@@ -155,6 +163,8 @@ export class Operator {
         return site.stop(site.names).then(() => obstacle)
       if (waitMs > 4000 && findings.some(({ id }) => id === 'member-unreachable'))
         await this.#removeLeftovers()
+      if (waitMs > 4000 && findings.some(({ id }) => id === 'partitions-lost'))
+        await oracle.records.acceptLosses('a')
       if (waitMs > 32_000) return obstacle
       await site.wait(waitMs)
     }

@@ -1,6 +1,7 @@
 import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
 import { writtenRange } from './backup.js'
 import { type Group, Ledger } from './ledger.js'
+import { RecordOracle } from './records.js'
 import { type Evidence, rules } from './rules.js'
 import type { CommandResult, Site } from './site.js'
 
@@ -11,6 +12,7 @@ const graceMs = 40_000
 /** Acts as the clients, keeps the ledger, and applies the rules. */
 export class Oracle {
   readonly ledger: Ledger
+  readonly records: RecordOracle
   /** The first instance of each kind of violation. The run continues, so that none hides another. */
   readonly violations = new Map<string, string>()
   groups: Group[] = []
@@ -20,6 +22,8 @@ export class Oracle {
   constructor(site: Site) {
     this.#site = site
     this.ledger = new Ledger(site)
+    this.records = new RecordOracle(site, (...violation) => this.report(...violation))
+    site.onMoved = (name, id) => this.records.removed(name, id)
   }
 
   get serving(): string[] {
@@ -57,8 +61,9 @@ export class Oracle {
           this.ledger.disks.set(name, { keys, era, id, voters: await site.voters(name) })
         }
       }
-      if (!isSuspect) return
+      if (!isSuspect) break
     }
+    if (site.has('topics')) await this.records.observe(this.groups)
   }
 
   #evidence(rule: number): Evidence {

@@ -1,7 +1,10 @@
 import { vi } from 'vitest'
 import * as succession from '../../../src/archive/format/catalogue/succession.js'
+import * as moment from '../../../src/archive/replay/moment.js'
+import * as offsets from '../../../src/base/keys/consumer-offsets.js'
 import * as compare from '../../../src/member/ancestry/compare.js'
 import * as backupUrls from '../../../src/member/backup/backup-urls.js'
+import { DataCopies } from '../../../src/member/data-directory/data-copies.js'
 import * as parents from '../../../src/member/install/restore/restore-parent.js'
 import * as actions from '../../../src/member/recover/actions.js'
 import * as startCheck from '../../../src/member/recover/check-start.js'
@@ -9,6 +12,7 @@ import * as access from '../../../src/member/recover/plan-access.js'
 import * as planner from '../../../src/member/recover/plan-recovery.js'
 import * as records from '../../../src/member/recover/records.js'
 import { RecoveryProgress } from '../../../src/member/report/recovery-progress.js'
+import * as sources from '../../../src/topics/controller/recovery/choose-source.js'
 import type { ExplorerBug } from '../run/exploration.js'
 
 /** One for each rule. Most replace a module's function, which only Vitest can do. */
@@ -84,6 +88,31 @@ export const recoveryBugs: readonly ExplorerBug[] = [
     steps: '1 backup keys: rebuild 1',
     violation: 'rule 10, a member that is ready does not start',
     inject: () => vi.spyOn(startCheck, 'checkStart').mockResolvedValue({ warnings: [] }),
+  },
+  {
+    name: 'a partition waits for no machine',
+    steps: '3 topics: kill a, wait, blackout, recover a local, wait, recover b cluster',
+    violation: 'rule 11, a partition does not wait for a better copy',
+    inject: () => vi.spyOn(sources, 'isVouched').mockReturnValue(true),
+  },
+  {
+    name: 'a joining member brings no partitions',
+    steps: '3 topics: blackout, recover a local',
+    violation: 'rule 11, a member drops its records unasked',
+    inject: () => vi.spyOn(DataCopies.prototype, 'numbers').mockResolvedValue([]),
+  },
+  {
+    name: 'going back in time keeps the later records',
+    steps: '3 backup topics: wait, wait, blackout, recover a to',
+    violation: 'rule 12, a record from after the chosen moment returns',
+    inject: () => vi.spyOn(moment, 'lastMomentOf').mockResolvedValue(undefined),
+  },
+  {
+    name: 'a recovery leaves consumers ahead',
+    steps:
+      '3 topics: replicas 3, replicas 4, wait, kill b, wait, blackout, wipe c, recover a local',
+    violation: 'rule 13, a consumer skips records',
+    inject: () => vi.spyOn(offsets, 'withOffsetsUpTo').mockReturnValue(undefined),
   },
 ]
 

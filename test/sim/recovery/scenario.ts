@@ -19,6 +19,7 @@ export function drawScenario(seed: number, members?: number): Scenario {
   if (below(3) > 0) chosen.push('auto')
   if (below(3) === 0) chosen.push('wal')
   if (seed % 4 === 0) chosen.push('users')
+  if (seed % 3 === 0) chosen.push('topics')
   const names = namesOf(size)
   const one = () => pick(names)
   const some = () => names.filter(() => below(2) === 0).join('') || one()

@@ -4,6 +4,7 @@ import {
   type RecoveryRequest,
   recover,
 } from '../../../src/member/recover/recover.js'
+import type { PartitionGroups } from '../../../src/topics/partitions/index.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import {
@@ -16,8 +17,8 @@ import {
 import { MachineDisk } from '../world/machine-disk.js'
 import { Backup, keyFile } from './backup.js'
 
-/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, and users. */
-export const features = ['backup', 'keys', 'auto', 'wal', 'users'] as const
+/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, users, and topics. */
+export const features = ['backup', 'keys', 'auto', 'wal', 'users', 'topics'] as const
 export type Feature = (typeof features)[number]
 
 export interface Setup {
@@ -45,6 +46,9 @@ export class Site {
   readonly launches = new Map<string, { atMs: number; logged: number }>()
   /** Called at the moment that a member opens its client port. */
   onOpen: (name: string) => void = () => {}
+  /** Called when a member deletes a replica that has moved to another. */
+  onMoved: (name: string, groupId: bigint) => void = () => {}
+  readonly #partitions = new WeakMap<object, PartitionGroups>()
   readonly #hosts = new Map<string, string>()
   readonly #ports = new Map<string, unknown>()
   #cutOff: readonly string[] = []
@@ -102,6 +106,7 @@ export class Site {
     if (this.has('auto')) flags.push('--auto-replace', '--auto-promote')
     if (!this.has('backup')) return flags
     if (this.has('auto')) flags.push('--restore-if-empty')
+    if (this.has('topics')) flags.push('--backup-include-records')
     if (this.has('keys')) flags.push(`--backup-key-file=${keyFile}`)
     flags.push(`--backup-directory=${this.backupUrl}`, '--backup-continuous')
     return [...flags, '--backup-segment-interval=1s']
@@ -112,7 +117,20 @@ export class Site {
     if (machine.process) return
     this.backup.giveKeys(machine.disk)
     this.launches.set(name, { atMs: this.nowMs, logged: this.cluster.logs(machine.name).length })
-    machine.start([...this.flagsOf(name), ...flags], { tuning })
+    const wrapPartitions = (groups: PartitionGroups) => {
+      const remove = groups.remove.bind(groups)
+      groups.remove = (id, reason) => {
+        if (reason !== 'unexplained') this.onMoved(name, id)
+        return remove(id, reason)
+      }
+      if (machine.process) this.#partitions.set(machine.process, groups)
+      return groups
+    }
+    machine.start([...this.flagsOf(name), ...flags], { tuning: { ...tuning, wrapPartitions } })
+  }
+
+  partitionsOf(name: string): PartitionGroups | undefined {
+    return this.#partitions.get(this.machine(name).process)
   }
 
   async stop(names: Iterable<string>): Promise<void> {

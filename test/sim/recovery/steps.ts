@@ -52,10 +52,12 @@ export const steps: Record<string, Step> = {
     for (const name of names) {
       site.machine(name).wipeDisk()
       oracle.ledger.forget(name)
+      oracle.records.forget(name)
     }
   }),
   save: step(1, [], ({ site, oracle, images }) => {
     site.backup.save()
+    oracle.records.save()
     oracle.ledger.savedEras = oracle.ledger.eras.length
     for (const [name, record] of oracle.ledger.disks)
       images.set(name, { disk: site.copyOf(site.machine(name).disk), record: { ...record } })
@@ -66,6 +68,7 @@ export const steps: Record<string, Step> = {
     site.machine(name).disk = site.copyOf(disk)
     for (const key of oracle.ledger.disks.get(name).keys)
       if (!record.keys.includes(key)) oracle.ledger.retracted.add(key)
+    oracle.records.revert(name)
     oracle.ledger.disks.set(name, { ...record, isOld: true, offered: undefined })
   }),
   damage: step(2, ['one'], (stage, name) => {
@@ -89,6 +92,25 @@ export const steps: Record<string, Step> = {
   'move-backup': step(1, [], moveBackup, 'backup'),
   'clone-own-url': step(1, ['one', 'count'], cloneWithOwnUrl, 'backup'),
   'change-key': step(20, ['some'], changeKey, 'keys'),
+
+  reassign: step(
+    5,
+    ['one'],
+    ({ oracle }, name) => oracle.records.reassign(oracle.serving[0], name),
+    'topics',
+  ),
+  replicas: step(
+    5,
+    ['count'],
+    ({ oracle }, count) => oracle.records.resize(oracle.serving[0], Number(count)),
+    'topics',
+  ),
+  'recreate-topic': step(
+    3,
+    [],
+    ({ oracle }) => oracle.records.create(oracle.serving[0], ['solo']),
+    'topics',
+  ),
 
   recover: step(8, ['one', 'source'], (stage, name, source) =>
     stage.operator.recover([name], requestFor(stage, source)),
@@ -148,6 +170,7 @@ function spoil({ site, oracle }: Stage, name: string): MachineDisk {
   const { disks } = oracle.ledger
   const { prepared } = disks.get(name)
   site.machine(name).kill()
+  oracle.records.forget(name)
   disks.set(name, { keys: [], prepared: prepared && { hadBackup: prepared.hadBackup } })
   return site.machine(name).disk
 }

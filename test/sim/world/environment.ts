@@ -10,7 +10,12 @@ import type {
 import { loadEtcdReaders } from '../../../src/member/etcd/load-readers.js'
 import { loadRestore } from '../../../src/member/install/import-etcd.js'
 import { restoreSeed } from '../../../src/member/install/restore/restore-seed.js'
-import { reportStrandedWrites, resumeRecovery } from '../../../src/member/recover/member-steps.js'
+import {
+  readSavedCopies,
+  readSetAsideDisks,
+  reportStrandedWrites,
+  resumeRecovery,
+} from '../../../src/member/recover/member-steps.js'
 import { PeerClusterRequest } from '../../../src/wire/index.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import type { SimulatedBucket } from './bucket.js'
@@ -68,7 +73,7 @@ export function simulatedEnvironment(
     random: world.random,
     logger: options.logger,
     restoreArchive: restoreSeed,
-    recoverySteps: { reportStrandedWrites, resumeRecovery },
+    recoverySteps: { readSavedCopies, readSetAsideDisks, reportStrandedWrites, resumeRecovery },
     openBackupTarget: async (location, directory) => {
       const other = world.otherBuckets?.get(location)
       const bucket = other ?? world.bucket

@@ -236,6 +236,18 @@ groups:
         annotations:
           summary: Topic partitions have lost data
           description: Start any member that is down. Otherwise, find them with `metastore topic describe TOPIC` and run `metastore topic accept-loss TOPIC --partition NUMBER`.
+      - alert: MetastorePartitionsWaiting
+        expr: max by (job, namespace) (metastore_problem{problem="partitions-waiting"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: partitions-waiting
+        annotations:
+          summary: Topic partitions wait for their best copy after a recovery
+          description: |-
+            Recover and start each machine that they wait for, and keep the backup reachable.
+            To continue without a machine, and lose the records that only it has, run: `metastore member remove NAME`
+            To continue one partition with what is reachable now, run: `metastore topic accept-loss TOPIC --partition NUMBER`
       - alert: MetastorePartitionsOffline
         expr: max by (job, namespace) (metastore_problem{problem="partitions-offline"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)
         for: 10m

@@ -73,6 +73,16 @@ export const dataKinds = {
     remedy:
       'Start any member that is down. Otherwise, find them with `metastore topic describe TOPIC` and run `metastore topic accept-loss TOPIC --partition NUMBER`.',
   },
+  'partitions-waiting': {
+    severity: 'critical',
+    scope: 'cluster',
+    title: 'Topic partitions wait for their best copy after a recovery',
+    remedy: [
+      'Recover and start each machine that they wait for, and keep the backup reachable.',
+      'To continue without a machine, and lose the records that only it has, run: `metastore member remove NAME`',
+      'To continue one partition with what is reachable now, run: `metastore topic accept-loss TOPIC --partition NUMBER`',
+    ].join('\n'),
+  },
   'partitions-offline': {
     severity: 'critical',
     scope: 'cluster',

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
-import { readLatestMembers, snapshotDateMs } from '../../../archive/format/index.js'
+import { readLatestMembers, snapshotDateMs, unforkedId } from '../../../archive/format/index.js'
 import {
   describeUncertainty,
   estimatePeakBytes,
+  lastMomentOf,
   type Replayed,
   replayPlan,
   type Spill,
@@ -30,6 +31,8 @@ export interface ArchiveRestoreOptions
   extends Omit<RestoreOptions, 'onRestored'>,
     PointRequest,
     Pick<ParentOptions, 'recordIn'> {
+  /** Whether the partitions wait for better copies on the cluster's machines. */
+  readonly holdsPartitions?: boolean
   readonly onProgress: (
     step: 'verifying' | 'loading' | 'replaying' | 'scanning' | 'restoring',
     done: number,
@@ -185,7 +188,8 @@ async function restoreReplayed(
       onRead,
     })
     const topics = await SavedTopics.readForRestore(source.contents)
-    const request = { target, catalogue: planned.catalogue, replayed, baseTopics, signal }
+    const untilMs = topics.count > 0 ? await lastMomentOf(target, replayed, signal) : undefined
+    const request = { target, planned, replayed, baseTopics, topics, untilMs, signal }
     const {
       found: records,
       savedMs,
@@ -193,11 +197,18 @@ async function restoreReplayed(
     }: ArchivedRecords = topics.count > 0 ? await fetchRecords(request) : { warnings: [] }
     step = 'restoring'
     const usedRevision = (clusterId: bigint) => usedRevisionOf(planned, clusterId)
-    const restored = await restore({ ...source, topics, records, usedRevision }, derived, create, {
-      ...options,
-      term: Math.max(...planned.catalogue.timelines.map(({ end }) => end.term)),
-      onRestored: () => {},
-    })
+    const timeline = unforkedId(replayed.plan.timeline)
+    const holds = options.holdsPartitions ? 'all' : isSeed ? 'held' : 'none'
+    const restored = await restore(
+      { ...source, topics, records, usedRevision, timeline, holds, untilMs },
+      derived,
+      create,
+      {
+        ...options,
+        term: Math.max(...planned.catalogue.timelines.map(({ end }) => end.term)),
+        onRestored: () => {},
+      },
+    )
     return { ...restored, recordsMs: savedMs, warnings }
   } finally {
     captured.close()

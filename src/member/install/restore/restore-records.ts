@@ -1,20 +1,31 @@
-import { type Catalogue, snapshotDateMs } from '../../../archive/format/index.js'
+import { createHash } from 'node:crypto'
+import {
+  type Catalogue,
+  snapshotDateMs,
+  type Timeline,
+  unforkedId,
+} from '../../../archive/format/index.js'
 import type { Replayed } from '../../../archive/replay/index.js'
 import { listOwnedAlike } from '../../../archive/snapshots/index.js'
-import { openObject, type Target } from '../../../archive/target/index.js'
-import { hasCode, type MetastoreError } from '../../../base/errors/errors.js'
-import { EtcdSnapshot } from '../../../store/backup/index.js'
-import { checkRecords, recordsPathOf, SavedTopics } from '../../../topics/backup/index.js'
-import { nameFile } from './restore.js'
+import type { Target } from '../../../archive/target/index.js'
+import {
+  type RecordsSummary,
+  recordsPathOf,
+  type SavedTopics,
+} from '../../../topics/backup/index.js'
+import { planRecords, type RecordsPlan, type SavedHistory } from './records-plan.js'
 import type { PlannedPoint } from './restore-point.js'
 import type { FoundRecords } from './restore-topics.js'
 
 export interface RecordsRequest {
   readonly target: Target
-  readonly catalogue: Catalogue
+  readonly planned: PlannedPoint
   readonly replayed: Replayed
   /** The topics in the replay's base. */
   readonly baseTopics: SavedTopics
+  /** The topics at the replay's point, and its last moment. */
+  readonly topics: SavedTopics
+  readonly untilMs: number | undefined
   readonly signal: AbortSignal | undefined
 }
 
@@ -31,31 +42,61 @@ export interface ArchivedRecords {
  * @throws MetastoreError the fault of the newest, if there are records but none is usable
  */
 export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRecords> {
-  const { target, catalogue, replayed, signal } = request
-  const names = new Set(await target.list('', { signal }))
-  const hasRecords = (snapshot: string) => names.has(recordsPathOf(snapshot))
-  const failures: MetastoreError[] = []
-  for await (const snapshot of candidates(request)) {
-    try {
-      const found = hasRecords(snapshot) ? await fetchSaved(request, snapshot) : undefined
-      if (found === undefined) continue
-      const warnings = failures.map(({ message }) => `used older topic records: ${message}`)
-      const bases = replayed.plan.timeline.periods.flatMap((period) => period.bases)
-      const savedRevision = bases.find((base) => base.snapshot === snapshot)?.position.revision ?? 0
-      const isOlder = savedRevision < replayed.revision
-      return { found: { ...found, isOlder }, savedMs: snapshotDateMs(snapshot), warnings }
-    } catch (error) {
-      if (!hasCode(error, 'data-corrupt', 'backup-denied', 'backup-failed')) throw error
-      failures.push(error)
+  const { target, replayed, baseTopics, topics, untilMs, signal } = request
+  const { catalogue } = request.planned
+  const { timeline } = replayed.plan
+  const snapshot = { checksum: async () => Buffer.from(replayed.base.sha256, 'hex') }
+  const opened = { name: replayed.base.snapshot, snapshot, topics: baseTopics }
+  const [own, ...earlier] = savedHistoriesOf(catalogue, timeline)
+  const histories = [{ ...own, snapshots: candidates(request) }, ...earlier]
+  const wanted = topics.standings()
+  const plan = await planRecords({ target, histories, wanted, untilMs, opened, signal })
+  const { base, failures, source } = plan
+  if (base !== undefined) {
+    const warnings = failures.map(({ message }) => `used older topic records: ${message}`)
+    const bases = timeline.periods.flatMap((period) => period.bases)
+    const savedRevision = bases.find((each) => each.snapshot === base.name)?.position.revision ?? 0
+    const found = {
+      source,
+      summary: summaryOf(plan, base.summary),
+      isOlder: savedRevision < replayed.revision,
     }
+    return { found, savedMs: snapshotDateMs(base.name), warnings }
   }
   if (failures[0] !== undefined) throw failures[0]
+  const names = new Set(await target.list('', { signal }))
+  const hasRecords = (snapshot: string) => names.has(recordsPathOf(snapshot))
   const other = catalogue.snapshots.findLast(
     ({ name }) => name < replayed.base.snapshot && hasRecords(name),
   )
   if (other === undefined) return { warnings: [] }
   const warning = `${target.locate(other.name)} has topic records, but is not known to be of this cluster; if it is, you can restore it instead`
   return { warnings: [warning] }
+}
+
+/** The checksum stays the file's while the records do, so that releases agree on the cluster ID. */
+function summaryOf({ spans }: RecordsPlan, saved: RecordsSummary): RecordsSummary {
+  const changed = [...spans].filter(
+    ([id, { endOffset }]) => endOffset !== saved.spans.get(id)?.endOffset,
+  )
+  const hash = createHash('sha256').update(saved.checksum)
+  for (const [id, span] of changed) hash.update(`${id} ${JSON.stringify(span)}`)
+  return { ...saved, spans, checksum: changed.length === 0 ? saved.checksum : hash.digest() }
+}
+
+/** A timeline, followed by those that its cluster was recovered or restored from. */
+export function savedHistoriesOf({ timelines }: Catalogue, latest: Timeline): SavedHistory[] {
+  const line = new Set([latest])
+  // The iteration also visits what it adds.
+  for (const { lineage, clusterId } of line) {
+    for (const each of timelines)
+      if (unforkedId(each) === lineage?.parent && each.clusterId === clusterId) line.add(each)
+  }
+  return [...line].map((timeline) => ({
+    snapshots: timeline.periods
+      .flatMap(({ bases }) => bases.map(({ snapshot }) => snapshot))
+      .reverse(),
+  }))
 }
 
 /** The size of the newest records that a plan can restore. Needs no replay. */
@@ -80,7 +121,8 @@ export async function savedRecordsBytes(
 
 /** The snapshots of the replayed history up to its point, newest first. */
 async function* candidates(request: RecordsRequest): AsyncGenerator<string> {
-  const { target, catalogue, replayed, signal } = request
+  const { target, replayed, signal } = request
+  const { catalogue } = request.planned
   const { plan, base, index } = replayed
   const bases = plan.timeline.periods.flatMap((period) => period.bases)
   for (const { snapshot, position } of bases.toReversed()) {
@@ -95,31 +137,4 @@ async function* candidates(request: RecordsRequest): AsyncGenerator<string> {
   if (earlier.length === 0) return
   const owned = await listOwnedAlike(target, base.snapshot, signal)
   yield* earlier.flatMap(({ name }) => (owned.has(name) ? name : [])).reverse()
-}
-
-/** Returns undefined if retention has deleted the files meanwhile. */
-async function fetchSaved(
-  { target, replayed: { base }, baseTopics, signal }: RecordsRequest,
-  name: string,
-): Promise<FoundRecords | undefined> {
-  const location = target.locate(name)
-  // The records file names its partitions and its checksum by the snapshot.
-  const readSnapshot = async () => {
-    if (name === base.snapshot) {
-      const checksum = async () => Buffer.from(base.sha256, 'hex')
-      return { snapshot: { checksum }, topics: baseTopics }
-    }
-    const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
-    await snapshot.checkChecksum()
-    return { snapshot, topics: await SavedTopics.read(snapshot) }
-  }
-  try {
-    const saved = await readSnapshot().catch(nameFile(location))
-    const files = { open: () => openObject(target, recordsPathOf(name), { signal }) }
-    const source = { ...saved, files, path: recordsPathOf(location) }
-    return { source, summary: await checkRecords(source) }
-  } catch (error) {
-    if (hasCode(error, 'backup-not-found')) return undefined
-    throw error
-  }
 }

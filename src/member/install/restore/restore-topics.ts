@@ -9,21 +9,25 @@ import {
   type RestorePlan,
   readRecords,
   recordsPathOf,
-  type SavedPartition,
   type SavedTopics,
 } from '../../../topics/backup/index.js'
-import { type RestoredReplica, restoreReplicas } from '../../../topics/partitions/index.js'
+import {
+  countRecords,
+  type RecordRun,
+  type RecordSource,
+  restoreReplicas,
+} from '../../../topics/partitions/index.js'
 import type { DataDirectory } from '../../data-directory/data-directory.js'
 import type { RestoreEnvironment } from '../../environment.js'
 
 export interface PlannedRecords {
   /** Undefined if all partitions start empty. */
-  readonly source: RecordsSource | undefined
+  readonly found: FoundRecords | undefined
   readonly plan: RestorePlan
 }
 
 export interface FoundRecords {
-  readonly source: RecordsSource
+  readonly source: RecordSource
   readonly summary: RecordsSummary
   /** Whether the restored keys are of a later revision than the snapshot of these records. */
   readonly isOlder?: boolean
@@ -43,7 +47,10 @@ export async function findRecords(
   const path = recordsPathOf(snapshotPath)
   const source = { files, path, snapshot, topics }
   try {
-    return { source, summary: await checkRecords(source) }
+    return {
+      source: async (add) => void (await readRuns(source, add)),
+      summary: await checkRecords(source),
+    }
   } catch (error) {
     if (error instanceof MetastoreError) throw error
     const code = systemCodeOf(error)
@@ -68,33 +75,32 @@ export async function restorePartitions(
     random,
     clock,
   }
-  const tally = { records: 0 }
-  if (records === undefined) await restoreReplicas(options, [])
-  else {
-    const create = (partitions: AsyncIterable<SavedPartition>) =>
-      restoreReplicas(options, replicasOf(memberId, records.plan, partitions, tally))
-    await (records.source === undefined ? create(nothing()) : readRecords(records.source, create))
-  }
-  return tally.records
+  const all = [...(records?.plan.replicas ?? [])].map(([id, replicas]) => ({
+    id,
+    replicas,
+    span: records?.found?.summary.spans.get(id),
+  }))
+  const own = all.filter(({ replicas }) => replicas.includes(memberId))
+  await restoreReplicas(options, own, records?.found?.source)
+  return all.reduce((sum, { span }) => sum + (span ? span.endOffset - span.firstOffset : 0), 0)
 }
 
-/** After a replay, the plan can lack partitions of the records file, and have newer ones. */
-async function* replicasOf(
-  memberId: bigint,
-  plan: RestorePlan,
-  partitions: AsyncIterable<SavedPartition>,
-  tally: { records: number },
-): AsyncGenerator<RestoredReplica, void> {
-  const unsaved = new Map(plan.replicas)
-  for await (const { groupId: id, batches, ...transfer } of partitions) {
-    const replicas = plan.replicas.get(id)
-    if (unsaved.delete(id)) tally.records += transfer.endOffset - transfer.offset
-    if (replicas?.includes(memberId) !== true) continue
-    yield { id, replicas, batches, transfer: transfer.summary.length > 0 ? transfer : undefined }
-  }
-  for (const [id, replicas] of unsaved) {
-    if (replicas.includes(memberId)) yield { id, replicas, batches: nothing(), transfer: undefined }
-  }
+/** Reads a records file. Each saved partition begins with a run that has only its summary. */
+export function readRuns(
+  source: RecordsSource,
+  add: (run: RecordRun) => Promise<void>,
+): Promise<RecordsSummary> {
+  return readRecords(source, async (partitions) => {
+    for await (const { groupId, summary, endOffset, ...partition } of partitions) {
+      let { offset } = partition
+      if (summary.length > 0) await add({ groupId, offset, batches: [], summary })
+      for await (const batches of partition.batches) {
+        await add({ groupId, offset, batches })
+        for (const batch of batches) offset += countRecords(batch)
+      }
+      if (offset === endOffset) continue
+      const message = `${source.path}: a partition's records do not end at offset ${endOffset}`
+      throw new MetastoreError('data-corrupt', message)
+    }
+  })
 }
-
-async function* nothing(): AsyncGenerator<never, void> {}

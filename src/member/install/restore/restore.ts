@@ -4,6 +4,7 @@ import type { Spill } from '../../../archive/replay/index.js'
 import { type FileSystem, readingFile } from '../../../base/disk/file-system.js'
 import { systemCodeOf } from '../../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../../base/errors/errors.js'
+import { toHexId } from '../../../base/ids.js'
 import { randomPositiveId } from '../../../base/random.js'
 import {
   createLogOfRestored,
@@ -23,6 +24,7 @@ import {
   describeMissingRecords,
   type RecordsSummary,
   RestorePlan,
+  type Resumption,
   rewindConsumers,
   SavedTopics,
 } from '../../../topics/backup/index.js'
@@ -154,7 +156,7 @@ export function restoreDataDirectory(
     const sizeOf = (name: string) => readingFile(files, name, (file) => file.size())
     const measure = async () => ({
       peakBytes: await sizeOf(path),
-      recordsBytes: records && (await sizeOf(records.source.path)),
+      recordsBytes: records && (await sizeOf(records.summary.path)),
     })
     return installData(
       location,
@@ -186,7 +188,9 @@ export async function checkedTarget(
 }
 
 /** The state to restore: a snapshot, or the result of a replay. */
-interface RestoreSource {
+interface RestoreSource extends Partial<Pick<Resumption, 'holds' | 'untilMs'>> {
+  /** The timeline that was replayed. */
+  readonly timeline?: string
   readonly contents: StateContents & { readonly revision: number }
   /** A database that already has the changes of `contents`, and becomes the member's. */
   readonly spill?: Spill | undefined
@@ -210,20 +214,31 @@ export async function restore(
   const { raisedBy, isSeed, environment, highest = { revision: 0, term: 0 } } = options
   const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
   const read = new ReadContents(source, options.onRestored)
+  const spans = found?.summary.spans
   let identity = configured
   let records: PlannedRecords | undefined
   if ((found !== undefined || isSeed) && topics.count > 0) {
     // The partitions of a seed grow back as the other members join.
     const members = identity.initialMembers.filter(({ id }) => !isSeed || id === identity.memberId)
-    const plan = new RestorePlan(topics, members, savedRevision + 1)
+    // Members that restore independently must agree.
+    const epochId = toHexId(isSeed ? randomPositiveId(environment.random) : BigInt(savedRevision))
+    const plan = new RestorePlan(topics, members, savedRevision + 1, {
+      spans,
+      epochId,
+      origin: isSeed ? (source.timeline ?? `before-${epochId}`) : undefined,
+      holds: source.holds ?? 'none',
+      untilMs: source.untilMs,
+    })
     if (found !== undefined && !isSeed) {
       const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)
       identity = { ...identity, clusterId }
     }
-    records = { source: found?.source, plan }
+    records = { found, plan }
   }
   const { clusterId } = identity
-  const rewound = rewindConsumers(topics, found?.summary.endOffsets, savedRevision + 1)
+  const endOf = (id: bigint) =>
+    records?.plan.held.has(id) ? undefined : (spans?.get(id)?.endOffset ?? 0)
+  const rewound = rewindConsumers(topics, endOf, savedRevision + 1)
   const updates = [...(records?.plan.changes ?? [])]
   for (const keyValue of rewound) {
     updates.push({ main: savedRevision + 1, sub: updates.length, isDeletion: false, keyValue })
@@ -256,7 +271,7 @@ export async function restore(
     topics: topics.count,
     records: summary,
     rewoundConsumers: rewound.length,
-    missingRecords: describeMissingRecords(topics, summary?.endOffsets, found?.isOlder === true),
+    missingRecords: describeMissingRecords(topics, spans, found?.isOlder === true),
   }
 }
 

@@ -15,7 +15,7 @@ import type { StrandedPartitions } from '../placement/stranded-partitions.js'
 import { within } from '../within.js'
 import { logConditions } from './condition-log.js'
 import { HealthLog, type HealthSummary } from './health-log.js'
-import { Impairments, removedReplica } from './impairments.js'
+import { heldReplica, Impairments, removedReplica } from './impairments.js'
 import {
   assess,
   dataLost,
@@ -215,6 +215,7 @@ export class HealthMonitor {
   }
 
   #impaired(groupId: bigint, hosts: readonly bigint[]): ImpairedReplica[] {
+    if (this.#options.metadata.holds.has(groupId)) return hosts.map(heldReplica)
     const impaired: ImpairedReplica[] = []
     for (const id of hosts) {
       const replica = this.#reports.get(id)?.replicas.get(groupId)

@@ -21,6 +21,11 @@ export function impairmentOf(
   return ImpairedReplica.create({ brokerId, condition, file: damage?.file ?? '', reason })
 }
 
+export function heldReplica(brokerId: bigint): ImpairedReplica {
+  const reason = 'a recovery is looking for the best copy: see metastore status'
+  return ImpairedReplica.create({ brokerId, condition: 'waiting', file: 'partitions', reason })
+}
+
 /** Describes the replica of a broker that is no longer a member. */
 export function removedReplica(brokerId: bigint): ImpairedReplica {
   const reason = 'the member was removed from the cluster'

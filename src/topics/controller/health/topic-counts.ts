@@ -15,6 +15,8 @@ export class TopicCounts {
   backupFailures = 0
   /** Counts the cluster's unhealthy partitions, as this member sees them. */
   unhealthy: () => PartitionTotals = () => noPartitions
+  /** The partitions that a recovery holds, and whose copies they wait for. */
+  waiting = (): { partitions: string[]; awaited: string[] } => ({ partitions: [], awaited: [] })
   /** Says which replicas keep this member unready, if any. Call it after a linearizable read. */
   awaitedReplicas: () => Promise<string | undefined> = async () => undefined
   /** Whether the last attempt to open this member's partitions failed. */

@@ -18,6 +18,8 @@ export const folders = {
   leaders: `${reservedPrefix}leaders/`,
   /** Recently deleted topics, by ID. Releases up to 0.4.0 ignore these keys. */
   deletions: `${reservedPrefix}deletions/`,
+  /** The recoveries of each partition, by topic ID. Releases up to 0.8.0 ignore these keys. */
+  lineages: `${reservedPrefix}lineages/`,
 } as const
 
 export function brokerKey(id: bigint): Buffer {

@@ -10,6 +10,7 @@ import { type Event, EventType, type KeyValue } from '../../../wire/index.js'
 import { logTopicError } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import { until } from '../until.js'
+import { decodeLineage, groupIdIn, type Hold, type Lineage } from './lineage.js'
 import { rangeMetadata } from './metadata-reads.js'
 import {
   type BrokerLimit,
@@ -48,6 +49,7 @@ export interface MetadataObserver {
   /** Called with both the old and the new metadata of a topic. */
   topicChanged(topic: TopicMetadata): void
   leaderChanged(topic: TopicMetadata, partition: number): void
+  lineageChanged?(groupId: bigint): void
 }
 
 /**
@@ -64,6 +66,9 @@ export class Metadata {
   readonly limits = new Map<bigint, KnownLimit>()
   /** Keyed by topic ID. */
   readonly deletions = new Map<number, Deletion>()
+  /** Both are keyed by group ID. */
+  readonly lineages = new Map<bigint, Lineage & { readonly modRevision: number }>()
+  readonly holds = new Map<bigint, Hold>()
   readonly #topicsById = new Map<number, TopicMetadata>()
   readonly #loads = new Map<bigint, BrokerLoad>()
   readonly #observers = new Set<MetadataObserver>()
@@ -184,6 +189,7 @@ export class Metadata {
     this.online.clear()
     this.limits.clear()
     this.deletions.clear()
+    for (const id of this.lineages.keys()) this.#setLineage(id, undefined)
     for (const name of this.topics.keys()) this.#removeTopic(name)
     this.#leaders.clear()
     for (const kv of kvs) this.#put(kv)
@@ -216,6 +222,7 @@ export class Metadata {
     const { folder, name } = splitKey(kv.key)
     if (folder === folders.brokers) this.brokers.add(idIn(kv.key))
     else if (folder === folders.online) this.online.add(idIn(kv.key))
+    else if (folder === folders.lineages) this.#setLineage(groupIdIn(kv.key), kv)
     else if (folder === folders.limits) {
       const value = Buffer.from(kv.value)
       this.limits.set(idIn(kv.key), { ...decodeLimit(kv), value, version: kv.version })
@@ -233,6 +240,7 @@ export class Metadata {
     const { folder, name } = splitKey(key)
     if (folder === folders.brokers) this.brokers.delete(idIn(key))
     else if (folder === folders.online) this.online.delete(idIn(key))
+    else if (folder === folders.lineages) this.#setLineage(groupIdIn(key), undefined)
     else if (folder === folders.limits) this.limits.delete(idIn(key))
     else if (folder === folders.topics) this.#removeTopic(name)
     else if (folder === folders.deletions) this.deletions.delete(Number(name))
@@ -240,6 +248,15 @@ export class Metadata {
       this.#leaders.delete(name)
       this.#leaderChanged(name)
     }
+  }
+
+  #setLineage(groupId: bigint, kv: KeyValue | undefined): void {
+    const lineage = kv && decodeLineage(kv.value)
+    if (kv && lineage) this.lineages.set(groupId, { ...lineage, modRevision: kv.modRevision })
+    else this.lineages.delete(groupId)
+    if (lineage?.hold) this.holds.set(groupId, lineage.hold)
+    else this.holds.delete(groupId)
+    for (const observer of this.#observers) observer.lineageChanged?.(groupId)
   }
 
   #setTopic(topic: TopicMetadata): void {

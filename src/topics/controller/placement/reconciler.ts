@@ -5,6 +5,7 @@ import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'
 import { isAtRevision, isCreatedAt } from '../../../wire/index.js'
 import type { RemovalReason } from '../../partitions/index.js'
+import type { Restart } from '../../partitions/recovery/restart.js'
 import { logTopicError } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import { GroupsByTopic } from '../metadata/groups-by-topic.js'
@@ -23,7 +24,10 @@ import { put, txn } from '../metadata/requests.js'
 import { until } from '../until.js'
 import { Mover, type MoverOptions } from './mover.js'
 
-type ReconcilerOptions = MoverOptions & Pick<BrokerContext, 'capacity' | 'counts' | 'logger'>
+type ReconcilerOptions = MoverOptions &
+  Pick<BrokerContext, 'capacity' | 'counts' | 'logger'> & {
+    readonly isHeld: (id: bigint) => boolean
+  }
 
 const retryDelayMs = 200
 /** Minimum interval between passes, which batches changes. */
@@ -42,6 +46,7 @@ interface Assignment {
 
 interface Start extends Pick<Assignment, 'replicas'> {
   readonly hadLeader: boolean
+  readonly restart: Restart | undefined
 }
 
 /**
@@ -76,6 +81,8 @@ export class Reconciler {
   readonly #leftovers = new GroupsByTopic<undefined>()
   /** Groups found on disk that the metadata has not assigned to this member since. */
   readonly #unconfirmed: Set<bigint>
+  /** Groups that were held, and have been neither started nor removed since. */
+  readonly #held = new Set<bigint>()
   /** The metadata revision of the last completed pass. */
   #compared = 0
   #hasReportedOverload = false
@@ -93,6 +100,10 @@ export class Reconciler {
     this.#releases = [
       metadata.observe({
         topicChanged: (topic) => this.#topicChanged(topic),
+        lineageChanged: (id) => {
+          if (groups.has(id)) this.#held.add(id)
+          if (this.#held.has(id) || this.#assignmentOf(id)) this.#changed.add(id)
+        },
         leaderChanged: (topic, partition) => {
           const id = groupIdOf(topic.id, partition)
           if (this.#leading.has(id)) this.#changed.add(id)
@@ -126,6 +137,17 @@ export class Reconciler {
   stopped(topicId: number, revision: number, signal: CancelSignal): Promise<void> {
     const isStopped = () => this.#compared >= revision && this.#leftovers.of(topicId).size === 0
     return this.#until(isStopped, signal)
+  }
+
+  /** Resolves once a pass has covered the metadata of `revision`. */
+  compared(revision: number, signal: CancelSignal): Promise<void> {
+    return this.#until(() => this.#compared >= revision, signal)
+  }
+
+  /** Call when `isHeld` has changed without the metadata. */
+  compareHeld(): void {
+    for (const id of this.#held) this.#changed.add(id)
+    this.#wake()
   }
 
   /** Stops reconciling. Idempotent. */
@@ -174,15 +196,26 @@ export class Reconciler {
     this.#changed = new Set()
     this.#changedTopics = new Set()
     const removals: bigint[] = []
+    const stops: bigint[] = []
     const missing: [bigint, Assignment][] = []
     for (const id of changed) {
       const assignment = this.#assignmentOf(id)
       this.#missing.delete(id)
       this.#leftovers.delete(id)
       if (assignment !== undefined) this.#unconfirmed.delete(id)
-      if (assignment === undefined) removals.push(id)
-      else if (!groups.has(id)) missing.push([id, assignment])
+      const isHeld = this.#options.isHeld(id) && metadata.topicWithId(topicIdOf(id)) !== undefined
+      // A member that lags can miss the hold, and see only the restart.
+      const isOutdated =
+        this.#held.has(id) &&
+        assignment !== undefined &&
+        (groups.status(id)?.term ?? 0) < (this.#restartOf(id, assignment)?.term ?? 0)
+      if ((isHeld || isOutdated) && groups.has(id)) stops.push(id)
+      if (isHeld) this.#held.add(id)
+      else if (assignment === undefined) removals.push(id)
+      else if (isOutdated || !groups.has(id)) missing.push([id, assignment])
+      else this.#held.delete(id)
     }
+    await this.#inBatches(stops, (id) => this.#stop(id))
     const lookups = new Map<number, Promise<boolean>>()
     await this.#inBatches(removals, (id) => this.#remove(id, lookups))
     await this.#startAll(missing)
@@ -238,7 +271,10 @@ export class Reconciler {
         const leader = metadata.leaderOf(topic.name, partition)
         // A leader from another cluster's snapshot never had records here.
         const hadLeader = leader !== undefined && isOurs(leader.leaderId)
-        starts.push([id, { replicas: assignment.replicas, hadLeader }])
+        starts.push([
+          id,
+          { replicas: assignment.replicas, hadLeader, restart: this.#restartOf(id, assignment) },
+        ])
       } else {
         overload ??= this.#reportOverload(topic)
         this.#missing.set(id, overload)
@@ -246,6 +282,23 @@ export class Reconciler {
       }
     }
     await this.#inBatches(starts, ([id, start]) => this.#start(id, start))
+  }
+
+  /** A restore by an earlier release keeps the lineage, but starts the terms again. */
+  #restartOf(id: bigint, { topic, partition }: Assignment): Restart | undefined {
+    const { metadata, memberId } = this.#options
+    const epoch = metadata.lineages.get(id)?.epochs.at(-1)
+    const leader = metadata.leaderOf(topic.name, partition)
+    if (epoch === undefined || leader === undefined || leader.term < epoch.term) return undefined
+    return { ...epoch, isSource: leader.term === epoch.term && leader.leaderId === memberId }
+  }
+
+  async #stop(id: bigint): Promise<void> {
+    const { groups, counts } = this.#options
+    counts.groupsRunning--
+    this.#leading.delete(id)
+    if (this.#admitted.delete(id)) counts.groupsStopped++
+    await groups.stop(id).catch((error: unknown) => this.#failed(id, 'stopping a partition', error))
   }
 
   async #inBatches<Item>(
@@ -263,11 +316,12 @@ export class Reconciler {
     return capacity.runnable(metadata.loadOf(memberId).replicas)
   }
 
-  async #start(id: bigint, { replicas, hadLeader }: Start): Promise<void> {
+  async #start(id: bigint, { replicas, ...start }: Start): Promise<void> {
     const { groups, memberId, counts } = this.#options
     this.#waiting.delete(id)
     try {
-      await groups.start({ id, replicas, joins: !replicas.includes(memberId), hadLeader })
+      await groups.start({ id, replicas, joins: !replicas.includes(memberId), ...start })
+      this.#held.delete(id)
       this.#missing.delete(id)
       counts.groupsStarted++
       counts.groupsRunning++
@@ -324,6 +378,7 @@ export class Reconciler {
       }
       await groups.remove(id, await this.#reasonToRemove(id, lookups))
       this.#unconfirmed.delete(id)
+      this.#held.delete(id)
       this.#leading.delete(id)
       if (this.#admitted.delete(id)) counts.groupsStopped++
     } catch (error) {
@@ -347,7 +402,9 @@ export class Reconciler {
       lookups.set(topicId, lookup)
       if (!(await lookup)) return 'unexplained'
     }
-    return metadata.topicWithId(topicId) === undefined ? 'deleted' : 'moved'
+    if (metadata.topicWithId(topicId) === undefined) return 'deleted'
+    // A recovery has chosen another copy, and has not taken the records of this one.
+    return this.#held.has(id) ? 'unexplained' : 'moved'
   }
 
   #recordLeader(id: bigint, term: number, { topic, partition }: Assignment): void {

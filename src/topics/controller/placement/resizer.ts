@@ -10,7 +10,12 @@ import type { BrokerContext } from '../context.js'
 import type { HealthMonitor } from '../health/health-monitor.js'
 import type { Brokers } from '../metadata/brokers.js'
 import type { Metadata } from '../metadata/metadata.js'
-import { allHostsOf, type TopicMetadata, withMoves } from '../metadata/metadata-schema.js'
+import {
+  allHostsOf,
+  groupIdOf,
+  type TopicMetadata,
+  withMoves,
+} from '../metadata/metadata-schema.js'
 import { within } from '../within.js'
 import { addBrokers } from './healer.js'
 import { ReplicaLimits } from './replica-limits.js'
@@ -114,7 +119,10 @@ export class Resizer {
     const remaining = await this.#enlist(topics, leaving, options)
     for (const topic of topics) {
       if (this.#lastDrain !== drain) return
-      await this.#move(topic, planGrowth(topic, remaining), options)
+      const targets = [...planGrowth(topic, remaining)].filter(
+        ([partition]) => !metadata.holds.has(groupIdOf(topic.id, partition)),
+      )
+      await this.#move(topic, new Map(targets), options)
     }
   }
 

@@ -21,6 +21,8 @@ import { ReplicaLimits } from './replica-limits.js'
 
 interface StrandedPartitionsOptions extends Omit<BrokerContext, 'counts'> {
   readonly metadata: Metadata
+  /** A held partition is left to the recovery. */
+  readonly isHeld: (id: bigint) => boolean
 }
 
 /**
@@ -60,7 +62,8 @@ export class StrandedPartitions {
 
   /** Whether only an accepted loss can restart the partition, judging by its metadata. */
   needsOperator(topic: TopicMetadata, partition: number): boolean {
-    const { store, metadata } = this.#options
+    const { store, metadata, isHeld } = this.#options
+    if (isHeld(groupIdOf(topic.id, partition))) return false
     const replicas = topic.partitions[partition] ?? []
     const kept = replicas.filter((id) => !store.wasRemoved(id))
     // A move may have handed the partition to brokers that are gone.
@@ -133,6 +136,7 @@ export class StrandedPartitions {
    * acknowledged record, or if the operator has chosen it with `--force-new-cluster`.
    */
   #heirOf(topic: TopicMetadata, partition: number): bigint | undefined {
+    if (this.#options.isHeld(groupIdOf(topic.id, partition))) return undefined
     const replicas = topic.partitions[partition] ?? []
     const [last, another] = this.survivorsOf(topic, partition)
     if (last === undefined || another !== undefined || !replicas.includes(last)) return undefined

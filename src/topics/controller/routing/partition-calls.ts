@@ -180,8 +180,13 @@ export class PartitionCalls {
       clock,
       timeoutMs: timeoutMs + waitMs,
       signal: options.signal,
-      timeoutError: () =>
-        new MetastoreError('partition-leaderless', `${nameOf(name)} has no leader`),
+      timeoutError: () => {
+        const isHeld = broker.metadata.holds.has(groupIdOf(name.topicId ?? 0, name.partition))
+        const why = isHeld
+          ? ': it waits for its best copy after a recovery; see metastore status'
+          : ''
+        return new MetastoreError('partition-leaderless', `${nameOf(name)} has no leader${why}`)
+      },
     }
     return withDeadline(deadline, async (source) => {
       for (;;) {

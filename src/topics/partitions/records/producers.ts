@@ -71,6 +71,17 @@ export class Producers {
     return offset
   }
 
+  /** Notes a batch that the partition once accepted. Its predecessors may be gone, or it may be known already. */
+  recall(header: BatchHeader, offset: number): void {
+    const { producerId: id, sequence, dateMs } = header
+    const known = this.#known.get(id)
+    if (id === 0n || (known?.offsets.at(-1) ?? -1) >= offset) return
+    if (known === undefined) this.#makeRoom(Number.POSITIVE_INFINITY)
+    if (known?.nextSequence !== sequence)
+      this.#known.set(id, { id, nextSequence: sequence, dateMs, offsets: [] })
+    this.add(header, offset)
+  }
+
   /** Returns the base offset of an append that was applied and is still remembered. */
   offsetOf({ producerId, sequence }: AppendOrigin): number | undefined {
     const known = this.#known.get(producerId)

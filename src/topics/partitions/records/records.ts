@@ -87,11 +87,7 @@ export class Records {
 
   /** Replicated state other than records, derived from the log. */
   get summary(): Buffer {
-    const writer = new ByteWriter()
-    writer.uint53(this.#firstOffset)
-    writer.uint53(this.#sizeBytes)
-    writer.bytes(this.#producers.encode())
-    return Buffer.from(writer.view())
+    return encodeSummary(this.#firstOffset, this.#sizeBytes, this.#producers)
   }
 
   /** The offset of the oldest retained record. */
@@ -395,6 +391,22 @@ export class Records {
       return change()
     })
   }
+}
+
+export function encodeSummary(
+  firstOffset: number,
+  sizeBytes: number,
+  producers: Producers,
+): Buffer {
+  const writer = new ByteWriter()
+  writer.uint53(firstOffset)
+  writer.uint53(sizeBytes)
+  writer.bytes(producers.encode())
+  return Buffer.from(writer.view())
+}
+
+export function producersIn(summary: Buffer): Producers {
+  return decodeSummary(summary).producers
 }
 
 function decodeSummary(summary: Buffer) {

@@ -2,15 +2,13 @@ import { invariant } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { Transport } from '../../../consensus/driver/index.js'
 import {
-  type Configuration,
-  changed,
-  decodeChange,
   type LogPosition,
   type MemberId,
   type Message,
   membersOf,
   type Raft,
 } from '../../../consensus/raft/index.js'
+import { configurationsFrom } from '../group-log.js'
 import { historyOf, isBehind, type RebuildSources } from './rebuild-plan.js'
 import { type ReplicaReport, type ReportRequest, survey } from './replica-reports.js'
 
@@ -135,13 +133,7 @@ export class Integrity {
     const { raft } = this.#options
     const applied = this.#options.applied()
     const entries = raft.entriesAfter(applied.index)
-    let { configuration } = raft
-    const configurations: Configuration[] = [configuration]
-    for (const { kind, data } of entries) {
-      if (kind !== 'configuration') continue
-      configuration = changed(configuration, decodeChange(data)) ?? configuration
-      configurations.push(configuration)
-    }
+    const configurations = configurationsFrom(raft.configuration, entries)
     const state = this.#sources ? 'copying' : 'intact'
     const last = entries.at(-1) ?? applied
     return { state, term: raft.term, last, applied, endOffset, sizeBytes: 0, configurations }

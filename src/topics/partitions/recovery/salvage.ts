@@ -1,14 +1,14 @@
 import { join } from 'node:path'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { asBuffer } from '../../../base/encoding/bytes.js'
-import { invariant } from '../../../base/errors/errors.js'
 import type { Entry } from '../../../consensus/raft/index.js'
 import type { GroupLog } from '../group-log.js'
 import { readDamagedFile, sizeOfDamagedFile } from '../records/read-errors.js'
-import { countRecords, encodeGap, headerOf, isGap } from '../records/record-batch.js'
+import { countRecords, headerOf, isGap } from '../records/record-batch.js'
 import { intactBatchesIn, RecordFiles } from '../records/record-files.js'
 import { endOffsetOf, type RecordBatch } from '../records/record-store.js'
-import { Records } from '../records/records.js'
+import { producersIn, Records } from '../records/records.js'
+import { RecordsBuilder } from '../records/records-builder.js'
 import { asideNumberOf, namesIn, setRecordsAside } from './set-aside.js'
 
 /** What the other replicas of a lost partition contribute. */
@@ -32,8 +32,6 @@ export interface Remains {
   readonly sizeBytes: number
 }
 
-/** Salvaged batches are written in chunks of this size. */
-const chunkBytes = 4 * 1024 * 1024
 /** An append has at most 8 MiB, and a record takes at least 4 bytes. */
 const maxRecordsPerEntry = 2 * 1024 * 1024
 
@@ -41,6 +39,15 @@ interface UnplacedBatch {
   readonly data: Buffer
   /** How many earlier log entries are missing. */
   readonly missing: number
+}
+
+interface Replay {
+  readonly placed: readonly RecordBatch[]
+  readonly unplaced: readonly UnplacedBatch[]
+  /** How many entries the log lacks. */
+  readonly missing: number
+  /** The records before it are known to be committed. */
+  readonly committedOffset: number
 }
 
 /**
@@ -56,7 +63,7 @@ export async function salvageRecords(
   await setRecordsAside(fileSystem, folder)
   const replayed = new Records(new RecordFiles(fileSystem, folder), log?.checkpoint?.state)
   const { placed, unplaced } = replay(replayed, log)
-  const copy = new Copy(new RecordFiles(fileSystem, folder), replayed.firstOffset)
+  const copy = new RecordsBuilder(new RecordFiles(fileSystem, folder), replayed.firstOffset)
   const names = (await namesIn(fileSystem, folder)).filter((name) => asideNumberOf(name) > 0)
   const sources = [...copiesAmong(fileSystem, folder, names), ...(extras?.remains ?? [])]
   let knownEnd = replayed.endOffset
@@ -68,7 +75,7 @@ export async function salvageRecords(
     await copy.add(batch)
     knownEnd = endOffsetOf(batch)
   }
-  return copy.finish(Math.max(knownEnd, extras?.endOffset ?? 0), replayed)
+  return copy.finish(Math.max(knownEnd, extras?.endOffset ?? 0), producersIn(replayed.summary))
 }
 
 /** The batches that pass their checksum in a damaged replica's files, in offset order. */
@@ -129,12 +136,13 @@ export async function remainsOf(
  * Applies the entries that follow the checkpoint. The offsets of batches after a missing entry are
  * unknown, so these are `unplaced`.
  */
-function replay(records: Records, log: GroupLog | undefined) {
+export function replay(records: Records, log: GroupLog | undefined): Replay {
   const placed: RecordBatch[] = []
   const unplaced: UnplacedBatch[] = []
   // Every group starts empty after index 1.
   let previous = log?.checkpoint?.snapshot.index ?? 1
   let missing = 0
+  let committedOffset = records.endOffset
   for (const entry of log?.entries ?? []) {
     missing += Math.max(0, entry.index - previous - 1)
     previous = entry.index
@@ -144,17 +152,13 @@ function replay(records: Records, log: GroupLog | undefined) {
     if (missing === 0) records.add(data)
     else if (countRecords(data) > 0) unplaced.push({ data, missing })
     if (records.endOffset > baseOffset) placed.push({ baseOffset, data })
+    if (entry.index <= (log?.currentHardState.commit ?? 0)) committedOffset = records.endOffset
   }
-  return { placed, unplaced }
+  return { placed, unplaced, missing, committedOffset }
 }
 
 function hasData({ kind, data }: Entry): boolean {
   return kind === 'normal' && data.length > 0
-}
-
-function summaryWith(summary: Buffer, firstOffset: number, sizeBytes: number): Buffer {
-  summary.writeBigUInt64LE(BigInt(sizeBytes), summary.writeBigUInt64LE(BigInt(firstOffset)))
-  return summary
 }
 
 /**
@@ -188,7 +192,7 @@ async function* batchesOf(fileSystem: FileSystem, folder: string, names: readonl
 }
 
 /** Merges sources that are each in offset order. */
-async function* merged(
+export async function* merged(
   sources: readonly (AsyncIterator<RecordBatch> | Iterator<RecordBatch>)[],
 ): AsyncGenerator<RecordBatch> {
   const heads: (RecordBatch | undefined)[] = []
@@ -200,68 +204,5 @@ async function* merged(
     if (head === undefined) return
     yield head
     heads[at] = (await sources[at]?.next())?.value
-  }
-}
-
-/** Writes batches in offset order, skipping duplicates and filling holes with gaps. */
-class Copy {
-  /** The last batch that was added. */
-  last: Buffer | undefined
-  readonly #store: RecordFiles
-  #firstOffset: number
-  #endOffset: number
-  #sizeBytes = 0
-  #pending: RecordBatch[] = []
-  #writtenBytes = 0
-
-  constructor(store: RecordFiles, firstOffset: number) {
-    this.#store = store
-    this.#firstOffset = firstOffset
-    this.#endOffset = firstOffset
-  }
-
-  async add(batch: RecordBatch): Promise<void> {
-    if (batch.baseOffset < this.#endOffset) return
-    this.#skipTo(batch.baseOffset)
-    this.#push(batch)
-    this.last = batch.data
-    if (this.#sizeBytes - this.#writtenBytes >= chunkBytes) await this.#write()
-  }
-
-  /** The result takes its producer state from `replayed`. */
-  async finish(endOffset: number, replayed: Records): Promise<Records> {
-    this.#skipTo(endOffset)
-    await this.#write()
-    invariant(this.#store.endOffset === endOffset, 'a salvaged replica keeps its end offset')
-    const records = new Records(this.#store)
-    const summary = summaryWith(replayed.summary, this.#firstOffset, this.#sizeBytes)
-    await records.beginTransfer({ offset: endOffset, endOffset, summary })
-    records.completeTransfer()
-    return records
-  }
-
-  #skipTo(offset: number): void {
-    if (this.last === undefined) {
-      this.#firstOffset = offset
-      this.#endOffset = offset
-      this.#store.skipTo(offset)
-    }
-    while (this.#endOffset < offset) {
-      const count = Math.min(offset - this.#endOffset, 0xffff_ffff)
-      const { dateMs } = headerOf(this.last as Buffer)
-      this.#push({ baseOffset: this.#endOffset, data: encodeGap(count, dateMs) })
-    }
-  }
-
-  #push(batch: RecordBatch): void {
-    this.#pending.push(batch)
-    this.#sizeBytes += batch.data.length
-    this.#endOffset = endOffsetOf(batch)
-  }
-
-  async #write(): Promise<void> {
-    if (this.#pending.length > 0) await this.#store.append(this.#pending)
-    this.#pending = []
-    this.#writtenBytes = this.#sizeBytes
   }
 }

@@ -1,0 +1,4 @@
+/** Whether `count` is more than half of `total`. */
+export function isMajority(count: number, total: number): boolean {
+  return 2 * count > total
+}

@@ -1,0 +1,63 @@
+// Where a running member finds copies of the partitions that a recovery holds.
+
+import { readCatalogue, unforkedId } from '../../archive/format/index.js'
+import { listBackups, type SharedTarget } from '../../archive/snapshots/index.js'
+import { hasCode } from '../../base/errors/errors.js'
+import type { SavedCopies, Standings, StoppedDisk } from '../../topics/controller/index.js'
+import { readReplicaCopies } from '../../topics/partitions/index.js'
+import { DataCopies } from '../data-directory/data-copies.js'
+import type { DirectoryLocation } from '../data-directory/location.js'
+import { locationWithin } from '../data-directory/swap.js'
+import type { MemberEnvironment } from '../environment.js'
+import { planRecords } from '../install/restore/records-plan.js'
+import { savedHistoriesOf } from '../install/restore/restore-records.js'
+import { partitionsOf, readLogOwner, readPlace } from './look-local.js'
+
+/** Reads the partitions in the data that this machine has set aside. */
+export async function readSetAsideDisks(
+  location: DirectoryLocation,
+  environment: Pick<MemberEnvironment, 'clock' | 'disk'>,
+  clusterId: bigint,
+): Promise<Map<string, StoppedDisk>> {
+  const disks = new Map<string, StoppedDisk>()
+  const numbers = await new DataCopies(location).numbers()
+  for (const number of numbers) {
+    const place = locationWithin(location, number)
+    const owner = await readLogOwner(place)
+    if (owner?.clusterId !== clusterId) continue
+    const copies = await readReplicaCopies(environment.disk.fileSystem, partitionsOf(place))
+    if (copies.size === 0) continue
+    const keys = await readPlace(place, environment).catch((error: unknown) => {
+      if (!hasCode(error, 'data-directory-unusable')) throw error
+    })
+    const { origins = [], standings } = (keys?.kind === 'data' && keys.topics) || {}
+    // Without its keys, nothing shows whether an older copy was given up.
+    if (standings !== undefined || number === numbers.at(-1))
+      disks.set(place.dataDirectory, { memberId: owner.memberId, origins, standings, copies })
+  }
+  return disks
+}
+
+/** @param origins are the timelines that this cluster can have written, oldest first */
+export async function readSavedCopies(
+  shared: SharedTarget,
+  origins: readonly string[],
+  wanted: Standings,
+): Promise<SavedCopies> {
+  const { target, signal } = shared
+  const catalogue = await readCatalogue(target, signal)
+  const latest = origins
+    .flatMap((id) => catalogue.timelines.filter((each) => unforkedId(each) === id))
+    .at(-1)
+  const ownSnapshots = async () =>
+    (await listBackups(shared)).flatMap(({ state, snapshot }) =>
+      state === 'saved' ? snapshot : [],
+    )
+  const histories = latest
+    ? savedHistoriesOf(catalogue, latest)
+    : [{ snapshots: (await ownSnapshots()).reverse() }]
+  const plan = await planRecords({ target, histories, wanted, signal })
+  const unread = plan.failures.find(({ code }) => code !== 'data-corrupt')
+  if (unread !== undefined) throw unread
+  return plan
+}

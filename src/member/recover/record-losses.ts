@@ -1,0 +1,84 @@
+// Which partitions a plan takes records from. It is pure.
+
+import type { History } from '../../archive/format/index.js'
+import { namePartitions } from '../../base/keys/topic-names.js'
+import { epochsOf, partitionOf, sharedOffset, topicIdOf } from '../../topics/controller/index.js'
+import { hasWritesOf } from '../ancestry/compare.js'
+import { copiesOf } from './copies.js'
+import type { LocalReplica, RecoveryFacts, RunningPeer } from './facts.js'
+import { describeEnd } from './plan.js'
+
+/** What the local replicas have that a running cluster will not take from them. */
+export function joinLosses(
+  { local }: RecoveryFacts,
+  peers: readonly RunningPeer[],
+  hasWrites: boolean,
+): string[] {
+  if (local.kind !== 'data' || local.topics === undefined) return []
+  const { standings, origins } = local.topics
+  const [peer] = peers
+    .filter(({ lineages }) => lineages !== undefined)
+    .sort((a, b) => (b.history?.end.revision ?? 0) - (a.history?.end.revision ?? 0))
+  const loses = ({ groupId, epochs, endOffset, committedOffset }: LocalReplica): boolean => {
+    // Releases before 0.9.0 take no partitions.
+    if (peer?.lineages === undefined) return true
+    // A cluster that has every local write has deleted the topic since.
+    if (!peer.lineages.has(groupId)) return !hasWrites
+    const theirs = epochsOf(peer.lineages.get(groupId), peer.history?.origins[0] ?? '')
+    const kept = sharedOffset(theirs, epochs, origins) ?? 0
+    const isVouched = theirs.some(({ offset, isComplete }) => isComplete && offset === kept)
+    return kept < (isVouched ? committedOffset : endOffset)
+  }
+  const lost = (local.replicas ?? []).filter(loses)
+  const names = lost.map(
+    ({ groupId }) => `${standings.get(groupId)?.topic}/${partitionOf(groupId)}`,
+  )
+  return names.length > 0
+    ? [`the records that only the local data has in ${namePartitions(names)}`]
+    : []
+}
+
+/** What a seed gives up. Only the local data shows which partitions there are. @param source is undefined if it is named */
+export function seedLosses(facts: RecoveryFacts, source: History | undefined): string[] {
+  const { local, named, name, backup } = facts
+  if (!copiesOf(facts).some(({ history }) => history.hasTopics)) return []
+  const standings = local.kind === 'data' ? [...(local.topics?.standings ?? [])] : []
+  const naming = (some: typeof standings) =>
+    namePartitions(some.map(([id, { topic }]) => `${topic}/${partitionOf(id)}`))
+  if (
+    named !== undefined &&
+    (named.kind === 'snapshot' || named.point.kind !== 'latest' || named.untilMs)
+  ) {
+    const where = standings.length > 0 ? ` in ${naming(standings)}` : ''
+    if (named.kind === 'backup') {
+      const end = named.untilMs ? new Date(named.untilMs).toISOString() : describeEnd(named)
+      return [`any topic records after ${end}${where}`]
+    }
+    return [
+      named.hasRecords
+        ? `the topic records since the last restored snapshot that includes records`
+        : `all topic records: the snapshot has none, so every partition starts empty`,
+      ...(where ? [`any later records${where}`] : []),
+    ]
+  }
+  if (local.kind !== 'data') return []
+  const revision = (source?.end ?? named?.position)?.revision ?? 0
+  const lacksWrites = !source || !hasWritesOf(source, local.history)
+  const newer = standings.filter(
+    ([id, { modRevision }]) => lacksWrites && Math.max(topicIdOf(id), modRevision) > revision,
+  )
+  const losses =
+    newer.length > 0 ? [`the records in ${naming(newer)} that are newer than the source`] : []
+  const othersOf = ([, { placement }]: (typeof standings)[number]) =>
+    placement.hosts.flatMap((host) =>
+      host.id === local.memberId || host.name === name ? [] : host.name,
+    )
+  const elsewhere = standings.filter((each) => othersOf(each).length > 0)
+  if (elsewhere.length === 0) return losses
+  const machines = [...new Set(elsewhere.flatMap(othersOf))].sort().join(', ')
+  const saved = backup?.hasRecords ? ' and not in the backup' : ''
+  return [
+    ...losses,
+    `any records in ${naming(elsewhere)} that are only on ${machines}${saved}, unless you recover those machines too. The partitions wait for them`,
+  ]
+}

@@ -1,0 +1,137 @@
+// Which recoveries a partition has been through. ../recovery/README.md defines the terms.
+
+import * as v from 'valibot'
+import { parseJson } from '../../../base/encoding/parse-json.js'
+import { currentFormat } from '../../../base/formats.js'
+import { withHexIds } from '../../../base/ids.js'
+import { folders, groupIdOf, partitionOf, topicIdOf } from './metadata-schema.js'
+
+export interface Epoch {
+  /** The first epoch is named after a timeline of the cluster in which the topic was created. */
+  readonly id: string
+  /** The end offset with which it began. */
+  readonly offset: number
+  /** Its first Raft term. */
+  readonly term: number
+  /** Whether a quorum has vouched that it began with every acknowledged record. */
+  readonly isComplete?: boolean | undefined
+}
+
+/** Where a partition was when it last served. */
+export interface Placement {
+  readonly replicas: readonly bigint[]
+  /** Includes the brokers of an unfinished move. */
+  readonly hosts: readonly { readonly id: bigint; readonly name: string }[]
+  /** The term of the last recorded leader. */
+  readonly term: number
+  /** When the topic's metadata last changed. */
+  readonly revision: number
+}
+
+export interface Hold extends Placement {
+  /** The operator has given up the records that were appended after this time. */
+  readonly untilMs?: number | undefined
+  /** Whether a restore has already made a replica of the backup's records. */
+  readonly isRestored?: boolean | undefined
+  /** Whether the operator has chosen to wait no longer. */
+  readonly isAccepted?: boolean | undefined
+}
+
+export interface Lineage {
+  /** Oldest first. */
+  readonly epochs: readonly Epoch[]
+  readonly hold?: Hold | undefined
+}
+
+/** Copies from a forgotten epoch are not used. */
+const maxEpochs = 16
+
+const id = v.pipe(
+  v.string(),
+  v.regex(/^[\da-f]{16}$/),
+  v.transform((text) => BigInt(`0x${text}`)),
+)
+const flag = v.optional(v.boolean())
+const schema = v.object({
+  format: v.literal(currentFormat('partitionLineage')),
+  epochs: v.array(
+    v.object({ id: v.string(), offset: v.number(), term: v.number(), isComplete: flag }),
+  ),
+  hold: v.optional(
+    v.object({
+      replicas: v.array(id),
+      hosts: v.array(v.object({ id, name: v.string() })),
+      term: v.number(),
+      revision: v.number(),
+      untilMs: v.optional(v.number()),
+      isRestored: flag,
+      isAccepted: flag,
+    }),
+  ),
+})
+
+export function lineagesOf(topicId: number): string {
+  return `${folders.lineages}${topicId}/`
+}
+
+export function lineageKey(groupId: bigint): Buffer {
+  return Buffer.from(`${lineagesOf(topicIdOf(groupId))}${partitionOf(groupId)}`)
+}
+
+export function groupIdIn(key: Buffer): bigint {
+  const [topicId = 0, partition = 0] = key.toString().split('/').slice(-2).map(Number)
+  return groupIdOf(topicId, partition)
+}
+
+export function encodeLineage({ epochs, hold }: Lineage): Buffer {
+  const stored = {
+    format: currentFormat('partitionLineage'),
+    epochs: epochs.slice(-maxEpochs),
+    hold,
+  }
+  return Buffer.from(JSON.stringify(stored, withHexIds))
+}
+
+/** Returns undefined for a later format. */
+export function decodeLineage(value: Buffer): Lineage | undefined {
+  const parsed = v.safeParse(schema, parseJson(value.toString()))
+  return parsed.success ? parsed.output : undefined
+}
+
+/** @param origin names the first epoch of a partition that has no lineage yet */
+export function epochsOf(lineage: Lineage | undefined, origin: string): readonly Epoch[] {
+  return lineage?.epochs ?? [{ id: origin, offset: 0, term: 0 }]
+}
+
+/**
+ * The offset up to which two lineages are the same log: infinite within one epoch, and undefined if they share none.
+ * @param origins are names of one and the same first epoch
+ */
+export function sharedOffset(
+  one: readonly Epoch[],
+  other: readonly Epoch[],
+  origins: readonly string[],
+): number | undefined {
+  const nameOf = ({ id }: Epoch) => (origins.includes(id) ? '' : id)
+  const names = other.map(nameOf)
+  const shared = one.findLast((epoch) => names.includes(nameOf(epoch)))
+  if (shared === undefined) return undefined
+  const later = [
+    ...one.slice(one.indexOf(shared) + 1),
+    ...other.slice(names.indexOf(nameOf(shared)) + 1),
+  ]
+  return Math.min(...later.map(({ offset }) => offset))
+}
+
+/** How a backup names the current epoch. Its timeline already identifies the first one. */
+export function epochIdOf(lineage: Lineage | undefined): string {
+  const epoch = lineage?.epochs.at(-1)
+  return epoch?.term ? epoch.id : ''
+}
+
+/** Like {@link sharedOffset}, for the records of the epoch that {@link epochIdOf} has named. */
+export function offsetOfEpoch(lineage: Lineage | undefined, id: string): number | undefined {
+  const epochs = epochsOf(lineage, '')
+  const first = epochs.flatMap((epoch) => (epoch.term === 0 ? epoch.id : []))
+  return sharedOffset(epochs, [{ id, offset: 0, term: 0 }], first)
+}

@@ -1,0 +1,255 @@
+import { abortable, type CancelSignal } from '../../../base/async/cancel-signal.js'
+import type { Job } from '../../../base/async/jobs.js'
+import { hasCode } from '../../../base/errors/errors.js'
+import { toHexId } from '../../../base/ids.js'
+import { type BrokerRequest, CopiesResponse, PartitionCopy } from '../../../wire/index.js'
+import { firstTermOf } from '../../partitions/recovery/rebuild-plan.js'
+import { logTopicError, startBrokerJob } from '../broker-jobs.js'
+import type { BrokerContext } from '../context.js'
+import type { Hold } from '../metadata/lineage.js'
+import type { Metadata } from '../metadata/metadata.js'
+import { groupIdOf, partitionOf, topicIdOf } from '../metadata/metadata-schema.js'
+import { readStandings, type Standing, type Standings } from '../metadata/standings.js'
+import type { StrandedPartitions } from '../placement/stranded-partitions.js'
+import { within } from '../within.js'
+import { awaitedMachines, bestCopy, isVouched } from './choose-source.js'
+import type { HeldPartitions } from './held-partitions.js'
+import { writeLineages } from './holds.js'
+import type { RecoverySources, SavedCopies } from './sources.js'
+
+const describeTimeoutMs = 2000
+const resumeTimeoutMs = 60_000
+/** Keeps a response far below the peers' message limit. */
+const maxAsked = 4096
+const backupName = 'the backup'
+
+interface CoordinatorOptions extends BrokerContext {
+  readonly metadata: Metadata
+  readonly sources: RecoverySources
+  readonly held: HeldPartitions
+  readonly stranded: Pick<StrandedPartitions, 'needsOperator'>
+  readonly reaches: (id: bigint) => boolean
+  readonly ask: (
+    id: bigint,
+    request: Partial<BrokerRequest>,
+    signal: CancelSignal,
+  ) => Promise<Buffer>
+  readonly onSeeded: () => void
+}
+
+/** `brokerId` is 0 for a copy in the backup. */
+type Offered = PartitionCopy & { readonly brokerId: bigint }
+
+interface Survey {
+  readonly copies: ReadonlyMap<bigint, readonly Offered[]>
+  /** The members that are still reading or installing their copies. */
+  readonly busy: readonly string[]
+  /** The members that are down. */
+  readonly silent: readonly string[]
+  /** The machines that have yet to join. */
+  readonly absent: readonly string[]
+}
+
+/** A held partition that waits for no machine. */
+interface Due {
+  readonly groupId: bigint
+  readonly standing: Standing
+  readonly hold: Hold
+  readonly copies: readonly Offered[]
+  readonly isComplete: boolean
+}
+
+/** Runs on the cluster leader, and chooses the source of each held partition. README.md has the rules. */
+export class Coordinator {
+  readonly #options: CoordinatorOptions
+  readonly #job: Job
+  readonly #waits = new Map<bigint, readonly string[]>()
+
+  /** Starts immediately. */
+  constructor(options: CoordinatorOptions) {
+    this.#options = options
+    this.#job = startBrokerJob('recovering partitions', options, (signal) => this.#run(signal))
+  }
+
+  /** The held partitions, and whose copies they wait for. Only the leader knows the latter. */
+  get waiting(): { readonly partitions: string[]; readonly awaited: string[] } {
+    const { metadata } = this.#options
+    const ids = [...metadata.holds.keys()]
+    const partitions = ids.flatMap((id) => {
+      const topic = metadata.topicWithId(topicIdOf(id))
+      return topic ? `${topic.name}/${partitionOf(id)}` : []
+    })
+    return {
+      partitions,
+      awaited: [...new Set(ids.flatMap((id) => this.#waits.get(id) ?? []))].sort(),
+    }
+  }
+
+  /** Idempotent. */
+  close(): Promise<void> {
+    return this.#job.close()
+  }
+
+  async #run(signal: CancelSignal): Promise<void> {
+    const { metadata, held, store } = this.#options
+    await metadata.until(() => true, signal)
+    if (held.isSeeding) {
+      if (!(await held.hold(await readStandings(store, signal), signal))) return
+      held.isSeeding = false
+      this.#options.onSeeded()
+    }
+    const holds = [...metadata.holds.keys()].filter((id) => metadata.topicWithId(topicIdOf(id)))
+    if (holds.length === 0) this.#waits.clear()
+    const ids = [...holds, ...this.#strandedGroups()]
+    for (let first = 0; first < ids.length; first += maxAsked)
+      await this.#decide(ids.slice(first, first + maxAsked), signal)
+  }
+
+  #strandedGroups(): bigint[] {
+    const { metadata, store, stranded } = this.#options
+    if (![...metadata.brokers].some((id) => store.wasRemoved(id))) return []
+    return [...metadata.topics.values()].flatMap((topic) =>
+      [...topic.partitions.keys()].flatMap((each) =>
+        stranded.needsOperator(topic, each) ? groupIdOf(topic.id, each) : [],
+      ),
+    )
+  }
+
+  async #decide(groupIds: readonly bigint[], signal: CancelSignal): Promise<void> {
+    const { metadata, held } = this.#options
+    const { revision } = metadata
+    const standings = await held.standingsOf(groupIds, signal)
+    const survey = await this.#survey(groupIds, revision, signal)
+    const brought = new Map<bigint, Standing>()
+    const due: Due[] = []
+    for (const [groupId, standing] of standings) {
+      if (standing.modRevision > revision) continue
+      const copies = survey.copies.get(groupId) ?? []
+      const isComplete = isVouched(standing.placement, copies)
+      const hold = standing.lineage?.hold
+      if (hold === undefined) {
+        // A member has rejoined with the replicas that its removal took from a running cluster.
+        if (isComplete && copies.some(({ source, isWitness }) => isWitness && source !== ''))
+          brought.set(groupId, standing)
+        continue
+      }
+      const unheard = hold.isAccepted
+        ? []
+        : [...survey.silent, ...awaitedMachines(hold, copies, survey.absent)]
+      const awaited = [...survey.busy, ...(isComplete ? [] : unheard)]
+      if (awaited.length > 0) this.#waits.set(groupId, awaited)
+      else due.push({ groupId, standing, hold, copies, isComplete })
+    }
+    await held.hold(brought, signal)
+    const unsure = due.filter(mayBeInBackup)
+    await this.#resume(
+      due.filter((each) => !mayBeInBackup(each)),
+      undefined,
+      revision,
+      signal,
+    )
+    if (unsure.length === 0) return
+    for (const { groupId } of unsure) this.#waits.set(groupId, [backupName])
+    const saved = await this.#readBackup(
+      new Map(unsure.map((each) => [each.groupId, each.standing])),
+      signal,
+    )
+    await this.#resume(
+      unsure.filter(({ hold }) => saved || hold.isAccepted),
+      saved,
+      revision,
+      signal,
+    )
+  }
+
+  async #survey(
+    groupIds: readonly bigint[],
+    revision: number,
+    signal: CancelSignal,
+  ): Promise<Survey> {
+    const { store, sources, clock, ask, reaches, warnings } = this.#options
+    // A machine that returns meanwhile is then in both lists, and never in neither.
+    const absent = new Set(sources.absent())
+    const members = await store.members()
+    const copies = new Map<bigint, Offered[]>()
+    const [silent, busy]: [string[], string[]] = [[], []]
+    const groups = groupIds.map((groupId) => ({ groupId }))
+    const asking = members.map(async ({ id: brokerId, name, isLearner }) => {
+      const collect = async (limited: CancelSignal) => {
+        const response = await ask(brokerId, { copies: { groups, revision } }, limited)
+        for (const copy of CopiesResponse.decode(response).copies)
+          copies.set(copy.groupId, [...(copies.get(copy.groupId) ?? []), { ...copy, brokerId }])
+      }
+      try {
+        if (!reaches(brokerId)) {
+          // A learner that has never started is no machine yet.
+          if (name !== '' || !isLearner) silent.push(name || toHexId(brokerId))
+        } else if (await within(clock, describeTimeoutMs, signal, collect)) absent.delete(name)
+        else
+          (store.cluster.activeMembers().has(brokerId) ? busy : silent).push(
+            name || toHexId(brokerId),
+          )
+      } catch (error) {
+        // Releases before 0.9.0 bring no copies.
+        if (hasCode(error, 'unimplemented')) return
+        silent.push(name || toHexId(brokerId))
+        if (!signal.aborted && name !== '')
+          logTopicError(warnings, 'asking for partition copies', error)
+      }
+    })
+    await Promise.all(asking)
+    return { copies, silent, busy, absent: [...absent] }
+  }
+
+  /** Returns undefined if the backup cannot be read now. */
+  async #readBackup(wanted: Standings, signal: CancelSignal): Promise<SavedCopies | undefined> {
+    const { sources, warnings } = this.#options
+    if (sources.backup === undefined) return { spans: new Map(), source: async () => {} }
+    return abortable(sources.backup.read(wanted, signal), signal).catch((error: unknown) => {
+      if (!signal.aborted) logTopicError(warnings, 'reading partitions from the backup', error)
+      return undefined
+    })
+  }
+
+  async #resume(
+    due: readonly Due[],
+    saved: SavedCopies | undefined,
+    revision: number,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { held, clock, ask } = this.#options
+    const chosen = due.map(({ groupId, standing: before, hold, copies, isComplete }) => {
+      this.#waits.delete(groupId)
+      const span = saved?.spans.get(groupId)
+      const fields = span && {
+        ...span,
+        groupId,
+        source: backupName,
+        committedOffset: span.endOffset,
+      }
+      const all = fields ? [...copies, { ...PartitionCopy.create(fields), brokerId: 0n }] : copies
+      const term = firstTermOf(0n, [], Math.max(hold.term, ...all.map(({ term }) => term)))
+      return { groupId, before, copy: bestCopy(all), term, isComplete }
+    })
+    // Without any copy, the partition is lost, and only the operator restarts it.
+    const lost = chosen.flatMap(({ groupId, before, copy }) =>
+      copy ? [] : { groupId, before, lineage: { epochs: before.lineage?.epochs ?? [] } },
+    )
+    await writeLineages(this.#options, lost, signal)
+    for (const brokerId of new Set(chosen.flatMap(({ copy }) => copy?.brokerId ?? []))) {
+      const resume = { revision, choices: chosen.filter(({ copy }) => copy?.brokerId === brokerId) }
+      await within(clock, resumeTimeoutMs, signal, async (limited) => {
+        await (brokerId === 0n
+          ? held.resume(resume, limited, saved?.source)
+          : ask(brokerId, { resume }, limited))
+      }).catch((error: unknown) => {
+        if (signal.aborted) throw error
+        logTopicError(this.#options.warnings, 'recovering partitions', error)
+      })
+    }
+  }
+}
+
+function mayBeInBackup({ hold, copies, isComplete }: Due): boolean {
+  return !isComplete && !(hold.isRestored && copies.some(({ source }) => source === ''))
+}

@@ -1,0 +1,115 @@
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { Broker, PartitionCopy } from '../../../wire/index.js'
+import type { RecordSource, ReplicaCopy } from '../../partitions/index.js'
+import type { BrokerContext } from '../context.js'
+import type { Standing, Standings } from '../metadata/standings.js'
+import { judgeCopy } from './choose-source.js'
+import type { RecoverySources, StoppedDisk } from './sources.js'
+
+/** The copies on this machine: its own replicas, and those in data that was set aside. Calls must not overlap. */
+export class LocalCopies {
+  readonly #context: Pick<BrokerContext, 'memberId' | 'groups'>
+  readonly #sources: RecoverySources
+  /** Describing a copy reads all of it, so that happens once for each state of the partition. */
+  readonly #described = new Map<bigint, { state: string; copies: PartitionCopy[] }>()
+
+  constructor(context: Pick<BrokerContext, 'memberId' | 'groups'>, sources: RecoverySources) {
+    this.#context = context
+    this.#sources = sources
+  }
+
+  async describe(wanted: Standings, signal: CancelSignal): Promise<PartitionCopy[]> {
+    const all: PartitionCopy[] = []
+    let disks: ReadonlyMap<string, StoppedDisk> | undefined
+    for (const [groupId, standing] of wanted) {
+      const state = `${standing.modRevision} ${standing.placement.revision}`
+      let known = this.#described.get(groupId)
+      if (known?.state !== state) {
+        disks ??= await this.#sources.readDisks()
+        known = { state, copies: await this.#measure(groupId, standing, disks, signal) }
+        this.#described.set(groupId, known)
+      }
+      all.push(...known.copies)
+    }
+    return all
+  }
+
+  /** Makes copies this member's replicas. @param saved reads them, if they are in the backup */
+  async install(
+    copies: readonly PartitionCopy[],
+    saved: RecordSource | undefined,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { groups, memberId } = this.#context
+    for (const { groupId } of copies) this.#described.delete(groupId)
+    const moved = copies.filter(({ source }) => source !== '')
+    if (moved.length === 0) return
+    const replicas = moved.map((span) => ({ id: span.groupId, replicas: [memberId], span }))
+    await groups.fill(replicas, saved ?? (await this.#sourceOf(moved, signal)))
+  }
+
+  async #sourceOf(copies: readonly PartitionCopy[], signal: CancelSignal): Promise<RecordSource> {
+    const disks = await this.#sources.readDisks()
+    const found = copies.map(({ groupId, source }) => {
+      const copy = disks.get(source)?.copies.get(groupId)
+      if (copy === undefined) throw new MetastoreError('partition-not-found', `${source} is gone`)
+      return { groupId, copy }
+    })
+    return async (add) => {
+      for (const { groupId, copy } of found) {
+        await add({ groupId, offset: 0, batches: [], summary: copy.records.summary })
+        for await (const { baseOffset: offset, data } of copy.batches(signal))
+          await add({ groupId, offset, batches: [data] })
+      }
+    }
+  }
+
+  async #measure(
+    groupId: bigint,
+    standing: Standing,
+    disks: ReadonlyMap<string, StoppedDisk>,
+    signal: CancelSignal,
+  ): Promise<PartitionCopy[]> {
+    const { groups, memberId } = this.#context
+    const origin = this.#sources.origin() ?? ''
+    const replica = await groups.copyOf(groupId)
+    const own = {
+      memberId,
+      origins: [origin],
+      standings: new Map([[groupId, standing]]),
+      copies: new Map<bigint, ReplicaCopy>(replica && [[groupId, replica]]),
+    }
+    const described: PartitionCopy[] = []
+    for (const [source, disk] of [['', own] as const, ...disks]) {
+      const copy = disk.copies.get(groupId)
+      const usable = copy && judgeCopy(copy, disk, groupId, standing, origin)
+      if (copy === undefined || usable === undefined) continue
+      const { offset, isWitness } = usable
+      const { span, isCut } = await copy.measure(
+        { offset, untilMs: standing.lineage?.hold?.untilMs },
+        signal,
+      )
+      // A replica continues in place only as a whole.
+      if ((isCut && source === '') || (copy.last.index === 0 && span.endOffset === 0)) continue
+      // Any witness outranks a copy from another epoch.
+      const term = Number.isFinite(offset) ? 0 : Math.max(copy.last.term, standing.placement.term)
+      described.push(
+        PartitionCopy.create({
+          ...span,
+          lastIndex: copy.last.index,
+          term: isWitness ? copy.last.term : term,
+          groupId,
+          source,
+          isWitness,
+          ownerId: disk.memberId,
+          committedOffset: Math.min(copy.committedOffset, span.endOffset),
+          voterSets: copy.voterSets.map((ids) => ({
+            voters: ids.map((brokerId) => Broker.create({ brokerId })),
+          })),
+        }),
+      )
+    }
+    return described
+  }
+}

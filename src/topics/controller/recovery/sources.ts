@@ -1,0 +1,43 @@
+// What the member supplies for the recovery of partitions.
+
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import type { RecordSource, RecordSpan, ReplicaCopy } from '../../partitions/index.js'
+import type { Standings } from '../metadata/standings.js'
+
+/** The partitions in a data directory of this cluster that no member is using. */
+export interface StoppedDisk {
+  readonly memberId: bigint
+  /** The timelines that its cluster can have written. */
+  readonly origins: readonly string[]
+  /** Undefined if its keys are damaged. */
+  readonly standings: Standings | undefined
+  readonly copies: ReadonlyMap<bigint, ReplicaCopy>
+}
+
+/** A partition in the backup. `term` is one of the history that it belongs to. */
+export interface SavedSpan extends RecordSpan {
+  readonly term: number
+}
+
+export interface SavedCopies {
+  readonly spans: ReadonlyMap<bigint, SavedSpan>
+  readonly source: RecordSource
+}
+
+export interface BackupSource {
+  /** Reads all that the backup has of these partitions. */
+  read(wanted: Standings, signal: CancelSignal): Promise<SavedCopies>
+}
+
+export interface RecoverySources {
+  /** Whether this member is starting a recovered cluster from its own data. */
+  readonly isSeeding: boolean
+  /** Names the first epoch of this cluster's partitions. Undefined until the cluster has recorded its bootstrap. */
+  origin(): string | undefined
+  newEpochId(): string
+  /** The names of the machines that the last recovery still waits for. */
+  absent(): string[]
+  /** This machine's earlier data, by the path to which it was set aside. */
+  readDisks(): Promise<ReadonlyMap<string, StoppedDisk>>
+  readonly backup: BackupSource | undefined
+}

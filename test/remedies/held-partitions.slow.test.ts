@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest'
+import { TopicSite } from '../sim/recovered/topic-site.js'
+import { put } from '../sim/scenarios/requests.js'
+import { remedyIn } from './printed.js'
+import { findingsOf, remediesOf } from './simulated-operator.js'
+
+async function waitingOf({ cluster }: TopicSite) {
+  await cluster.advance(2000)
+  return (await findingsOf(cluster, 'a')).find(({ id }) => id === 'partitions-waiting')?.detail
+}
+
+async function removeAwaited({ cluster }: TopicSite, name: string) {
+  const { awaited } = cluster.machine('a').port.services.statuses.own().recovery
+  const id = awaited.find((each) => each.name === name).memberId
+  await cluster.complete(cluster.store('a').cluster.removeMember({ id }))
+}
+
+/** Only a is back, and it has missed the last record. */
+async function withLaggingSeed() {
+  const site = await TopicSite.open({ replicas: 3 })
+  const partition = await site.partitionOn('b')
+  await site.append('one')
+  await site.cluster.advance(2000)
+  site.cluster.kill('a')
+  await site.append('two', [partition])
+  await site.cluster.advance(50)
+  site.killAll()
+  await site.bringBack('a')
+  expect(await waitingOf(site)).toBe('orders/0-2: waiting for b, c')
+  return { site, partition, printed: await remediesOf(site.cluster, 'a') }
+}
+
+test('keys are served while partitions wait, and the awaited machine brings the records', async () => {
+  const { site, partition } = await withLaggingSeed()
+  await put(site.cluster, 'a', 'key', 'value')
+  await expect(site.read(partition)).rejects.toThrow('waits for its best copy')
+  await site.join('b')
+  expect(await site.read(partition)).toEqual(['one', 'two'])
+  expect(await waitingOf(site)).toBeUndefined()
+})
+
+test('removing the machines ends the wait, and one that returns is asked first', async () => {
+  const { site, partition, printed } = await withLaggingSeed()
+  expect(remedyIn(printed, 'To continue without a machine').command('member')).toBe(
+    'member remove NAME',
+  )
+  await removeAwaited(site, 'b')
+  expect(await waitingOf(site)).toBe('orders/0-2: waiting for c')
+  await removeAwaited(site, 'c')
+  await site.expectRecords('one')
+  expect(await site.recover('b')).toMatchObject({
+    action: 'choose',
+    reason: expect.stringMatching(new RegExp(`only the local data has in orders/${partition}$`)),
+  })
+})
+
+test('accepting the loss continues one partition', async () => {
+  const { site, printed } = await withLaggingSeed()
+  const command = remedyIn(printed, 'To continue one partition').command('topic')
+  expect(command).toBe('topic accept-loss TOPIC --partition NUMBER')
+  expect(await site.call('acceptLoss', { name: 'orders', partition: 0 })).toMatchObject({
+    endOffset: 1,
+  })
+  expect(await waitingOf(site)).toBe('orders/1-2: waiting for b, c')
+})
+
+test('a partition without any copy restarts empty only on request, and else takes a late one', async () => {
+  const site = await TopicSite.open()
+  const [onB, onC] = [await site.partitionOn('b'), await site.partitionOn('c')]
+  await site.append('one')
+  site.killAll()
+  await site.bringBack('a')
+  expect(await site.call('acceptLoss', { name: 'orders', partition: onB })).toMatchObject({
+    endOffset: 0,
+  })
+  for (const name of 'bc') await removeAwaited(site, name)
+  await expect(site.read(onC)).rejects.toMatchObject({ code: 'partition-data-lost' })
+  await site.bringBack('c')
+  await site.cluster.advance(3000)
+  expect(await site.read(onC)).toEqual(['one'])
+})

@@ -1,0 +1,125 @@
+import { expect, test } from 'vitest'
+import { put, read } from '../scenarios/requests.js'
+import { bucketUrl } from '../world/bucket.js'
+import { backupFlags, settleMs } from './site.js'
+import { TopicSite } from './topic-site.js'
+
+test.for([[], ['--engine=memory', '--wal-dir=/wal/member']].map((flags) => ({ flags })))(
+  'machines with new names and addresses bring their partitions: $flags',
+  async ({ flags }) => {
+    const site = await TopicSite.open({ flags })
+    await site.append('one')
+    site.killAll()
+    site.names = ['x', 'y', 'z']
+    for (const [at, name] of site.names.entries())
+      site.cluster.machine(name).disk = site.cluster.machine('abc'[at]).disk
+    await site.bringBack('xyz')
+    await site.append('two')
+    await site.expectRecords('one', 'two')
+    expect(await site.problems()).toEqual([])
+  },
+)
+
+test('a survivor that is one put behind the backup keeps the put and its records', async () => {
+  const site = await TopicSite.open({ flags: backupFlags, replicas: 3 })
+  const { cluster } = site
+  await site.append('one')
+  await cluster.advance(2000)
+  cluster.kill('a')
+  await put(cluster, await cluster.converged(), 'key', 'archived')
+  await cluster.advance(settleMs)
+  for (const name of 'bc') cluster.wipeDisk(name)
+  await site.bringBack('abc')
+  expect(await read(cluster, 'a', 'key')).toBe('archived')
+  await site.expectRecords('one')
+})
+
+test('two replicas of three need not wait for the third, and the longer log wins', async () => {
+  const site = await TopicSite.open({ replicas: 3 })
+  await site.append('one')
+  site.cluster.kill('a')
+  await site.cluster.advance(settleMs)
+  await site.append('two')
+  site.killAll()
+  await site.seed('a', 'local')
+  await site.serve('a')
+  await site.join('b')
+  await site.cluster.converged()
+  await site.expectRecords('one', 'two')
+})
+
+test('going back in time takes the earlier records from the disks, and never the later ones', async () => {
+  const site = await TopicSite.open({ flags: backupFlags })
+  const { cluster } = site
+  await put(cluster, 'a', 'key', 'kept')
+  await cluster.advance(2000)
+  await site.append('before')
+  const { revision } = cluster.store('a').header()
+  await put(cluster, 'a', 'key', 'mistake')
+  await cluster.advance(2000)
+  await site.append('after')
+  site.killAll()
+  const { givesUp } = await site.recover('a', { to: { kind: 'revision', revision } })
+  expect(givesUp).toContain(`any topic records after revision ${revision} in orders/0-2`)
+  await site.serve('a')
+  await site.bringBack('bc')
+  await site.expectRecords('before')
+  // Only the copies that the first recovery has set aside are left.
+  site.killAll()
+  for (const name of 'abc') cluster.machine(name).disk.erase('/data/member/partitions')
+  await site.seed('a', 'local')
+  await site.serve('a')
+  await site.join('b', 'c')
+  await cluster.converged()
+  await site.expectRecords('before')
+})
+
+test('a copy of a deleted topic does not return under its name', async () => {
+  const site = await TopicSite.open({ replicas: 3 })
+  await site.append('deleted')
+  site.cluster.kill('c')
+  await site.cluster.advance(settleMs)
+  await site.delete()
+  await site.create(2)
+  site.killAll()
+  site.cluster.wipeDisk('b')
+  await site.bringBack('acb')
+  await site.expectRecords()
+})
+
+test('a machine whose keys are damaged still brings its partitions', async () => {
+  const site = await TopicSite.open()
+  await site.append('one')
+  site.killAll()
+  const { disk } = site.cluster.machine('b')
+  for (const path of disk.filesUnder('/data/member/log'))
+    disk.file(path).write(Buffer.alloc(64, 255), 30)
+  await site.bringBack('a')
+  expect((await site.recover('b', { isDryRun: true })).givesUp).toEqual([
+    expect.stringContaining('damaged'),
+  ])
+  await site.bringBack('bc')
+  await site.expectRecords('one')
+})
+
+test('a member that rejoins a running cluster brings its partitions', async () => {
+  const site = await TopicSite.open()
+  await site.append('one')
+  site.cluster.kill('c')
+  await site.cluster.advance(settleMs)
+  await site.join('c')
+  await site.cluster.converged()
+  await site.cluster.advance(settleMs)
+  await site.expectRecords('one')
+})
+
+test('the partitions of lost machines come from the last snapshot', async () => {
+  const flags = [`--backup-directory=${bucketUrl}`, '--backup-include-records', '--backup-every=1m']
+  const site = await TopicSite.open({ flags })
+  await site.append('saved')
+  await site.cluster.advance(130_000)
+  site.killAll()
+  for (const name of 'bc') site.cluster.wipeDisk(name)
+  await site.bringBack('abc')
+  await site.expectRecords('saved')
+})

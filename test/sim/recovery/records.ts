@@ -1,0 +1,294 @@
+// The rules for topic records. Like those for keys, they know only what clients were told and what each disk held.
+
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
+import { groupIdOf } from '../../../src/topics/controller/index.js'
+import * as wire from '../../../src/wire/index.js'
+import type { Era, Group } from './ledger.js'
+import type { Site } from './site.js'
+
+const requestMs = 400
+const topicNames = ['solo', 'shared']
+
+interface Append {
+  /** `TOPIC/PARTITION` */
+  readonly place: string
+  readonly request: wire.AppendRequest
+  readonly atMs: number
+  readonly era: Era
+  /** Undefined unless it was acknowledged. */
+  offset?: number
+}
+
+/** The records in each replica that a disk has had, including those that were set aside. */
+type Holdings = ReadonlyMap<string, readonly string[]>
+
+export class RecordOracle {
+  readonly appends = new Map<string, Append>()
+  /** Those that the operator has agreed to lose. */
+  readonly givenUp = new Set<string>()
+  readonly #disks = new Map<string, Holdings>()
+  readonly #images = new Map<string, Holdings>()
+  readonly #consumed = new Set<string>()
+  readonly #accepted = new Set<string>()
+  readonly #retracted = new Set<string>()
+  /** The acknowledged records that each era has served without. */
+  readonly #dropped = new Map<Era, Set<string>>()
+  /** The partitions that have served, by era. */
+  readonly #served = new Map<Era, Set<string>>()
+
+  constructor(
+    private readonly site: Site,
+    private readonly report: (rule: number, kind: string, detail: string) => void,
+  ) {}
+
+  /** `solo` has the default of one replica. Deletes it first, so that its name returns with another ID. */
+  async create(name: string | undefined, topics = topicNames): Promise<void> {
+    const size = Math.min(this.site.names.length, 3)
+    for (const topic of topics) {
+      const [partitions, replicationFactor] = topic === 'solo' ? [size, 1] : [1, size]
+      await this.#call(name, 'delete', wire.DeleteTopicRequest.create({ name: topic }), 3000)
+      const request = wire.CreateTopicRequest.create({ name: topic, partitions, replicationFactor })
+      await this.#call(name, 'create', request, 3000)
+    }
+  }
+
+  /** Starts to move the first partition of `solo`. */
+  async reassign(name: string | undefined, target: string): Promise<void> {
+    const brokerId = this.site.store(target)?.getRaftStatus().nodeId
+    const replicas = [wire.Broker.create({ brokerId })]
+    await this.#call(name, 'reassign', {
+      name: 'solo',
+      reassignments: [{ partition: 0, replicas }],
+    })
+  }
+
+  async resize(name: string | undefined, count: number): Promise<void> {
+    const request = { name: topicNames[count % 2], replicationFactor: 1 + (count % 3) }
+    await this.#call(name, 'alterReplicas', wire.AlterReplicasRequest.create(request))
+  }
+
+  /** Follows the remedy of `partitions-lost`. */
+  async acceptLosses(name: string): Promise<void> {
+    for (const topic of await this.#describe(name)) {
+      for (const { partition, impaired } of topic.partitions) {
+        if (!impaired.some(({ condition }) => condition === 'lost')) continue
+        this.site.note(`  accept-loss ${topic.name}/${partition}`)
+        await this.#call(name, 'acceptLoss', { name: topic.name, partition }, 20_000)
+        this.#accepted.add(`${topic.name}/${partition}`)
+      }
+    }
+  }
+
+  forget(name: string): void {
+    this.#disks.delete(name)
+  }
+
+  save(): void {
+    for (const name of this.site.names) this.#images.set(name, this.#disks.get(name) ?? new Map())
+  }
+
+  /** Raft does not survive a replica that takes back what it has acknowledged. */
+  revert(name: string): void {
+    const before = this.#heldBy(name)
+    this.#disks.set(name, this.#images.get(name))
+    const kept = this.#heldBy(name)
+    for (const record of before) if (!kept.includes(record)) this.#retracted.add(record)
+  }
+
+  /** A join gives up the partitions that its plan names, and a return to a revision what came after it. */
+  recordRun(name: string, givesUp: readonly string[], untilMs: number | undefined): void {
+    const named = givesUp
+      .filter((line) => line.startsWith('the records that only the local data has'))
+      .flatMap((line) => [...line.matchAll(/(\w+)\/(\d)(?:-(\d))?/g)])
+    const isNamed = ({ topic, partition }: wire.AppendRequest) =>
+      named.some(
+        ([, each, first, last = first]) =>
+          each === topic && +first <= partition && partition <= +last,
+      )
+    for (const record of this.#heldBy(name))
+      if (isNamed(this.appends.get(record).request)) this.givenUp.add(record)
+    for (const [record, { atMs }] of this.appends) if (atMs >= untilMs) this.givenUp.add(record)
+  }
+
+  /** Reads, consumes and extends every partition that serves. */
+  async observe(groups: readonly Group[]): Promise<void> {
+    for (const group of groups) {
+      const [name] = group.names
+      for (const topic of await this.#describe(name)) {
+        const key = Buffer.from(`__consumers/${topic.name}/reader`)
+        const found = await this.site.attempt(this.site.store(name)?.range({ key }), requestMs)
+        if (found === undefined) continue
+        const stored = JSON.parse(`${found.kvs[0]?.value ?? '{}'}`)
+        const { topicId } = topic
+        const offsets = stored.topicId === topicId ? stored.offsets : {}
+        for (const { partition, isOffline } of topic.partitions) {
+          const place = { topic: topic.name, topicId, partition }
+          if (!isOffline)
+            offsets[partition] = await this.#visit(group, place, offsets[partition] ?? 0)
+        }
+        const value = Buffer.from(JSON.stringify({ topicId, owner: 'reader', offsets }))
+        const compare = [wire.isAtRevision(key, found.kvs[0]?.modRevision ?? 0)]
+        const commit = { compare, success: [wire.putOp({ key, value })] }
+        await this.site.attempt(this.site.store(name)?.txn(commit), requestMs)
+      }
+    }
+    await this.#noteHoldings()
+  }
+
+  async #noteHoldings(): Promise<void> {
+    const ids = [...this.appends.values()].map(({ request }) =>
+      groupIdOf(request.topicId, request.partition),
+    )
+    for (const name of this.site.names) {
+      const groups = this.site.partitionsOf(name)
+      if (groups === undefined) continue
+      const holdings = new Map(this.#disks.get(name))
+      for (const id of new Set(ids)) {
+        if (groups.status(id)?.condition !== 'healthy') continue
+        const found = await this.site.attempt(
+          groups.read(id, groups.status(id).firstOffset),
+          requestMs,
+        )
+        if (found)
+          holdings.set(`${id}`, [
+            ...new Set([...(holdings.get(`${id}`) ?? []), ...found.records.map(String)]),
+          ])
+      }
+      this.#disks.set(name, holdings)
+    }
+  }
+
+  /** Called when a member deletes a replica that has moved. */
+  removed(name: string, id: bigint): void {
+    this.#disks.set(name, new Map(this.#disks.get(name)).set(`${id}`, []))
+  }
+
+  /** Returns the consumer's next offset. */
+  async #visit(
+    group: Group,
+    partition: Pick<wire.ReadRequest, 'topic' | 'topicId' | 'partition'>,
+    committed: number,
+  ): Promise<number> {
+    const [name] = group.names
+    const place = `${partition.topic}/${partition.partition}`
+    const served = new Map<string, number>()
+    let offset = 0
+    for (let end = 1; offset < end; ) {
+      const request = wire.ReadRequest.create({ ...partition, offset, earliest: true })
+      const page = await this.#call(name, 'read', request)
+      if (page === undefined) return committed
+      for (const [at, record] of page.records.entries())
+        served.set(`${record}`, page.nextOffset - page.records.length + at)
+      ;[offset, end] = [page.nextOffset, page.endOffset]
+    }
+    this.site.note(`      ${place} has ${[...served.keys()]}`)
+    const own = [...this.appends].filter(
+      ([, each]) => each.place === place && each.request.topicId === partition.topicId,
+    )
+    await this.#judge(group, place, new Map(own), served)
+    const isRewound =
+      this.#accepted.has(place) || own.some(([record]) => this.#retracted.has(record))
+    const skipped = [...served].filter(
+      ([record, at]) => at < committed && !this.#consumed.has(record),
+    )
+    if (!isRewound && (skipped.length > 0 || committed > offset))
+      this.report(13, 'a consumer skips records', `${place} is committed up to ${committed}`)
+    for (const record of served.keys()) this.#consumed.add(record)
+
+    const record = `r${this.appends.size}`
+    const producerId = BigInt(this.appends.size + 1)
+    const request = wire.AppendRequest.create({
+      ...partition,
+      records: [Buffer.from(record)],
+      producerId,
+    })
+    const append: Append = { place, request, atMs: this.site.nowMs, era: group.era }
+    this.appends.set(record, append)
+    append.offset = (await this.#call(name, 'append', request))?.baseOffset
+    if (append.offset !== offset) return offset
+    this.#consumed.add(record)
+    return offset + 1
+  }
+
+  async #judge(
+    { era, names }: Group,
+    place: string,
+    own: ReadonlyMap<string, Append>,
+    served: ReadonlyMap<string, number>,
+  ): Promise<void> {
+    const line = [...era.ancestors, era]
+    for (const [record, offset] of served) {
+      const append = own.get(record)
+      if (append === undefined)
+        this.report(12, 'a record of another topic returns', `${record} in ${place}`)
+      else if ((append.offset ?? offset) !== offset)
+        this.report(11, 'a record changes its offset', `${record} in ${place}`)
+      else if (
+        line.some(
+          ({ recovery, beganMs }) => append.atMs > recovery?.untilMs && append.atMs < beganMs,
+        )
+      )
+        this.report(12, 'a record from after the chosen moment returns', `${record} in ${place}`)
+      else if (
+        line.some((each) => this.#dropped.get(each)?.has(record)) &&
+        !this.#retracted.has(record)
+      )
+        this.report(12, 'a record that was given up returns', `${record} in ${place}`)
+    }
+    const lost = [...own].flatMap(([record, append]) =>
+      append.offset === undefined || served.has(record) ? [] : record,
+    )
+    const isDue = (record: string) =>
+      lost.includes(record) &&
+      line.includes(own.get(record).era) &&
+      !this.givenUp.has(record) &&
+      !this.#retracted.has(record)
+    for (const name of names) {
+      const dropped = this.#heldBy(name).filter(isDue)
+      if (dropped.length > 0)
+        this.report(11, 'a member drops its records unasked', `${name} had ${dropped} of ${place}`)
+    }
+    // The operator never continues without a machine, so a recovery must wait for those that it knows.
+    for (const name of era.recovery ? this.site.names : []) {
+      const left = this.#heldBy(name).filter(
+        (record) => isDue(record) && own.get(record).era === line.at(-2),
+      )
+      if (left.length > 0 && !names.includes(name))
+        this.report(
+          11,
+          'a partition does not wait for a better copy',
+          `${name} has ${left} of ${place}`,
+        )
+    }
+    this.#dropped.set(era, new Set([...(this.#dropped.get(era) ?? []), ...lost]))
+    const seen = this.#served.get(era) ?? new Set()
+    if (seen.has(place)) return
+    this.#served.set(era, seen.add(place))
+    const last = own.get([...served.keys()].at(-1))
+    const again = last && (await this.#call(names[0], 'append', last.request))
+    if (again && again.baseOffset !== [...served.values()].at(-1))
+      this.report(11, 'a retried append is stored twice', place)
+  }
+
+  #heldBy(name: string): string[] {
+    return [...(this.#disks.get(name)?.values() ?? [])].flat()
+  }
+
+  async #describe(name: string): Promise<wire.Topic[]> {
+    const topics = []
+    for (const each of topicNames) {
+      const request = wire.DescribeTopicRequest.create({ name: each })
+      topics.push((await this.#call(name, 'describe', request))?.topic ?? [])
+    }
+    return topics.flat()
+  }
+
+  /** Returns undefined if the request fails or takes too long. */
+  async #call(name: string | undefined, method: string, request: object, limitMs = requestMs) {
+    const signal = new CancelSource()
+    const topics = name && this.site.machine(name).port?.services.topics
+    const response = await this.site.attempt(topics?.[method](request, { signal }), limitMs)
+    signal.abort(new Error('the client has given up'))
+    return response
+  }
+}
