@@ -50,6 +50,8 @@ const storedFormats = {
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
   archiveRun: { name: 'run manifest', introducedIn: { 1: '0.4.0' } },
   archiveBase: { name: 'base manifest', introducedIn: { 1: '0.4.0' } },
+  /** The run manifests and segments of topic records. Earlier releases ignore them. */
+  archiveRecords: { name: 'record segment', introducedIn: { 1: '0.9.0' } },
   /** A timeline's parent. Earlier releases ignore the file. */
   archiveLineage: { name: 'timeline lineage', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
   /** The cluster's members after a change. Earlier releases ignore the file. */
@@ -72,6 +74,8 @@ const storedFormats = {
   ancestry: { name: 'ancestry', introducedIn: { 1: '0.9.0' } },
   /** A file under `restores/` in an archive, by which members agree on the point to restore. */
   restorePoint: { name: 'restore point', introducedIn: { 1: '0.4.0' } },
+  /** The field `records` in that file. Earlier releases ignore it, and its absence needs no migration. */
+  restoredRecords: { name: 'restored records', introducedIn: { 1: '0.9.0' } },
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */
   etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /**

@@ -124,6 +124,17 @@ export {
   maxRunSegments,
   segmentTargetBytes,
 } from './files/segment.js'
+export { mergeRecordRun } from './records/record-cleanup.js'
+export {
+  encodeRecordRun,
+  encodeRecordSegment,
+  parseRecordRunName,
+  type RecordChunk,
+  type RecordCursor,
+  type RecordRunId,
+  recordRunKey,
+} from './records/record-files.js'
+export { RecordReader, type RecordTip } from './records/record-reader.js'
 export { lastRestorable, type Plan, type Point, planPeriod, planRestore } from './restore/plan.js'
 export { probePlan } from './restore/probe-plan.js'
 export { readEntries } from './restore/read-entries.js'

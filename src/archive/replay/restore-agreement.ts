@@ -27,6 +27,10 @@ const choiceSchema = v.object({
   timeMs: v.optional(countSchema),
   /** The highest revision of any timeline. 0.4.0 neither records nor avoids it. */
   usedRevision: v.optional(countSchema),
+  /** The last stamp of the record segments to restore. Absent if the timeline has none, and before 0.9.0. */
+  records: v.optional(
+    v.object({ format: v.literal(currentFormat('restoredRecords')), throughMs: countSchema }),
+  ),
 })
 /** 0.4.0 wrote version 1 without saying so, and ignores the field. */
 const versionSchema = v.object({ format: v.optional(countSchema, 1) })
@@ -47,7 +51,7 @@ export interface AgreementOptions {
   /** The ID of this member, in hexadecimal. */
   readonly member: string
   /** Called only if there is no point to follow. */
-  readonly choose: () => Choice
+  readonly choose: () => Choice | Promise<Choice>
   readonly nowMs: () => number
   readonly wait: (durationMs: number) => Promise<void>
   readonly signal?: AbortSignal | undefined
@@ -85,7 +89,7 @@ export async function agreeOnPoint(options: AgreementOptions): Promise<AgreedPoi
     attempt++
     others = []
   }
-  let choice = bestOf(others) ?? options.choose()
+  let choice = bestOf(others) ?? (await options.choose())
   const write = (stage: Vote['stage']) => {
     const vote: Vote = { choice, stage, writtenAtMs: nowMs() }
     const bytes = Buffer.from(

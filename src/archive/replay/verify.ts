@@ -10,10 +10,12 @@ import {
   planPeriod,
   readCatalogue,
   type Timeline,
+  unforkedId,
   verifyBase,
 } from '../format/index.js'
 import { type KeyUsage, openObject, type Target } from '../target/index.js'
 import { replayPlan } from './replay.js'
+import { verifyRecords } from './verify-records.js'
 import type { Workspace } from './workspace.js'
 
 export interface VerifyOptions {
@@ -25,6 +27,8 @@ export interface VerifyOptions {
   readonly onProblem: (problem: string) => void
   /** Counts snapshots, each with the entries that follow it. `done` can be fractional. */
   readonly onProgress?: ((done: number, total: number) => void) | undefined
+  /** Verifies the topic records beside a snapshot, if it has any. */
+  readonly checkRecords?: ((snapshot: string) => Promise<unknown>) | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -70,6 +74,10 @@ class Verifier {
         report(`gap between ${describePosition(after)} and ${describePosition(before)}`)
       }
       for (const period of timeline.periods) await this.#verifyRetained(timeline, period, report)
+    }
+    for (const id of new Set(catalogue.timelines.map(unforkedId))) {
+      const report = (problem: string) => onProblem(`timeline ${id}: ${problem}`)
+      await this.#attempt(verifyRecords(target, id, report, signal), report)
     }
     const current = catalogue.current?.timeline
     const latest = latestTimelines(catalogue).map(({ id }) => id)
@@ -118,12 +126,13 @@ class Verifier {
    * entry once, shows that every base can be restored, and resumes after damage.
    */
   async #verifyPeriod(timeline: Timeline, period: Period, report: Report): Promise<void> {
-    const { target, withWorkspace, signal } = this.#options
+    const { target, withWorkspace, checkRecords, signal } = this.#options
     const bases: BaseManifest[] = []
     for (const base of period.bases) {
       if (await this.#attempt(verifyBase(target, base, signal), report)) bases.push(base)
       else this.#advance(1)
     }
+    for (const { snapshot } of bases) await this.#attempt(checkRecords?.(snapshot), report)
     const failures: string[] = []
     for (const [place, base] of bases.entries()) {
       const through = bases[place + 1]?.position ?? period.last
@@ -161,7 +170,7 @@ class Verifier {
   }
 
   /** Returns whether `work` succeeded. */
-  async #attempt(work: Promise<unknown>, report: Report): Promise<boolean> {
+  async #attempt(work: Promise<unknown> | undefined, report: Report): Promise<boolean> {
     try {
       await work
       return true

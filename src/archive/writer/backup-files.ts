@@ -7,7 +7,7 @@ import {
   measureSpace,
 } from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { replacesSegments } from '../format/index.js'
+import { parseRecordRunName, replacesSegments } from '../format/index.js'
 import type { TargetFiles } from '../target/index.js'
 
 /**
@@ -22,6 +22,8 @@ const maxFloorBytes = 640 * mebibyte
 /** Enough for the tables of a large store, the WAL and the files of topics. */
 const maxFloorInodes = 16_384
 const floorShare = 0.3
+/** Record segments stop earlier, so that they leave room for keys. */
+const recordsFloorShare = 0.4
 
 /** Describes the reserve of `disk` that a write would take from, given the room in `space`. */
 function reserveTaken(disk: DiskSpace, space: DiskSpace, bytes: number): string | undefined {
@@ -47,6 +49,11 @@ export function backupFiles(
     if (ownDirectories.length === 0) return
     const directory = dirname(path)
     const disk = await inTurn(() => measureSpace(files, directory))
+    const keptBytes = Math.min(2 * maxFloorBytes, disk.totalBytes * recordsFloorShare)
+    if (parseRecordRunName(basename(directory)) && disk.freeBytes - bytes < keptBytes) {
+      const message = `the backup's disk is nearly full, and its last ${Math.ceil(keptBytes / mebibyte)} MiB are kept for keys; free some space`
+      throw new MetastoreError('backup-failed', message)
+    }
     if (reserveTaken(disk, disk, bytes) === undefined) return
     for (const ownDirectory of ownDirectories) {
       const own = await measureSpace(files, ownDirectory)

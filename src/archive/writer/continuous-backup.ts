@@ -9,12 +9,16 @@ import {
   applyRetention,
   type BaseManifest,
   type MergeTuning,
+  newWriterId,
   type Origin,
   type Position,
 } from '../format/index.js'
 import { ArchiveWriter, type ArchiveWriterOptions } from './archive-writer.js'
 import { MergeTask } from './merge-task.js'
-import { currentWriter, gapDelayMs, isPreferred } from './writer-choice.js'
+import type { RecordFeed } from './record-feed.js'
+import { RecordWriter } from './record-writer.js'
+import { findOwnTimelines } from './starting-point.js'
+import { assistsWriter, currentWriter, gapDelayMs, isPreferred } from './writer-choice.js'
 
 /** The writer of a continuous backup. Each snapshot becomes a base, on which its segments build. */
 export interface BaseArchive {
@@ -38,6 +42,10 @@ export interface ContinuousBackupOptions
   readonly memberStatuses: (signal: CancelSignal) => Promise<readonly MemberStatus[]>
   readonly onFailure?: (error: unknown) => void
   readonly merge?: MergeTuning | undefined
+  /** Undefined until the cluster has topics. */
+  readonly feed?: () => RecordFeed | undefined
+  readonly includesRecords?: boolean
+  readonly checkRecords?: (snapshot: string, signal: AbortSignal) => Promise<unknown>
 }
 
 /** The memory for entries that may not be archived yet. */
@@ -50,6 +58,8 @@ const probationMs = 30_000
 /** Retention reads a whole snapshot, so takeovers and failed writes repeat it only this often. */
 const retentionPauseMs = 10 * 60_000
 const retentionRetryMs = 60_000
+/** How far keys may be behind, beyond their interval, before topic records pause. */
+const maxKeyDelayMs = 5000
 const catchUpTimeoutMs = 300
 /** How long a shutdown waits for the last segments. */
 export const drainTimeoutMs = 3000
@@ -65,6 +75,9 @@ export class ContinuousBackup implements BaseArchive {
   readonly #merges: MergeTask
   readonly #closing = new AbortController()
   #elections: Job | undefined
+  #records: RecordWriter | undefined
+  /** Set while this member archives the records for a writer of an earlier release. */
+  #assisted: { origin?: Origin | undefined } | undefined
   #baseRequest = new AbortController()
   #isRetaining = false
   /** A base that was stored while retention was running. */
@@ -95,6 +108,17 @@ export class ContinuousBackup implements BaseArchive {
   /** Call once, when bases can be taken. */
   start(): void {
     this.#merges.start()
+    const { feed, includesRecords, configuration, log } = this.#options
+    if (feed !== undefined && includesRecords) {
+      this.#records = new RecordWriter({
+        ...this.#options,
+        ...configuration,
+        feed,
+        appliedIndex: () => log.last.index,
+        isWriter: () => this.#writesRecords,
+        origin: () => this.#recordsOrigin(),
+      })
+    }
     this.#elections = new Job('electing the writer of the archive', {
       clock: this.#options.clock,
       run: (closing) => this.#elect(closing, true),
@@ -102,7 +126,53 @@ export class ContinuousBackup implements BaseArchive {
   }
 
   status(): ArchiveStatus {
-    return this.#writer.status()
+    const keys = this.#writer.status()
+    const records = this.#records
+    if (records === undefined) {
+      const hasTopics = (this.#options.feed?.()?.partitions().length ?? 0) > 0
+      return { ...keys, records: hasTopics ? 'omitted' : 'none' }
+    }
+    return {
+      ...keys,
+      records: this.#writesRecords ? 'writing' : 'standby',
+      lagMs: Math.max(keys.lagMs, records.lagMs),
+      gaps: keys.gaps + records.gaps,
+      failures: keys.failures + records.failures,
+    }
+  }
+
+  get #writesRecords(): boolean {
+    return this.#writer.role === 'writer' || this.#assisted !== undefined
+  }
+
+  /** Keys go first: records pause while those fall behind. */
+  #recordsOrigin(): Origin | undefined {
+    const { lagMs } = this.#writer.status()
+    if (lagMs > this.#options.configuration.intervalMs + maxKeyDelayMs) return undefined
+    return this.#writer.origin ?? this.#assisted?.origin
+  }
+
+  #assist(members: readonly MemberStatus[]): void {
+    const { store, target, clusterId, directories, random, feed } = this.#options
+    if (!assistsWriter(store.getRaftStatus().nodeId, members) || !feed?.())
+      this.#assisted = undefined
+    else if (this.#assisted === undefined) {
+      const assisted: { origin?: Origin } = {}
+      this.#assisted = assisted
+      const writer = newWriterId(random)
+      const find = async () => {
+        const bootstrap = { clusterId, directories: await directories() }
+        const [own] = (await findOwnTimelines(target, bootstrap, writer, this.#closing.signal))
+          .existing
+        if (own !== undefined) assisted.origin = { timeline: own.timeline, writer }
+      }
+      // The next election tries again, and the writer reports a failing target.
+      void find()
+        .catch(() => {})
+        .then(() => {
+          if (this.#assisted === assisted && !assisted.origin) this.#assisted = undefined
+        })
+    }
   }
 
   readonly origin: BaseArchive['origin'] = () => this.#writer.origin
@@ -134,7 +204,9 @@ export class ContinuousBackup implements BaseArchive {
     this.#closing.abort(new MetastoreError('server-stopped'))
     await elections?.close()
     // A halted member stops like one that crashed.
-    if (elections !== undefined && store.getRaftStatus().state !== 'unknown') {
+    const drains = elections !== undefined && store.getRaftStatus().state !== 'unknown'
+    const records = this.#records?.close(drains ? drainTimeoutMs : 0)
+    if (drains) {
       await withDeadline({ clock, timeoutMs: drainTimeoutMs }, (signal) =>
         abortable(this.#drain(signal), signal),
       ).catch(() => {})
@@ -143,6 +215,7 @@ export class ContinuousBackup implements BaseArchive {
         logger.warn('stopping with changes that may not be backed up', { archivedRevision })
       }
     }
+    await records
     await this.#writer.close()
   }
 
@@ -176,6 +249,7 @@ export class ContinuousBackup implements BaseArchive {
     const nowMs = clock.nowMs()
     if (leaderId !== 0n) this.#hadLeaderMs = nowMs
     const current = currentWriter(members)
+    if (isCandidate) this.#assist(members)
     const isStranded = current === undefined && writer.status().stranded
     this.#strandedMs = isStranded ? (this.#strandedMs ?? nowMs) : undefined
     if (current?.archive !== undefined && current.memberId !== nodeId) {
@@ -208,7 +282,16 @@ export class ContinuousBackup implements BaseArchive {
     this.#isRetaining = true
     try {
       const nowMs = dateMs()
-      const removed = await applyRetention({ target, origin, retentionMs, everyMs, nowMs, signal })
+      const checkRecords = async (name: string) => this.#options.checkRecords?.(name, signal)
+      const removed = await applyRetention({
+        target,
+        origin,
+        retentionMs,
+        everyMs,
+        nowMs,
+        checkRecords,
+        signal,
+      })
       this.#nextRetentionMs = clock.nowMs() + retentionPauseMs
       const { snapshots, segments, damaged } = removed
       if (damaged.length > 0) logger.warn('found damaged snapshots in the backup', { damaged })

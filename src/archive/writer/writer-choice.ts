@@ -56,3 +56,13 @@ export function gapDelayMs(memberId: bigint, members: readonly MemberStatus[]): 
     archive?.stranded === false && status?.isLearner === false
   return members.some(mayContinue) ? continuationWaitMs : 0
 }
+
+/** Whether this member archives the topic records, because the writer runs a release before 0.9.0. */
+export function assistsWriter(memberId: bigint, members: readonly MemberStatus[]): boolean {
+  const writer = currentWriter(members)
+  if (writer === undefined || writer.archive?.records !== undefined) return false
+  const able = members.find(({ archive }) =>
+    ['standby', 'writing'].includes(archive?.records ?? ''),
+  )
+  return able?.memberId === memberId
+}

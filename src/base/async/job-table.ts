@@ -72,6 +72,9 @@ export const jobTable = {
   'electing the writer of the archive': { everyMs: 1000, firstMs: 0 },
   // Sooner while there is work left, and later after repeated failures.
   'merging archive segments': { everyMs: 60_000 },
+  // A run lasts while this member is the writer.
+  'archiving topic records': { everyMs: 500, firstMs: 0 },
+  'merging record segments': { everyMs: 600_000 },
   // Sooner while this member waits to become the writer.
   'keeping the timeline current': { everyMs: 5000, firstMs: 0 },
   // Only the writer reads the backup, every 10 seconds.

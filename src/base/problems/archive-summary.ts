@@ -16,6 +16,8 @@ export interface ArchiveSummary {
   readonly failures: number
   /** Gaps left in the archive since the members started. */
   readonly gaps: number
+  /** Set if the cluster has topics, and the backup leaves their records out. */
+  readonly omitsRecords?: true
 }
 
 /** One member's view. */
@@ -26,6 +28,8 @@ export interface ArchiveReport {
   readonly failing: boolean
   readonly archivedRevision: number
   readonly lagMs: number
+  /** As in `ArchiveStatus`. */
+  readonly records?: string | undefined
   readonly failures: number
   readonly gaps: number
 }
@@ -38,8 +42,11 @@ export function summarizeArchive(reports: readonly ArchiveReport[]): ArchiveSumm
   const informed = connected.length > 0 ? connected : reports
   // The others learn of a writer's progress late.
   const [writer] = informed.filter(({ writing }) => writing).sort((a, b) => a.lagMs - b.lagMs)
+  const assistants = informed.filter(({ writing, records }) => !writing && records === 'writing')
+  const judges = writer ? [writer, ...assistants] : informed
+  const omitsRecords = reports.some(({ records }) => records === 'omitted')
   return {
-    lagSeconds: (writer?.lagMs ?? Math.max(...informed.map(({ lagMs }) => lagMs))) / 1000,
+    lagSeconds: Math.max(...judges.map(({ lagMs }) => lagMs)) / 1000,
     revision: Math.max(...reports.map(({ archivedRevision }) => archivedRevision)),
     ...(writer && { writer: writer.name }),
     failing: reports
@@ -48,6 +55,7 @@ export function summarizeArchive(reports: readonly ArchiveReport[]): ArchiveSumm
       .sort(new Intl.Collator('en', { numeric: true }).compare),
     failures: reports.reduce((sum, { failures }) => sum + failures, 0),
     gaps: reports.reduce((sum, { gaps }) => sum + gaps, 0),
+    ...(omitsRecords && { omitsRecords }),
   }
 }
 
@@ -65,5 +73,6 @@ export function describeArchive(summary: ArchiveSummary): string[] {
     ...(failing.length > 0 ? [`failing on ${new Intl.ListFormat('en-GB').format(failing)}`] : []),
     ...(failures > 0 ? [`${failures} ${failures === 1 ? 'failure' : 'failures'}`] : []),
     ...(gaps > 0 ? [`${gaps} ${gaps === 1 ? 'gap' : 'gaps'}`] : []),
+    ...(summary.omitsRecords ? ['without topic records (set --backup-include-records)'] : []),
   ]
 }

@@ -8,6 +8,7 @@ import { program } from '../../base/caller.js'
 import { type Problem, problem } from '../../base/problems/kinds.js'
 import type { Topics } from '../../topics/controller/index.js'
 import type { BackupConfiguration } from '../configuration/index.js'
+import { checkStoredRecords } from '../install/stored-records.js'
 import type { OpenedData } from '../open/open-data.js'
 import { AbandonedMarks } from './abandoned-marks.js'
 import { BackupAhead } from './backup-ahead.js'
@@ -31,6 +32,7 @@ export class Backups {
   readonly #marks: AbandonedMarks | undefined
   readonly #key: KeyCheck
   readonly #closing = new AbortController()
+  #topics: Topics | undefined
   #scheduled: ScheduledBackups | undefined
   #gapFoundMs = Number.NEGATIVE_INFINITY
 
@@ -52,6 +54,7 @@ export class Backups {
   start(topics: Topics): void {
     const { store, peers } = this.#data
     const { clock, logger } = this.#data.environment
+    this.#topics = topics
     this.#scheduled = new ScheduledBackups({
       configuration: this.#configuration,
       store,
@@ -133,11 +136,14 @@ export class Backups {
   #openContinuous(): ContinuousBackup | undefined {
     const { configuration, store, identity, peers } = this.#data
     const { clock, random, logger, tuning } = this.#data.environment
-    const { continuous, everyMs } = this.#configuration
+    const { continuous, everyMs, includesRecords } = this.#configuration
     if (continuous === undefined || store.appliedLog === undefined) return undefined
     return new ContinuousBackup({
       configuration: continuous,
       everyMs,
+      includesRecords,
+      feed: () => this.#topics?.feed,
+      checkRecords: (name, signal) => checkStoredRecords(this.#target, name, signal),
       target: this.#target,
       log: store.appliedLog,
       store,

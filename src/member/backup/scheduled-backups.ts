@@ -347,7 +347,11 @@ export class ScheduledBackups {
     const canceling = new AbortController()
     const recordsSignal = AbortSignal.any([signal, canceling.signal])
     const exportRecords = (request: ExportRecordsRequest) =>
-      topics.exportRecords(request, { signal: recordsSignal, caller: program })
+      topics.exportRecords(
+        request,
+        { signal: recordsSignal, caller: program },
+        this.#options.archive !== undefined,
+      )
     const records = {
       exportRecords: configuration.includesRecords ? exportRecords : undefined,
       recordsSignal,

@@ -1,15 +1,20 @@
 // Where a running member finds copies of the partitions that a recovery holds.
 
-import { readCatalogue, unforkedId } from '../../archive/format/index.js'
+import { RecordReader, readCatalogue, unforkedId } from '../../archive/format/index.js'
 import { listBackups, type SharedTarget } from '../../archive/snapshots/index.js'
 import { hasCode } from '../../base/errors/errors.js'
-import type { SavedCopies, Standings, StoppedDisk } from '../../topics/controller/index.js'
+import {
+  epochIdOf,
+  type SavedCopies,
+  type Standings,
+  type StoppedDisk,
+} from '../../topics/controller/index.js'
 import { readReplicaCopies } from '../../topics/partitions/index.js'
 import { DataCopies } from '../data-directory/data-copies.js'
 import type { DirectoryLocation } from '../data-directory/location.js'
 import { locationWithin } from '../data-directory/swap.js'
 import type { MemberEnvironment } from '../environment.js'
-import { planRecords } from '../install/restore/records-plan.js'
+import { planRecords, type SavedHistory } from '../install/restore/records-plan.js'
 import { savedHistoriesOf } from '../install/restore/restore-records.js'
 import { partitionsOf, readLogOwner, readPlace } from './look-local.js'
 
@@ -39,24 +44,47 @@ export async function readSetAsideDisks(
 }
 
 /** @param origins are the timelines that this cluster can have written, oldest first */
+async function findHistories(
+  shared: SharedTarget,
+  origins: readonly string[],
+): Promise<SavedHistory[]> {
+  const catalogue = await readCatalogue(shared.target, shared.signal)
+  const latest = origins
+    .flatMap((id) => catalogue.timelines.filter((each) => unforkedId(each) === id))
+    .at(-1)
+  if (latest !== undefined) return savedHistoriesOf(catalogue, latest)
+  const saved = (await listBackups(shared)).filter(({ state }) => state === 'saved')
+  return [{ snapshots: saved.map(({ snapshot }) => snapshot).reverse() }]
+}
+
+export async function readSavedEnds(
+  shared: SharedTarget,
+  origins: readonly string[],
+  wanted: Standings,
+): Promise<Map<bigint, number>> {
+  const reader = new RecordReader(shared.target, shared.signal)
+  const ends = new Map<bigint, number>()
+  for (const { timeline } of await findHistories(shared, origins)) {
+    if (timeline === undefined || ends.size === wanted.size) break
+    for (const [id, { epoch, endOffset }] of (await reader.tip(timeline)).cursors) {
+      const standing = wanted.get(id)
+      if (standing && !ends.has(id) && epoch === epochIdOf(standing.lineage))
+        ends.set(id, endOffset)
+    }
+  }
+  return ends
+}
+
 export async function readSavedCopies(
   shared: SharedTarget,
   origins: readonly string[],
   wanted: Standings,
 ): Promise<SavedCopies> {
-  const { target, signal } = shared
-  const catalogue = await readCatalogue(target, signal)
-  const latest = origins
-    .flatMap((id) => catalogue.timelines.filter((each) => unforkedId(each) === id))
-    .at(-1)
-  const ownSnapshots = async () =>
-    (await listBackups(shared)).flatMap(({ state, snapshot }) =>
-      state === 'saved' ? snapshot : [],
-    )
-  const histories = latest
-    ? savedHistoriesOf(catalogue, latest)
-    : [{ snapshots: (await ownSnapshots()).reverse() }]
-  const plan = await planRecords({ target, histories, wanted, signal })
+  const plan = await planRecords({
+    ...shared,
+    histories: await findHistories(shared, origins),
+    wanted,
+  })
   const unread = plan.failures.find(({ code }) => code !== 'data-corrupt')
   if (unread !== undefined) throw unread
   return plan

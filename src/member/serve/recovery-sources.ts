@@ -1,5 +1,6 @@
 import { decodeAncestry } from '../../archive/format/index.js'
-import { toAbortSignal } from '../../base/async/cancel-signal.js'
+import type { Target } from '../../archive/target/index.js'
+import { type CancelSignal, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { toHexId } from '../../base/ids.js'
 import { randomPositiveId } from '../../base/random.js'
 import type { RecoverySources } from '../../topics/controller/index.js'
@@ -10,9 +11,9 @@ import { originOf, timelinesOf } from '../peers/peer-history.js'
 import { loadRecovery } from '../recover/load-steps.js'
 
 export function recoverySourcesOf(data: OpenedData): RecoverySources {
-  const { environment, store, recovery, peers, backupTarget: target } = data
+  const { environment, store, recovery, backupTarget: target } = data
   const { clusterId } = data.identity
-  const { clock, random } = environment
+  const { random } = environment
   const location = directoryOf(data)
   return {
     // A restore has recorded its holds already.
@@ -31,17 +32,25 @@ export function recoverySourcesOf(data: OpenedData): RecoverySources {
       if (location === undefined) return new Map()
       return (await loadRecovery(environment)).readSetAsideDisks(location, environment, clusterId)
     },
-    backup: target && {
-      async read(wanted, signal) {
-        const shared = {
-          target,
-          owner: peers.directory,
-          dateMs: clock.dateMs,
-          signal: toAbortSignal(signal),
-        }
-        const origins = timelinesOf(clusterId, store.recorded.bootstrap)
-        return (await loadRecovery(environment)).readSavedCopies(shared, origins, wanted)
-      },
-    },
+    backup: location && target && backupSourceOf(data, target),
+  }
+}
+
+function backupSourceOf(
+  { environment, store, peers, identity }: OpenedData,
+  target: Target,
+): RecoverySources['backup'] {
+  const origins = () => timelinesOf(identity.clusterId, store.recorded.bootstrap)
+  const shared = (signal: CancelSignal) => ({
+    target,
+    owner: peers.directory,
+    dateMs: environment.clock.dateMs,
+    signal: toAbortSignal(signal),
+  })
+  return {
+    ends: async (wanted, signal) =>
+      (await loadRecovery(environment)).readSavedEnds(shared(signal), origins(), wanted),
+    read: async (wanted, signal) =>
+      (await loadRecovery(environment)).readSavedCopies(shared(signal), origins(), wanted),
   }
 }

@@ -191,6 +191,8 @@ async function savePartition(
     const page = await exportRecords({ ...request, ...range }).catch(failed)
     const { offset, nextOffset, endOffset, summary, batches } = page
     if (page.topicDeleted) deleted.add(name)
+    // A first page without a summary leaves the partition out.
+    else if (starts === 0 && summary.length === 0) break
     else {
       if (summary.length > 0) {
         if (starts++ === maxStarts) failed(new MetastoreError('offset-out-of-range', tooSlow))

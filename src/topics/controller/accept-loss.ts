@@ -28,7 +28,7 @@ interface AcceptLossParts {
 
 /**
  * Has one of its brokers restart the partition from the best replica, and waits for its leader. It
- * restarts empty only if all its brokers were removed.
+ * restarts empty only if all its brokers were removed, and no other copy is found.
  * @throws MetastoreError `topic-not-found`, `partition-not-lost`, `partition-leaderless`
  */
 export async function acceptLoss(
@@ -45,14 +45,19 @@ export async function acceptLoss(
   const hosts = hostsOf(topic, partition)
   await broker.metadata.until(() => broker.metadata.revision >= topic.modRevision, signal)
   const groupId = groupIdOf(topic.id, partition)
-  const isHeld = broker.held.has(groupId)
-  const lost = isHeld ? [] : await broker.health.lostReplicas(topic, partition, signal)
-  if (isHeld) await broker.held.accept(groupId, signal)
-  else await restart(topic, partition, lost, parts, what, signal)
-  const current = broker.metadata.topicWithId(topic.id) ?? topic
-  // No copy was found.
-  if (isHeld && broker.stranded.needsOperator(current, partition))
-    return acceptLoss(current, partition, parts, { signal, caller: program })
+  const { held, stranded, metadata } = broker
+  const lost = held.has(groupId) ? [] : await broker.health.lostReplicas(topic, partition, signal)
+  // The backup, or data that a recovery has set aside, may have more than the survivors.
+  const isOnlyRemoval =
+    lost.length > 0 && lost.every(({ brokerId }) => parts.store.wasRemoved(brokerId))
+  if (isOnlyRemoval && held.mayHaveCopies(groupId))
+    await held.hold(await held.standingsOf([groupId], signal), signal)
+  const isHeld = held.has(groupId)
+  if (isHeld) await held.accept(groupId, signal)
+  const current = metadata.topicWithId(topic.id) ?? topic
+  if (!isHeld) await restart(topic, partition, lost, parts, what, signal)
+  else if (stranded.needsOperator(current, partition))
+    await restart(current, partition, lost, parts, what, signal)
   const found = await readWhenLed(topic.name, partition, parts, signal)
   if (found === undefined) {
     const message = `the loss was accepted, but ${what} has no leader yet`

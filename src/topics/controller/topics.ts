@@ -1,5 +1,6 @@
 import type { Job } from '../../base/async/jobs.js'
 import { anonymous } from '../../base/caller.js'
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
@@ -32,6 +33,7 @@ import type { TopicCounts } from './health/topic-counts.js'
 import { type BrokerNetwork, LocalBroker } from './local-broker.js'
 import { Brokers } from './metadata/brokers.js'
 import { type BackupDatabase, startMetadataBackup } from './metadata/metadata-backup.js'
+import { groupIdOf } from './metadata/metadata-schema.js'
 import { startHealer } from './placement/healer.js'
 import { type ReplicaCapacity, replicaCapacity } from './placement/replica-capacity.js'
 import { alterReplicas } from './placement/replica-count.js'
@@ -39,6 +41,7 @@ import { Resizer } from './placement/resizer.js'
 import { describeQuorum } from './quorum.js'
 import type { RecoverySources } from './recovery/sources.js'
 import { AppendOrder, type OrderOptions } from './routing/append-order.js'
+import { BackupFeed } from './routing/backup-feed.js'
 import { PartitionCalls } from './routing/partition-calls.js'
 import { indexesOf } from './routing/record-waits.js'
 import { admitCreation, callTimeoutMs, TopicChanges } from './topic-changes.js'
@@ -82,6 +85,8 @@ interface Work {
 export class Topics {
   readonly brokers: Brokers
   readonly catalog: Catalog
+  /** Undefined until topics are in use. */
+  feed: BackupFeed | undefined
   readonly delete = this.#change((changes) => changes.delete)
   readonly createPartitions = this.#change((changes) => changes.createPartitions)
   readonly alterConfig = this.#change((changes) => changes.alterConfig)
@@ -205,13 +210,32 @@ export class Topics {
     return { ready: await (await this.#begin()).partitions.wait(request, admitted) }
   }
 
-  /** See {@link PartitionCalls.exportRecords}. As for a snapshot, the API requires the root role. */
+  /**
+   * See {@link PartitionCalls.exportRecords}. As for a snapshot, the API requires the root role.
+   * @param skipsHeld returns nothing for a partition that a recovery holds. A continuous backup still has it in the timeline before.
+   */
   async exportRecords(
     request: ExportRecordsRequest,
     options: CallerOptions,
+    skipsHeld = false,
   ): Promise<ExportRecordsResponse> {
     const admitted = this.#admitted(options)
-    return (await this.#begin()).partitions.exportRecords(request, admitted)
+    const { broker, partitions } = await this.#begin()
+    await broker.metadata.until(() => true, options.signal)
+    if (
+      skipsHeld &&
+      request.endOffset === 0 &&
+      broker.held.has(groupIdOf(request.topicId, request.partition))
+    )
+      return {
+        offset: 0,
+        endOffset: 0,
+        nextOffset: 0,
+        batches: [],
+        summary: emptyBuffer,
+        topicDeleted: false,
+      }
+    return partitions.exportRecords(request, admitted)
   }
 
   /** Whether a forced start has yet to claim or hold this member's partitions. */
@@ -308,6 +332,7 @@ export class Topics {
       warnings,
     })
     counts.isStorageFailing = false
+    this.feed = new BackupFeed(broker, clock)
     counts.waiting = () => broker.coordinator.waiting
     counts.unhealthy = () => broker.health.summary().totals
     const { catalog, brokers } = this

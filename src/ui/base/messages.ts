@@ -72,6 +72,7 @@ export interface MemberStatus {
     readonly writing?: boolean
     readonly failing?: boolean
     readonly archived_revision?: string
+    readonly records?: string
     readonly lag_ms?: string
     readonly failures?: string
     readonly gaps?: string

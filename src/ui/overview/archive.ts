@@ -13,6 +13,7 @@ export function archiveOf(members: readonly KnownMember[]): ArchiveSummary | und
       failing: archive.failing ?? false,
       archivedRevision: Number(archive.archived_revision ?? 0),
       lagMs: Number(archive.lag_ms ?? 0),
+      records: archive.records,
       failures: Number(archive.failures ?? 0),
       gaps: Number(archive.gaps ?? 0),
     }

@@ -727,6 +727,7 @@ export interface ArchiveStatus {
   gaps: number
   failures: number
   stranded: boolean
+  records?: string | undefined
 }
 
 export const ArchiveStatus: MessageCodec<ArchiveStatus> = {
@@ -740,6 +741,7 @@ export const ArchiveStatus: MessageCodec<ArchiveStatus> = {
     gaps: init.gaps ?? 0,
     failures: init.failures ?? 0,
     stranded: init.stranded ?? false,
+    records: init.records,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -760,6 +762,7 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
   let gaps = 0
   let failures = 0
   let stranded = false
+  let records: string | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -787,6 +790,9 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
       case 64:
         stranded = reader.bool()
         break
+      case 74:
+        records = reader.string()
+        break
       default:
         reader.skip(tag)
     }
@@ -800,10 +806,12 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
     gaps,
     failures,
     stranded,
+    records,
   }
 }
 
 function writeArchiveStatus(message: ArchiveStatus, writer: Writer): void {
+  if (message.records !== undefined) writer.string(74, message.records)
   if (message.stranded) writer.bool(64, message.stranded)
   if (message.failures !== 0) writer.int64(56, message.failures)
   if (message.gaps !== 0) writer.int64(48, message.gaps)

@@ -34,7 +34,7 @@ test.each([
     expect(await site.problems()).toEqual([])
     if (source !== 'snapshot') {
       expect(await site.readTopic(seed)).toEqual({
-        records: source === 'local' ? ['record'] : [],
+        records: source === 'local' || !moves ? ['record'] : [],
         replicas: 3,
       })
     }

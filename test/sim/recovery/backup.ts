@@ -52,6 +52,15 @@ export class Backup {
     disk.restore('/keys', files.set(keyFile, Buffer.from(this.keys.join(''))))
   }
 
+  /** Whether any file has the bytes of this topic record. Undefined if that proves nothing. */
+  hasRecord(record: string): boolean | undefined {
+    if (this.#isEncrypted || this.losses > 0) return undefined
+    const bytes = Buffer.from([record.length, 0, 0, 0, ...Buffer.from(record)])
+    return [...this.#bucket.objects].some(
+      ([name, file]) => name.includes('records') && file.includes(bytes),
+    )
+  }
+
   save(): void {
     this.#copy = new Map(this.#bucket.objects)
   }

@@ -93,7 +93,8 @@ export class Operator {
         await this.#follow(name, (isStuck && requestIn(site.adviceOf(name))) || {})
       }
       obstacle = await this.#checkStatus()
-      if (obstacle === undefined) return site.has('topics') ? oracle.observe() : undefined
+      if (obstacle === undefined)
+        return site.has('topics') ? oracle.records.finish(oracle.groups) : undefined
       site.note(`  ${obstacle}`)
     }
     oracle.report(6, 'the printed steps never end', obstacle)

@@ -109,8 +109,7 @@ export const recoveryBugs: readonly ExplorerBug[] = [
   },
   {
     name: 'a recovery leaves consumers ahead',
-    steps:
-      '3 topics: replicas 3, replicas 4, wait, kill b, wait, blackout, wipe c, recover a local',
+    steps: '3 backup topics: wait, backup-down, wipe bc, backup-up, recover a local',
     violation: 'rule 13, a consumer skips records',
     inject: () => vi.spyOn(offsets, 'withOffsetsUpTo').mockReturnValue(undefined),
   },

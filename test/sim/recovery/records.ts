@@ -28,6 +28,9 @@ export class RecordOracle {
   readonly givenUp = new Set<string>()
   readonly #disks = new Map<string, Holdings>()
   readonly #images = new Map<string, Holdings>()
+  readonly #everHeld = new Map<string, Set<string>>()
+  /** What each partition served last. */
+  readonly #current = new Map<string, string[]>()
   readonly #consumed = new Set<string>()
   readonly #accepted = new Set<string>()
   readonly #retracted = new Set<string>()
@@ -79,6 +82,19 @@ export class RecordOracle {
     }
   }
 
+  /** Once the faults have stopped, every partition serves, and its records reach the backup. */
+  async finish(groups: readonly Group[]): Promise<void> {
+    const { site } = this
+    this.#current.clear()
+    await this.observe(groups)
+    const isSaved = () =>
+      [...this.#current.values()].flat().every((each) => site.backup.hasRecord(each) ?? true)
+    for (let seconds = 0; site.has('backup') && !isSaved(); seconds++) {
+      if (seconds === 15) return this.report(11, 'records do not reach the backup', '')
+      await site.wait(1000)
+    }
+  }
+
   forget(name: string): void {
     this.#disks.delete(name)
   }
@@ -89,7 +105,7 @@ export class RecordOracle {
 
   /** Raft does not survive a replica that takes back what it has acknowledged. */
   revert(name: string): void {
-    const before = this.#heldBy(name)
+    const before = this.#everHeld.get(name) ?? []
     this.#disks.set(name, this.#images.get(name))
     const kept = this.#heldBy(name)
     for (const record of before) if (!kept.includes(record)) this.#retracted.add(record)
@@ -155,6 +171,10 @@ export class RecordOracle {
           ])
       }
       this.#disks.set(name, holdings)
+      this.#everHeld.set(
+        name,
+        new Set([...(this.#everHeld.get(name) ?? []), ...this.#heldBy(name)]),
+      )
     }
   }
 
@@ -248,6 +268,16 @@ export class RecordOracle {
       if (dropped.length > 0)
         this.report(11, 'a member drops its records unasked', `${name} had ${dropped} of ${place}`)
     }
+    const saved = lost.filter(
+      (record) =>
+        isDue(record) && own.get(record).era !== era && this.site.backup.hasRecord(record),
+    )
+    const fresh = saved.filter(
+      (record) => !line.some((each) => this.#dropped.get(each)?.has(record)),
+    )
+    if (fresh.length > 0)
+      this.report(11, 'the records in the backup are ignored', `${fresh} of ${place}`)
+    this.#current.set(place, [...served.keys()])
     // The operator never continues without a machine, so a recovery must wait for those that it knows.
     for (const name of era.recovery ? this.site.names : []) {
       const left = this.#heldBy(name).filter(

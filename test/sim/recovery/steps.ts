@@ -171,7 +171,10 @@ function spoil({ site, oracle }: Stage, name: string): MachineDisk {
   const { prepared } = disks.get(name)
   site.machine(name).kill()
   oracle.records.forget(name)
-  disks.set(name, { keys: [], prepared: prepared && { hadBackup: prepared.hadBackup } })
+  disks.set(name, {
+    keys: [],
+    prepared: prepared && { hadBackup: prepared.hadBackup, isIdle: prepared.isIdle },
+  })
   return site.machine(name).disk
 }
 

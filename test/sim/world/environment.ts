@@ -12,6 +12,7 @@ import { loadRestore } from '../../../src/member/install/import-etcd.js'
 import { restoreSeed } from '../../../src/member/install/restore/restore-seed.js'
 import {
   readSavedCopies,
+  readSavedEnds,
   readSetAsideDisks,
   reportStrandedWrites,
   resumeRecovery,
@@ -73,7 +74,13 @@ export function simulatedEnvironment(
     random: world.random,
     logger: options.logger,
     restoreArchive: restoreSeed,
-    recoverySteps: { readSavedCopies, readSetAsideDisks, reportStrandedWrites, resumeRecovery },
+    recoverySteps: {
+      readSavedCopies,
+      readSavedEnds,
+      readSetAsideDisks,
+      reportStrandedWrites,
+      resumeRecovery,
+    },
     openBackupTarget: async (location, directory) => {
       const other = world.otherBuckets?.get(location)
       const bucket = other ?? world.bucket

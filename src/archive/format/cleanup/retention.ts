@@ -28,6 +28,7 @@ import {
   runKey,
   runManifestName,
 } from '../files/names.js'
+import { trimRecordRuns } from '../records/record-cleanup.js'
 import { findExpired, recordsName } from './expiry.js'
 
 export interface RetentionOptions {
@@ -38,6 +39,8 @@ export interface RetentionOptions {
   /** The interval between scheduled snapshots. */
   readonly everyMs: number
   readonly nowMs: number
+  /** Verifies a snapshot's topic records. @throws `data-corrupt` */
+  readonly checkRecords?: ((snapshot: string) => Promise<unknown>) | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -70,6 +73,7 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
     if (!listing.files.has(base.snapshot)) return false
     try {
       await verifyBase(target, base, signal)
+      if (listing.files.has(recordsName(base.snapshot))) await options.checkRecords?.(base.snapshot)
       return true
     } catch (error) {
       if (!hasCode(error, 'data-corrupt')) throw error
@@ -80,7 +84,7 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
   const { anchor, expired } = await findExpired(bases, {
     rule: { retentionMs, everyMs, nowMs, isIntact },
     files: listing.files,
-    // Segments have no topic records, so the last copy of those stays, as a plain snapshot.
+    // Record segments hold only what followed, so the last full copy stays, as a plain snapshot.
     keepsLastRecords: true,
   })
   if (history === undefined || anchor === undefined) return { snapshots: [], segments: 0, damaged }
@@ -103,6 +107,8 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
     segments += await trimRun(run, anchor.position.index, isOwn, isOpen, options)
   }
   await trimMemberLists(anchor, others, options)
+  if (listing.files.has(recordsName(anchor.snapshot)) && others.length === 0)
+    segments += await trimRecordRuns(target, anchor, signal)
   return { snapshots, segments, damaged }
 }
 

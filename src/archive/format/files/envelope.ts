@@ -16,6 +16,7 @@ export interface ArchiveFile {
 const magics = {
   archiveSegment: 'MSARCSEG',
   archiveRun: 'MSARCRUN',
+  archiveRecords: 'MSARCTOP',
   archiveBase: 'MSARCBAS',
   archiveLineage: 'MSARCLIN',
   archiveMembers: 'MSARCMEM',

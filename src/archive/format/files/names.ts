@@ -136,6 +136,6 @@ export function replacesSegments(folder: string, name: string, files: readonly s
     .some((old) => covers(id, old))
 }
 
-function padded(index: number): string {
+export function padded(index: number): string {
   return String(index).padStart(16, '0')
 }

@@ -54,8 +54,8 @@ export const compressInThreadPool: Compress = (bytes) =>
     chunkSize: Math.min(bytes.length + 1024, 1024 * 1024),
   })
 
-/** For simulations, which must not depend on the timing of threads. */
-export const compressInline: Compress = (bytes) => brotliCompressSync(bytes, { params })
+/** For small inputs, and for simulations, which must not depend on the timing of threads. */
+export const compressInline = (bytes: Buffer): Buffer => brotliCompressSync(bytes, { params })
 
 /** What a segment records beside its entries and positions. A merge keeps it for each part. */
 const notesSchema = v.object({ hashes: hashesSchema })

@@ -7,6 +7,7 @@ import {
 import type { KeyUsage } from '../../../archive/target/index.js'
 import { escapeControls } from '../../../base/encoding/quoting.js'
 import { formatLocalTime } from '../../../base/time/point-in-time.js'
+import { checkStoredRecords } from '../../../member/install/stored-records.js'
 import { counted, drained, formatTable, printLine, printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -53,6 +54,7 @@ function verify(
     verifyArchive({
       ...archive,
       withWorkspace: (work) => withTemporaryWorkspace(directory, work),
+      checkRecords: (name) => checkStoredRecords(archive.target, name, undefined),
       onProblem,
       onProgress: (done, total) => progress.showBar('verifying', done, total),
     }),

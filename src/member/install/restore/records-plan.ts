@@ -1,13 +1,17 @@
 // Chooses what a backup restores of each partition. A first pass verifies and measures, and the source then reads it again.
 
-import { openObject, type Target } from '../../../archive/target/index.js'
-import { hasCode, type MetastoreError } from '../../../base/errors/errors.js'
-import { EtcdSnapshot } from '../../../store/backup/index.js'
+import {
+  RecordReader,
+  type RecordRunId,
+  recordRunKey,
+  snapshotDateMs,
+} from '../../../archive/format/index.js'
+import type { Target } from '../../../archive/target/index.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import {
   type RecordsSource,
   type RecordsSummary,
   recordsPathOf,
-  SavedTopics,
 } from '../../../topics/backup/index.js'
 import {
   epochIdOf,
@@ -16,7 +20,14 @@ import {
   type SavedSpan,
   type Standings,
 } from '../../../topics/controller/index.js'
-import { type Cut, SpanMeter } from '../../../topics/partitions/index.js'
+import {
+  type Cut,
+  historyStartOf,
+  type RecordSource,
+  SpanMeter,
+} from '../../../topics/partitions/index.js'
+import { type OpenedSnapshot, openStoredSnapshot, storedRecordsOf } from '../stored-records.js'
+import { Chains, type Copy } from './record-chains.js'
 import { nameFile } from './restore.js'
 import { readRuns } from './restore-topics.js'
 
@@ -24,6 +35,10 @@ import { readRuns } from './restore-topics.js'
 export interface SavedHistory {
   /** Newest first. */
   readonly snapshots: AsyncIterable<string> | Iterable<string>
+  /** Undefined without a continuous backup. */
+  readonly timeline?: string | undefined
+  /** The last stamp to read, so that several members restore the same records. */
+  readonly throughMs?: number | undefined
 }
 
 export interface RecordsQuery {
@@ -33,7 +48,7 @@ export interface RecordsQuery {
   readonly wanted: Standings
   readonly untilMs?: number | undefined
   /** A snapshot that need not be read again. */
-  readonly opened?: { readonly name: string } & Pick<RecordsSource, 'snapshot' | 'topics'>
+  readonly opened?: { readonly name: string } & OpenedSnapshot
   readonly signal: AbortSignal | undefined
 }
 
@@ -45,44 +60,103 @@ export interface Base {
   readonly copies: ReadonlyMap<bigint, Copy>
 }
 
-interface Copy {
-  readonly meter: SpanMeter
-  readonly term: number
-}
-
 export interface RecordsPlan extends SavedCopies {
   /** The newest one that was read. */
   readonly base: Base | undefined
-  /** Why newer records were not used. */
+  /** Why newer snapshots, and why segments, were not used. */
   readonly failures: readonly MetastoreError[]
+  readonly damagedSegments: readonly MetastoreError[]
+  /** Whether any partition is only as recent as its snapshot. */
+  readonly isOfSnapshot: boolean
+  /** The partitions that are known to lack records. */
+  readonly incomplete: readonly bigint[]
 }
 
 export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
-  const failures: MetastoreError[] = []
+  const reader = new RecordReader(query.target, query.signal)
+  const [failures, damagedSegments]: [MetastoreError[], MetastoreError[]] = [[], []]
   const open = new Map(query.wanted)
-  const chosen = new Map<bigint, Copy>()
-  const bases: Base[] = []
+  const chosen = new Map<bigint, Copy & { readonly history: SavedHistory }>()
+  const sources: RecordSource[] = []
+  let newest: Base | undefined
   for (const history of query.histories) {
     if (open.size === 0) break
-    const base = await findBase({ ...query, wanted: open }, history, failures)
-    if (base !== undefined) bases.push(base)
-    for (const [id, { lineage }] of open) {
-      const copy = base?.copies.get(id)
-      if (copy !== undefined) chosen.set(id, copy)
-      if (copy !== undefined || lineage === undefined) open.delete(id)
+    const left = { ...query, wanted: new Map(open) }
+    const base = await findBase(left, history, failures)
+    newest ??= base
+    const runs = await runsAfter(reader, history, base)
+    const chains = new Chains(base?.copies, snapshotDateMs(base?.name ?? '') ?? 0, (id, epoch) =>
+      cutOf(left, id, epoch),
+    )
+    for (const run of runs) {
+      for await (const chunk of reader.chunks(run, history.throughMs)) {
+        if (chunk instanceof MetastoreError) damagedSegments.push(chunk)
+        else chains.add(chunk)
+      }
     }
+    for (const [id, { lineage }] of open) {
+      // A chain that never caught up may have less than the one that it was to replace.
+      for (const copy of chains.copiesOf(id)) {
+        if (copy.meter.span.endOffset > (chosen.get(id)?.meter.span.endOffset ?? -1))
+          chosen.set(id, { ...copy, history })
+        if (copy.isComplete && !copy.isLate && open.delete(id)) break
+      }
+      if (lineage === undefined) open.delete(id)
+    }
+    sources.push(async (add) => {
+      const own = new Map([...chosen].filter(([, copy]) => copy.history === history))
+      const copies = [...own.values()]
+      if (base && copies.some(({ hasBase }) => hasBase))
+        await readRuns(base.source, async (run) =>
+          own.get(run.groupId)?.hasBase ? add(run) : undefined,
+        )
+      for (const run of copies.some(({ sinceMs }) => sinceMs !== undefined) ? runs : []) {
+        for await (const chunk of reader.chunks(run, history.throughMs)) {
+          if (
+            !(chunk instanceof MetastoreError) &&
+            chunk.sinceMs === own.get(chunk.groupId)?.sinceMs
+          )
+            await add(chunk)
+        }
+      }
+    })
   }
   const spans = new Map<bigint, SavedSpan>()
   for (const [id, { meter, term }] of chosen) spans.set(id, { ...meter.span, term })
   return {
     spans,
     failures,
-    base: bases[0],
+    damagedSegments,
+    base: newest,
+    isOfSnapshot: [...chosen.values()].some(({ sinceMs }) => sinceMs === undefined),
+    incomplete: [...chosen].flatMap(([id, { meter, isComplete, hasExpired }]) =>
+      meter.span.missing > 0 || hasExpired || !isComplete ? id : [],
+    ),
     async source(add) {
-      for (const { source, copies } of bases)
-        await readRuns(source, async (run) => (copies.has(run.groupId) ? add(run) : undefined))
+      for (const source of sources) await source(add)
     },
   }
+}
+
+/** Leaves out the runs whose records the base has. */
+async function runsAfter(
+  reader: RecordReader,
+  { timeline }: SavedHistory,
+  base: Base | undefined,
+): Promise<RecordRunId[]> {
+  const runs = timeline === undefined ? [] : await reader.runs(timeline)
+  if (base === undefined) return runs
+  for (const run of runs
+    .filter(({ startMs }) => startMs < (snapshotDateMs(base.name) ?? 0))
+    .reverse()) {
+    const manifest = await reader.read(recordRunKey(run))
+    if (manifest instanceof MetastoreError) continue
+    const isCovered = manifest.chunks.every(
+      ({ groupId, endOffset }) => endOffset <= (base.summary.spans.get(groupId)?.endOffset ?? 0),
+    )
+    if (isCovered) return runs.slice(runs.indexOf(run))
+  }
+  return runs
 }
 
 /** Returns undefined for records that the partition does not descend from. */
@@ -115,17 +189,11 @@ async function findBase(
 
 async function readBase(query: RecordsQuery, name: string): Promise<Base> {
   const { target, opened, wanted, signal } = query
-  const location = target.locate(name)
-  // The records file names its partitions and its checksum by the snapshot.
-  const readSnapshot = async () => {
-    if (name === opened?.name) return opened
-    const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
-    await snapshot.checkChecksum()
-    return { snapshot, topics: await SavedTopics.read(snapshot) }
-  }
-  const saved = await readSnapshot().catch(nameFile(location))
-  const files = { open: () => openObject(target, recordsPathOf(name), { signal }) }
-  const source = { ...saved, files, path: recordsPathOf(location) }
+  const saved =
+    name === opened?.name
+      ? opened
+      : await openStoredSnapshot(target, name, signal).catch(nameFile(target.locate(name)))
+  const source = storedRecordsOf(target, name, saved, signal)
   const standings = saved.topics.standings()
   const copies = new Map<bigint, Copy>()
   const summary = await readRuns(source, async ({ groupId, offset, batches, summary }) => {
@@ -135,7 +203,13 @@ async function readBase(query: RecordsQuery, name: string): Promise<Base> {
     if (cut && own) {
       const meter = new SpanMeter(cut)
       meter.expire(offset)
-      copies.set(groupId, { meter, term: own.placement.term })
+      copies.set(groupId, {
+        meter,
+        epoch,
+        term: historyStartOf(own.placement.term),
+        hasBase: true,
+        isComplete: true,
+      })
     }
     copies.get(groupId)?.meter.add(offset, batches)
   })

@@ -6,9 +6,11 @@ import {
   type Plan,
   type Point,
   planRestore,
+  RecordReader,
   type RestoredStart,
   readCatalogue,
   type Timeline,
+  unforkedId,
 } from '../../../archive/format/index.js'
 import {
   agreeOnPoint,
@@ -18,6 +20,7 @@ import {
 } from '../../../archive/replay/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { hasCode, MetastoreError, messageOf } from '../../../base/errors/errors.js'
+import { currentFormat } from '../../../base/formats.js'
 import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'
 import type { MemberIdentity } from '../../data-directory/member-identity.js'
@@ -69,10 +72,14 @@ export async function planPoint(
     target,
     request: JSON.stringify([toHexId(identity.clusterId), relativeText ?? point, timeline]),
     member: toHexId(identity.memberId),
-    choose: () => {
+    choose: async () => {
+      const { lastMs: throughMs } = await new RecordReader(target, signal).tip(
+        unforkedId(ownPlan().timeline),
+      )
       own = {
         ...choiceOf(ownPlan(), identity.name, clock.dateMs()),
         usedRevision: highestRevisionOf(catalogue.timelines, restores),
+        ...(throughMs > 0 && { records: { format: currentFormat('restoredRecords'), throughMs } }),
       }
       return own
     },

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import {
   type Catalogue,
+  RecordReader,
   snapshotDateMs,
   type Timeline,
   unforkedId,
@@ -8,11 +9,14 @@ import {
 import type { Replayed } from '../../../archive/replay/index.js'
 import { listOwnedAlike } from '../../../archive/snapshots/index.js'
 import type { Target } from '../../../archive/target/index.js'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
+import { namePartitions } from '../../../base/keys/topic-names.js'
 import {
   type RecordsSummary,
   recordsPathOf,
   type SavedTopics,
 } from '../../../topics/backup/index.js'
+import { partitionOf, type Standings } from '../../../topics/controller/index.js'
 import { planRecords, type RecordsPlan, type SavedHistory } from './records-plan.js'
 import type { PlannedPoint } from './restore-point.js'
 import type { FoundRecords } from './restore-topics.js'
@@ -37,9 +41,8 @@ export interface ArchivedRecords {
 }
 
 /**
- * Finds and verifies the newest usable records that were saved up to a replay's point. They fit any later
- * point: a topic's ID is never reused, and offsets never change.
- * @throws MetastoreError the fault of the newest, if there are records but none is usable
+ * Finds and verifies the records up to a replay's point.
+ * @throws MetastoreError an error of the target
  */
 export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRecords> {
   const { target, replayed, baseTopics, topics, untilMs, signal } = request
@@ -48,30 +51,61 @@ export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRec
   const snapshot = { checksum: async () => Buffer.from(replayed.base.sha256, 'hex') }
   const opened = { name: replayed.base.snapshot, snapshot, topics: baseTopics }
   const [own, ...earlier] = savedHistoriesOf(catalogue, timeline)
-  const histories = [{ ...own, snapshots: candidates(request) }, ...earlier]
+  const { choice } = request.planned
+  // A member of 0.8.0 has restored no segments.
+  const throughMs = choice && (choice.records?.throughMs ?? 0)
+  const histories = [{ ...own, snapshots: candidates(request), throughMs }, ...earlier]
   const wanted = topics.standings()
   const plan = await planRecords({ target, histories, wanted, untilMs, opened, signal })
-  const { base, failures, source } = plan
-  if (base !== undefined) {
-    const warnings = failures.map(({ message }) => `used older topic records: ${message}`)
+  const { base, failures, source, spans, isOfSnapshot } = plan
+  // Permissions can be corrected, but damage must not keep the keys from being restored.
+  const unread = failures.find(({ code }) => code !== 'data-corrupt')
+  if (base === undefined && unread !== undefined) throw unread
+  const warnings = warningsOf(plan, wanted)
+  if (base !== undefined || spans.size > 0) {
     const bases = timeline.periods.flatMap((period) => period.bases)
-    const savedRevision = bases.find((each) => each.snapshot === base.name)?.position.revision ?? 0
-    const found = {
-      source,
-      summary: summaryOf(plan, base.summary),
-      isOlder: savedRevision < replayed.revision,
+    const savedRevision = bases.find((each) => each.snapshot === base?.name)?.position.revision ?? 0
+    const none = {
+      path: target.locate(),
+      partitions: spans.size,
+      records: 0,
+      checksum: emptyBuffer,
+      spans: new Map(),
     }
-    return { found, savedMs: snapshotDateMs(base.name), warnings }
+    const summary = summaryOf(plan, base?.summary ?? none)
+    const found = { source, summary, isOlder: isOfSnapshot && savedRevision < replayed.revision }
+    const isDated = base !== undefined && (isOfSnapshot || spans.size === 0)
+    return { found, savedMs: isDated ? snapshotDateMs(base.name) : undefined, warnings }
   }
-  if (failures[0] !== undefined) throw failures[0]
   const names = new Set(await target.list('', { signal }))
   const hasRecords = (snapshot: string) => names.has(recordsPathOf(snapshot))
   const other = catalogue.snapshots.findLast(
     ({ name }) => name < replayed.base.snapshot && hasRecords(name),
   )
-  if (other === undefined) return { warnings: [] }
+  if (other === undefined) return { warnings }
   const warning = `${target.locate(other.name)} has topic records, but is not known to be of this cluster; if it is, you can restore it instead`
-  return { warnings: [warning] }
+  return { warnings: [...warnings, warning] }
+}
+
+function warningsOf(
+  { base, failures, damagedSegments, incomplete }: RecordsPlan,
+  wanted: Standings,
+): string[] {
+  const [segment, ...more] = damagedSegments
+  const names = incomplete.map((id) => `${wanted.get(id)?.topic}/${partitionOf(id)}`)
+  return [
+    ...failures.map(
+      ({ message }) => `${base ? 'used older' : 'skipped damaged'} topic records: ${message}`,
+    ),
+    ...(segment
+      ? [
+          `skipped damaged topic records: ${segment.message}${more.length > 0 ? `, and ${more.length} more` : ''}`,
+        ]
+      : []),
+    ...(names.length > 0
+      ? [`partitions that came back with records missing: ${namePartitions(names)}`]
+      : []),
+  ]
 }
 
 /** The checksum stays the file's while the records do, so that releases agree on the cluster ID. */
@@ -93,6 +127,7 @@ export function savedHistoriesOf({ timelines }: Catalogue, latest: Timeline): Sa
       if (unforkedId(each) === lineage?.parent && each.clusterId === clusterId) line.add(each)
   }
   return [...line].map((timeline) => ({
+    timeline: unforkedId(timeline),
     snapshots: timeline.periods
       .flatMap(({ bases }) => bases.map(({ snapshot }) => snapshot))
       .reverse(),
@@ -116,7 +151,19 @@ export async function savedRecordsBytes(
   const saved = snapshots
     .sort()
     .findLast((name) => name <= newest && names.has(recordsPathOf(name)))
-  return saved === undefined ? 0 : ((await target.size(recordsPathOf(saved), { signal })) ?? 0)
+  const { timeline, point } = plan
+  const [fromMs, untilMs] = [
+    snapshotDateMs(saved ?? '') ?? 0,
+    point.kind === 'time' ? point.timeMs : Infinity,
+  ]
+  const later = await new RecordReader(target, signal).sizeBetween(
+    unforkedId(timeline),
+    fromMs,
+    untilMs,
+  )
+  return (
+    later + (saved === undefined ? 0 : ((await target.size(recordsPathOf(saved), { signal })) ?? 0))
+  )
 }
 
 /** The snapshots of the replayed history up to its point, newest first. */

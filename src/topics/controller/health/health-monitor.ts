@@ -131,6 +131,19 @@ export class HealthMonitor {
     return this.impairedIn(topic, partition).some(isLost)
   }
 
+  /** Whether its recorded leader or its quorum is out of reach or impaired. */
+  seemsOffline(topic: TopicMetadata, partition: number): boolean {
+    const { metadata, reaches } = this.#options
+    const leaderId = metadata.leaderOf(topic.name, partition)?.leaderId ?? 0n
+    const replicas = topic.partitions[partition] ?? []
+    // A full disk leaves a replica readable.
+    const impaired = this.impairedIn(topic, partition).filter(
+      ({ condition }) => condition !== 'out-of-space',
+    )
+    return assess({ replicas, leaderId, impaired }, (id) => metadata.online.has(id) && reaches(id))
+      .offline
+  }
+
   /** The partition's impaired replicas, according to the latest reports. */
   impairedIn(topic: TopicMetadata, partition: number): ImpairedReplica[] {
     const reported = this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition))

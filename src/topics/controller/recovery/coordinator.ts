@@ -2,6 +2,7 @@ import { abortable, type CancelSignal } from '../../../base/async/cancel-signal.
 import type { Job } from '../../../base/async/jobs.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
+import { withDeadline } from '../../../base/time/clock.js'
 import { type BrokerRequest, CopiesResponse, PartitionCopy } from '../../../wire/index.js'
 import { firstTermOf } from '../../partitions/recovery/rebuild-plan.js'
 import { logTopicError, startBrokerJob } from '../broker-jobs.js'
@@ -9,7 +10,7 @@ import type { BrokerContext } from '../context.js'
 import type { Hold } from '../metadata/lineage.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { groupIdOf, partitionOf, topicIdOf } from '../metadata/metadata-schema.js'
-import { readStandings, type Standing, type Standings } from '../metadata/standings.js'
+import { readStandings, type Standing } from '../metadata/standings.js'
 import type { StrandedPartitions } from '../placement/stranded-partitions.js'
 import { within } from '../within.js'
 import { awaitedMachines, bestCopy, isVouched } from './choose-source.js'
@@ -18,6 +19,9 @@ import { writeLineages } from './holds.js'
 import type { RecoverySources, SavedCopies } from './sources.js'
 
 const describeTimeoutMs = 2000
+const backupTimeoutMs = 120_000
+/** For partitions that can do without the backup. */
+const optionalBackupMs = 10_000
 const resumeTimeoutMs = 60_000
 /** Keeps a response far below the peers' message limit. */
 const maxAsked = 4096
@@ -141,19 +145,55 @@ export class Coordinator {
       else due.push({ groupId, standing, hold, copies, isComplete })
     }
     await held.hold(brought, signal)
-    const unsure = due.filter(mayBeInBackup)
+    // A restore has made the backup's records a replica already.
+    const isRestored = ({ hold, copies }: Due) =>
+      hold.isRestored && copies.some(({ source }) => source === '')
+    await this.#resume(due.filter(isRestored), undefined, revision, signal)
+    await this.#compareWithBackup(
+      due.filter((each) => !isRestored(each)),
+      revision,
+      signal,
+    )
+  }
+
+  async #compareWithBackup(
+    due: readonly Due[],
+    revision: number,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const {
+      clock,
+      sources: { backup },
+      warnings,
+    } = this.#options
+    if (backup === undefined || due.length === 0)
+      return this.#resume(due, undefined, revision, signal)
+    const wanted = (some: readonly Due[]) =>
+      new Map(some.map((each) => [each.groupId, each.standing]))
+    const unread = (error: unknown): undefined => {
+      if (signal.aborted) throw error
+      logTopicError(warnings, 'reading partitions from the backup', error)
+    }
+    const canSkip = due.some(({ isComplete, hold }) => isComplete || hold.isAccepted)
+    const timeoutMs = canSkip ? optionalBackupMs : backupTimeoutMs
+    // A call to a hung file system cannot be canceled, so it is left behind.
+    const ends = await withDeadline({ clock, timeoutMs, signal }, (limited) =>
+      abortable(backup.ends(wanted(due), limited), limited),
+    ).catch(unread)
+    // Witnesses on old disks can vouch for less than the backup has.
+    const isUnsure = ({ groupId, copies, isComplete }: Due) =>
+      !isComplete || (ends?.get(groupId) ?? 0) > (bestCopy(copies)?.endOffset ?? 0)
     await this.#resume(
-      due.filter((each) => !mayBeInBackup(each)),
+      due.filter((each) => !isUnsure(each)),
       undefined,
       revision,
       signal,
     )
+    const unsure = due.filter(isUnsure)
     if (unsure.length === 0) return
     for (const { groupId } of unsure) this.#waits.set(groupId, [backupName])
-    const saved = await this.#readBackup(
-      new Map(unsure.map((each) => [each.groupId, each.standing])),
-      signal,
-    )
+    const saved =
+      ends && (await abortable(backup.read(wanted(unsure), signal), signal).catch(unread))
     await this.#resume(
       unsure.filter(({ hold }) => saved || hold.isAccepted),
       saved,
@@ -201,16 +241,6 @@ export class Coordinator {
     return { copies, silent, busy, absent: [...absent] }
   }
 
-  /** Returns undefined if the backup cannot be read now. */
-  async #readBackup(wanted: Standings, signal: CancelSignal): Promise<SavedCopies | undefined> {
-    const { sources, warnings } = this.#options
-    if (sources.backup === undefined) return { spans: new Map(), source: async () => {} }
-    return abortable(sources.backup.read(wanted, signal), signal).catch((error: unknown) => {
-      if (!signal.aborted) logTopicError(warnings, 'reading partitions from the backup', error)
-      return undefined
-    })
-  }
-
   async #resume(
     due: readonly Due[],
     saved: SavedCopies | undefined,
@@ -248,8 +278,4 @@ export class Coordinator {
       })
     }
   }
-}
-
-function mayBeInBackup({ hold, copies, isComplete }: Due): boolean {
-  return !isComplete && !(hold.isRestored && copies.some(({ source }) => source === ''))
 }

@@ -14,6 +14,8 @@ import { resumeHere, writeLineages } from './holds.js'
 import { LocalCopies } from './local-copies.js'
 import type { RecoverySources } from './sources.js'
 
+const holdsVersion = '0.9.0'
+
 interface HeldOptions extends BrokerContext {
   readonly metadata: Metadata
   readonly sources: RecoverySources
@@ -39,6 +41,15 @@ export class HeldPartitions {
 
   has(groupId: bigint): boolean {
     return this.isSeeding || this.#options.metadata.holds.has(groupId)
+  }
+
+  /** Whether a hold could find more than the partition's running replicas. */
+  mayHaveCopies(groupId: bigint): boolean {
+    const { sources, metadata, store } = this.#options
+    return (
+      (sources.backup !== undefined || metadata.lineages.has(groupId)) &&
+      store.allMembersRun(holdsVersion)
+    )
   }
 
   /** Omits deleted partitions. */

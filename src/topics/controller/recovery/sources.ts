@@ -25,6 +25,8 @@ export interface SavedCopies {
 }
 
 export interface BackupSource {
+  /** Where the archived records of these partitions end, in their current epochs. Reads no records. */
+  ends(wanted: Standings, signal: CancelSignal): Promise<ReadonlyMap<bigint, number>>
   /** Reads all that the backup has of these partitions. */
   read(wanted: Standings, signal: CancelSignal): Promise<SavedCopies>
 }

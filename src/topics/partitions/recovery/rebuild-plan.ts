@@ -20,6 +20,10 @@ export function historyOf(term: number): number {
   return Math.floor(term / termsPerHistory)
 }
 
+export function historyStartOf(term: number): number {
+  return historyOf(term) * termsPerHistory
+}
+
 /** Raft's log comparison (Raft paper, 5.4.1). */
 export function isBehind(one: LogPosition, other: LogPosition): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index)

@@ -1,0 +1,36 @@
+// Where the writer of topic records gets them from.
+
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import type { RecordChunk, RecordCursor } from '../format/index.js'
+
+export interface FedPartition extends Pick<RecordCursor, 'groupId' | 'epoch' | 'term'> {
+  /** `TOPIC/PARTITION` */
+  readonly name: string
+  readonly isOffline: boolean
+}
+
+/** The next batches of a partition. */
+export interface FedPage
+  extends Pick<
+    RecordChunk,
+    'epoch' | 'term' | 'firstOffset' | 'offset' | 'endOffset' | 'last' | 'batches'
+  > {
+  /** Whether it begins at the first offset, because the partition does not continue the cursor. */
+  readonly isRestart: boolean
+  /** Whether it reaches the end that the partition had when the reading began. */
+  readonly isLast: boolean
+}
+
+export interface RecordFeed {
+  partitions(): readonly FedPartition[]
+  /** Resolves with whether any partition ends elsewhere than given, as soon as one does or after a while. */
+  awaitChange(ends: ReadonlyMap<bigint, number>, signal: CancelSignal): Promise<boolean>
+  /** Returns all that do. */
+  findChanged(ends: ReadonlyMap<bigint, number>, signal: CancelSignal): Promise<bigint[]>
+  /** Yields at least one page. Reads only committed records. */
+  pages(
+    groupId: bigint,
+    after: RecordCursor | undefined,
+    signal: CancelSignal,
+  ): AsyncGenerator<FedPage, void>
+}

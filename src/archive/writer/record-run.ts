@@ -1,0 +1,99 @@
+import {
+  encodeRecordRun,
+  encodeRecordSegment,
+  type Origin,
+  type RecordChunk,
+  type RecordCursor,
+  type RecordRunId,
+  type RecordTip,
+} from '../format/index.js'
+import type { FedPage } from './record-feed.js'
+
+/** A new writer reads the header of each segment in the last run. */
+const maxRunSegments = 1000
+
+export interface RecordRunOptions {
+  readonly put: (key: string, bytes: Buffer) => Promise<void>
+  readonly dateMs: () => number
+  readonly appliedIndex: () => number
+}
+
+/** Collects pages, and stores them in a timeline's runs. After a failure, it no longer matches the archive. */
+export class RecordRuns {
+  readonly origin: Origin
+  /** Includes the pages that are not stored yet. */
+  readonly cursors: Map<bigint, RecordCursor>
+  /** The last file that was stored. */
+  lastKey: string | undefined
+  pendingBytes = 0
+  readonly #options: RecordRunOptions
+  #pending: Omit<RecordChunk, 'savedMs'>[] = []
+  #stampMs: number
+  #run: RecordRunId | undefined
+  #segments = 0
+
+  constructor(options: RecordRunOptions, origin: Origin, { cursors, lastMs }: RecordTip) {
+    this.#options = options
+    this.origin = origin
+    this.cursors = cursors
+    this.#stampMs = lastMs
+  }
+
+  /** The run that is being written, if it has any segment. */
+  get open(): RecordRunId | undefined {
+    return this.#segments > 0 ? this.#run : undefined
+  }
+
+  /** Returns how many records expired before they could be read. */
+  async add(groupId: bigint, { isRestart, isLast, ...page }: FedPage): Promise<number> {
+    const before = this.cursors.get(groupId)
+    const continued = isRestart ? undefined : before
+    if (continued?.isComplete && continued.endOffset === page.endOffset) return 0
+    if (this.#run === undefined || this.#segments >= maxRunSegments) await this.beginRun()
+    const chunk = {
+      ...page,
+      groupId,
+      sinceMs: continued?.sinceMs ?? Math.max(this.#nextStamp(), (before?.sinceMs ?? 0) + 1),
+      isRewind: continued?.isRewind ?? (before?.epoch === page.epoch && before.term === page.term),
+      isComplete: isLast || continued?.isComplete === true,
+      expired: continued ? page.offset - continued.endOffset : 0,
+    }
+    const { batches, ...cursor } = chunk
+    this.cursors.set(groupId, cursor)
+    this.#pending.push(chunk)
+    for (const { length } of batches) this.pendingBytes += length
+    return chunk.expired
+  }
+
+  async flush(): Promise<void> {
+    if (this.#run === undefined || this.#pending.length === 0) return
+    const savedMs = this.#nextStamp()
+    const { key, bytes } = encodeRecordSegment(
+      this.#run,
+      this.#pending.map((chunk) => ({ ...chunk, savedMs })),
+    )
+    this.#pending = []
+    this.pendingBytes = 0
+    await this.#store(key, bytes, savedMs)
+    this.#segments++
+  }
+
+  /** Ends the current run, which only then can expire. Nothing may be pending. */
+  async beginRun(): Promise<void> {
+    const run = { ...this.origin, startMs: this.#nextStamp() }
+    const { key, bytes } = encodeRecordRun(run, this.#options.appliedIndex(), this.cursors.values())
+    await this.#store(key, bytes, run.startMs)
+    this.#run = run
+    this.#segments = 0
+  }
+
+  async #store(key: string, bytes: Buffer, stampMs: number): Promise<void> {
+    await this.#options.put(key, bytes)
+    this.#stampMs = stampMs
+    this.lastKey = key
+  }
+
+  #nextStamp(): number {
+    return Math.max(this.#stampMs + 1, Math.floor(this.#options.dateMs()))
+  }
+}

@@ -1,0 +1,250 @@
+import {
+  abortable,
+  CancelSource,
+  toAbortSignal,
+  withLinkedSource,
+} from '../../base/async/cancel-signal.js'
+import { Job, startJob } from '../../base/async/jobs.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Logger } from '../../base/logging/logger.js'
+import { RateLimitedLogger } from '../../base/logging/logger.js'
+import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
+import { type MergeTuning, mergeRecordRun, type Origin, RecordReader } from '../format/index.js'
+import type { Target } from '../target/index.js'
+import type { FedPartition, RecordFeed } from './record-feed.js'
+import { type RecordRunOptions, RecordRuns } from './record-run.js'
+import { TargetCalls } from './target-calls.js'
+
+/** With pages of about 1 MiB, these two bound the writer's memory. */
+const segmentBytes = 8 * 1024 * 1024
+const parallelReads = 8
+const timeoutMs = 120_000
+const maxRetryMs = 10_000
+/** Retention deletes whole runs. */
+const maxRunMs = 3_600_000
+
+export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'> {
+  readonly target: Target
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly intervalMs: number
+  /** The interval between bases. */
+  readonly everyMs: number
+  readonly merge?: MergeTuning | undefined
+  /** Undefined until the cluster has topics. */
+  readonly feed: () => RecordFeed | undefined
+  /** Whether this member archives the records. */
+  readonly isWriter: () => boolean
+  /** Undefined while the keys need the target. */
+  readonly origin: () => Origin | undefined
+  readonly onGap?: (() => void) | undefined
+}
+
+/** Copies committed topic records to the archive. It reads them like a consumer, so no append waits for it. */
+export class RecordWriter {
+  failures = 0
+  gaps = 0
+  readonly #options: RecordWriterOptions
+  readonly #closing = new CancelSource()
+  /** Ends the waits, but not the last round. */
+  readonly #draining = new CancelSource()
+  readonly #calls: TargetCalls
+  readonly #warnings: RateLimitedLogger
+  readonly #job: Job
+  #runs: RecordRuns | undefined
+  /** No record that is missing from the archive is older. */
+  #behindMs: number | undefined
+  #roundMs = Number.NEGATIVE_INFINITY
+  #runMs = 0
+  #failuresInRow = 0
+  /** The runs from this stamp on may have segments to merge. */
+  #unmergedMs: number | undefined
+
+  /** Starts immediately. */
+  constructor(options: RecordWriterOptions) {
+    const { clock, logger, merge } = options
+    this.#options = options
+    this.#calls = new TargetCalls(clock, this.#closing)
+    this.#warnings = new RateLimitedLogger(logger, clock)
+    this.#job = new Job('archiving topic records', {
+      clock,
+      run: () => this.#follow(),
+      pauseMs: () =>
+        this.#failuresInRow > 0 ? Math.min(500 * 2 ** this.#failuresInRow, maxRetryMs) : undefined,
+      onError: (error) => {
+        this.#runs = undefined
+        this.failures++
+        this.#failuresInRow++
+        this.#warnings.warn('failed to archive topic records; retrying', { error })
+      },
+    })
+    startJob('merging record segments', {
+      clock,
+      signal: this.#draining,
+      run: () => this.#merge(),
+      pauseMs: () => merge?.graceMs,
+      onError: (error) => this.#warnings.warn('failed to merge record segments', { error }),
+    })
+  }
+
+  /** The age of the oldest record that may not be archived, or 0. Only the writer knows. */
+  get lagMs(): number {
+    const { clock, feed, isWriter } = this.#options
+    const partitions = (isWriter() && feed()?.partitions()) || []
+    if (partitions.length === 0) return 0
+    if (partitions.some((each) => each.isOffline || !this.#continues(each)))
+      this.#behindMs ??= clock.nowMs()
+    return this.#behindMs === undefined
+      ? 0
+      : Math.max(1, Math.round(clock.nowMs() - this.#behindMs))
+  }
+
+  /** Archives the remaining records, for a bounded time. Idempotent. */
+  async close(drainMs: number): Promise<void> {
+    const stopped = new MetastoreError('server-stopped')
+    this.#draining.abort(stopped)
+    const deadline = { clock: this.#options.clock, timeoutMs: drainMs }
+    await withDeadline(deadline, (signal) => abortable(this.#job.close(), signal)).catch(() => {})
+    this.#closing.abort(stopped)
+    await this.#job.close()
+  }
+
+  async #follow(): Promise<void> {
+    const { clock, intervalMs, everyMs, isWriter } = this.#options
+    for (let isLast = false; !isLast; ) {
+      const feed = isWriter() ? this.#options.feed() : undefined
+      if (feed === undefined) {
+        this.#runs = this.#behindMs = undefined
+        return
+      }
+      if (this.#runs === undefined && feed.partitions().length === 0) return
+      if (this.lagMs === 0) {
+        const hasChanged = await feed
+          .awaitChange(this.#ends(feed.partitions()), this.#draining)
+          .catch(() => !this.#draining.aborted)
+        if (hasChanged) this.#behindMs ??= clock.nowMs()
+      }
+      const isBehind = this.lagMs > 0
+      if (isBehind)
+        await pause(clock, Math.max(0, this.#roundMs + intervalMs - clock.nowMs()), this.#draining)
+      isLast = this.#draining.aborted
+      const runs = await this.#attach(isBehind)
+      if (runs === undefined) return
+      if (runs.open === undefined) this.#runMs = clock.nowMs()
+      else if (clock.nowMs() - this.#runMs >= Math.min(everyMs, maxRunMs)) {
+        await runs.beginRun()
+        this.#runMs = clock.nowMs()
+      }
+      if (isBehind) await this.#archive(feed, runs)
+      else if (feed.partitions().length === 0) this.#behindMs = undefined
+      this.#failuresInRow = 0
+    }
+  }
+
+  /** Finds where the archive ends, unless that is known. */
+  async #attach(checksFiles: boolean): Promise<RecordRuns | undefined> {
+    const { target } = this.#options
+    const origin = this.#options.origin()
+    if (origin === undefined) return undefined
+    const key = checksFiles ? this.#runs?.lastKey : undefined
+    const isGone =
+      key !== undefined &&
+      (await this.#calls.run(timeoutMs, (signal) => target.size(key, { signal }))) === undefined
+    if (isGone || this.#runs?.origin.timeline !== origin.timeline) {
+      this.#runs = undefined
+      const tip = await this.#calls.run(timeoutMs, (signal) =>
+        new RecordReader(target, signal).tip(origin.timeline),
+      )
+      const put = (key: string, bytes: Buffer) =>
+        this.#calls.run(timeoutMs, (signal) => target.put(key, bytes, { signal }))
+      this.#runs = new RecordRuns({ ...this.#options, put }, origin, tip)
+      this.#unmergedMs = 0
+    }
+    return this.#runs
+  }
+
+  /** Gives every changed partition a page in turn, so that a long backlog delays no other. */
+  async #archive(feed: RecordFeed, runs: RecordRuns): Promise<void> {
+    const { clock, intervalMs, origin } = this.#options
+    const startMs = clock.nowMs()
+    this.#roundMs = startMs
+    const all = feed.partitions()
+    const ids = new Set(all.map(({ groupId }) => groupId))
+    for (const id of runs.cursors.keys()) if (!ids.has(id)) runs.cursors.delete(id)
+    const online = all.filter(({ isOffline }) => !isOffline)
+    const changed = new Set(await feed.findChanged(this.#ends(online), this.#closing))
+    const due = online.filter((each) => changed.has(each.groupId) || !this.#continues(each))
+    const queue = due.map((each) => ({
+      ...each,
+      pages: feed.pages(each.groupId, runs.cursors.get(each.groupId), this.#closing),
+    }))
+    let isWhole = online.length === all.length
+    const endMs = clock.nowMs() + intervalMs
+    for (let turns = 0; queue.length > 0 && origin(); turns += parallelReads) {
+      if (turns >= due.length && clock.nowMs() >= endMs) break
+      const reading = queue.splice(0, parallelReads).map(async (each) => {
+        const next = await each.pages.next().catch((error: unknown) => {
+          if (this.#closing.aborted) throw error
+          this.#warnings.warn('cannot read topic records for the backup', {
+            partition: each.name,
+            error,
+          })
+        })
+        return { each, page: next?.value }
+      })
+      for (const { each, page } of await Promise.all(reading)) {
+        isWhole &&= page !== undefined
+        if (page) this.#noteGap(each, await runs.add(each.groupId, page))
+        if (page?.isLast === false) queue.push(each)
+      }
+      if (runs.pendingBytes >= segmentBytes) await runs.flush()
+    }
+    await runs.flush()
+    if (due.length > 0) this.#unmergedMs ??= runs.open?.startMs
+    if (!isWhole || queue.length > 0) return
+    // Records that arrived during the round are as old as its start, at most.
+    this.#behindMs = startMs
+    const ends = this.#ends(feed.partitions())
+    if ((await feed.findChanged(ends, this.#closing)).length === 0) this.#behindMs = undefined
+  }
+
+  #noteGap({ name: partition }: FedPartition, records: number): void {
+    if (records === 0) return
+    this.gaps++
+    this.#options.onGap?.()
+    this.#warnings.warn('topic records expired before they were archived', { partition, records })
+  }
+
+  #continues({ groupId, epoch, term }: FedPartition): boolean {
+    const cursor = this.#runs?.cursors.get(groupId)
+    return cursor?.epoch === epoch && cursor.term === term
+  }
+
+  #ends(partitions: readonly FedPartition[]): Map<bigint, number> {
+    const cursors = this.#runs?.cursors
+    return new Map(
+      partitions.map(({ groupId }) => [groupId, cursors?.get(groupId)?.endOffset ?? -1]),
+    )
+  }
+
+  /** The pause between two calls is the time for which originals outlast their merge. */
+  async #merge(): Promise<void> {
+    const { target, origin } = this.#options
+    const [fromMs, timeline] = [this.#unmergedMs, this.#runs && origin()?.timeline]
+    if (fromMs === undefined || timeline === undefined) return
+    this.#unmergedMs = undefined
+    const repeatFrom = (ms: number) => {
+      this.#unmergedMs = Math.min(this.#unmergedMs ?? ms, ms)
+    }
+    await withLinkedSource(this.#draining, async (source) => {
+      const signal = toAbortSignal(source)
+      for (const run of await new RecordReader(target, signal).runs(timeline)) {
+        if (run.startMs < fromMs) continue
+        if (!origin() || (await mergeRecordRun(target, run, signal))) repeatFrom(run.startMs)
+      }
+    }).catch((error: unknown) => {
+      repeatFrom(fromMs)
+      throw error
+    })
+  }
+}

@@ -1,0 +1,254 @@
+import { expect, test } from 'vitest'
+import { readCatalogue } from '../../../src/archive/format/index.js'
+import { verifyArchive } from '../../../src/archive/replay/index.js'
+import { describeArchive, summarizeArchive } from '../../../src/base/problems/archive-summary.js'
+import { checkStoredRecords } from '../../../src/member/install/stored-records.js'
+import { MemoryEngine } from '../../../src/store/engine/index.js'
+import * as wire from '../../../src/wire/index.js'
+import { put, read } from '../scenarios/requests.js'
+import { readerOf } from '../world/bucket.js'
+import { backupFlags, settleMs } from './site.js'
+import { recordFlags, TopicSite } from './topic-site.js'
+
+/** Archives each record in a segment of its own. */
+async function archived(records: string[], { names = 'a', flags = [] } = {}) {
+  const site = await TopicSite.open({ flags: [...recordFlags, ...flags], names })
+  await put(site.cluster, 'a', 'key', 'value')
+  await site.cluster.advance(3000)
+  await archive(site, ...records)
+  return site
+}
+
+async function archive(site: TopicSite, ...records: string[]) {
+  for (const record of records) {
+    await site.append(record)
+    await site.cluster.advance(2000)
+  }
+}
+
+function statusOf({ cluster }: TopicSite): string {
+  const reports = cluster.running.map((name) => ({
+    ...cluster.machine(name).port.services.statuses.own().archive,
+    name,
+    hasLeader: true,
+  }))
+  return describeArchive(summarizeArchive(reports)).join(', ')
+}
+
+function filesWith({ cluster }: TopicSite, text: string, kind = '-records-'): string[] {
+  return [...cluster.bucket.objects].flatMap(([key, bytes]) =>
+    key.includes(kind) && bytes.includes(text) ? key : [],
+  )
+}
+
+function damage({ cluster: { bucket } }: TopicSite, key: string) {
+  const bytes = Buffer.from(bucket.objects.get(key))
+  bytes[bytes.length - 1] ^= 1
+  bucket.objects.set(key, bytes)
+}
+
+async function problemsOf({ cluster }: TopicSite): Promise<string[]> {
+  const target = readerOf(cluster.bucket.objects)
+  const problems = []
+  await verifyArchive({
+    target,
+    catalogue: await readCatalogue(target),
+    withWorkspace: (work) => work({ engine: new MemoryEngine() }),
+    checkRecords: (name) => checkStoredRecords(target, name, undefined),
+    onProblem: (problem) => problems.push(problem),
+  })
+  return problems
+}
+
+const warningsOf = ({ cluster }: TopicSite) =>
+  cluster.logs('a').flatMap(({ fields }) => fields.warning ?? [])
+
+test('records and producers outlast two total losses in a row', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  const records = [Buffer.from('second')]
+  const request = wire.AppendRequest.create({ topic: 'orders', records, producerId: 7n })
+  await site.call('append', request)
+  await site.cluster.advance(2000)
+  expect(statusOf(site)).toMatch(/^up to date/)
+  await site.loseAll()
+  await site.cluster.advance(settleMs)
+  await site.loseAll()
+  expect(await site.call('append', request)).toMatchObject({ baseOffset: 1 })
+  expect([await site.read(0), await site.read(2)]).toEqual([['first', 'second'], ['first']])
+  expect(await problemsOf(site)).toEqual([])
+})
+
+test('a total loss while partitions wait takes them from the timeline before', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  for (const name of 'abc') site.cluster.wipeDisk(name)
+  await site.bringBack('a')
+  expect(await site.problems()).toContain('partitions-waiting')
+  site.cluster.wipeDisk('a')
+  await site.bringBack('abc')
+  await site.expectRecords('first')
+})
+
+test('the backup outranks a witness on an old disk', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  const machine = site.cluster.machine('b')
+  const { clock, network } = site.cluster
+  const old = machine.disk.copyTo(new machine.disk.constructor(clock, network.random))
+  await archive(site, 'second')
+  site.killAll()
+  machine.disk = old
+  await site.bringBack('abc')
+  await site.expectRecords('first', 'second')
+})
+
+test('going back in time brings a deleted topic back, with the records up to that moment', async () => {
+  const site = await archived(['first'])
+  const timeMs = Date.UTC(2030, 0, 1) + Math.floor(site.cluster.clock.nowMs()) - 1000
+  await archive(site, 'second')
+  await site.delete()
+  await site.create()
+  await archive(site, 'other')
+  site.cluster.wipeDisk('a')
+  await site.recover('a', { to: { kind: 'time', timeMs } })
+  await site.serve('a')
+  await site.expectRecords('first')
+})
+
+test('a new writer continues where the last one stopped, and idle topics add no files', async () => {
+  const site = await archived(['first'])
+  await site.append('second')
+  await site.append('third')
+  await site.cluster.stop('a')
+  expect(filesWith(site, 'third')).toHaveLength(1)
+  await site.serve('a')
+  await site.cluster.advance(settleMs)
+  expect(['first', 'second', 'third'].map((text) => filesWith(site, text).length)).toEqual([
+    1, 1, 1,
+  ])
+  const before = filesWith(site, '')
+  await site.cluster.advance(60_000)
+  expect(filesWith(site, '')).toEqual(before)
+  expect(statusOf(site)).toMatch(/^up to date/)
+})
+
+test('the status is not up to date while records are missing, and appends do not wait', async () => {
+  const site = await archived(['first'])
+  site.cluster.bucket.isUnreachable = () => true
+  await archive(site, 'second')
+  expect(statusOf(site)).toMatch(/^\d+ s behind/)
+  site.cluster.bucket.isUnreachable = () => false
+  await site.cluster.advance(15_000)
+  expect(statusOf(site)).toMatch(/^up to date/)
+  await site.loseAll()
+  await site.expectRecords('first', 'second')
+})
+
+test('the status says if the backup omits records, without a problem', async () => {
+  const site = await TopicSite.open({ flags: backupFlags, names: 'a' })
+  expect(await site.problems()).toEqual([])
+  expect(statusOf(site)).toMatch(/^up to date.*without topic records/)
+  await site.delete()
+  expect(statusOf(site)).not.toContain('topic records')
+})
+
+test('records that expire during an outage leave a reported gap', async () => {
+  const site = await archived(['first'])
+  const config = [{ name: 'retention.ms', value: '20000' }]
+  await site.call('alterConfig', wire.AlterTopicConfigRequest.create({ name: 'orders', config }))
+  site.cluster.bucket.isUnreachable = () => true
+  await site.append('second')
+  await site.cluster.advance(40_000)
+  await site.expectRecords()
+  site.cluster.bucket.isUnreachable = () => false
+  await site.cluster.advance(30_000)
+  expect(await site.problems()).toContain('backup-gap')
+  expect(await problemsOf(site)).toEqual([expect.stringContaining('1 expired before')])
+})
+
+test.for(['damaged', 'missing'])('a %s segment costs only its own records', async (fault) => {
+  const site = await archived(['first', 'second', 'third'])
+  const [key] = filesWith(site, 'second')
+  if (fault === 'damaged') damage(site, key)
+  else site.cluster.bucket.objects.delete(key)
+  expect((await problemsOf(site)).at(-1)).toContain('1 are in no intact segment')
+  await site.loseAll()
+  expect(await read(site.cluster, 'a', 'key')).toBe('value')
+  await site.expectRecords('first', 'third')
+  expect(warningsOf(site)).toContain('partitions that came back with records missing: orders/0')
+})
+
+test('segments that disappear are written again', async () => {
+  const site = await archived(['first'])
+  for (const key of filesWith(site, '')) site.cluster.bucket.objects.delete(key)
+  await archive(site, 'second')
+  await site.loseAll()
+  await site.expectRecords('first', 'second')
+})
+
+const brief = { flags: ['--backup-every=1m', '--backup-retention=1m'] }
+
+test('retention deletes the segments that a snapshot has replaced', async () => {
+  const site = await archived(['first'], brief)
+  await site.cluster.advance(400_000)
+  await archive(site, 'second')
+  expect(filesWith(site, 'first')).toEqual([])
+  expect(await problemsOf(site)).toEqual([])
+  await site.loseAll()
+  await site.expectRecords('first', 'second')
+  expect(warningsOf(site)).toEqual([])
+})
+
+test('retention keeps the segments while the snapshots have damaged records', async () => {
+  const site = await archived(['first'], brief)
+  const done = new Set()
+  for (let round = 0; round < 20; round++) {
+    await site.cluster.advance(20_000)
+    for (const key of filesWith(site, '', '.records'))
+      if (!done.has(key) && done.add(key)) damage(site, key)
+  }
+  expect((await problemsOf(site))[0]).toContain('.records')
+  await site.loseAll()
+  await site.expectRecords('first')
+})
+
+test('small segments are merged, and deleted only once the result is intact', async () => {
+  const site = await archived(['first', 'second'])
+  await site.cluster.advance(600_000)
+  const [, merged] = filesWith(site, 'first')
+  damage(site, merged)
+  await site.cluster.advance(600_000)
+  expect(filesWith(site, 'first')).toHaveLength(2)
+  await site.cluster.advance(600_000)
+  expect(filesWith(site, 'first')).toEqual([merged])
+  await site.loseAll()
+  await site.expectRecords('first', 'second')
+})
+
+test('a partition that restarts empty replaces its archived records', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  const { cluster } = site
+  const partition = await site.partitionOn('c')
+  cluster.wipeDisk('c')
+  site.launch('c')
+  await site.expectVoters()
+  await cluster.advance(settleMs)
+  cluster.bucket.isUnreachable = () => true
+  await site.call('acceptLoss', { name: 'orders', partition })
+  await archive(site, 'again', 'later')
+  cluster.bucket.isUnreachable = () => false
+  await cluster.advance(30_000)
+  await site.loseAll()
+  expect(await site.read(partition)).toEqual(['again', 'later'])
+})
+
+test('accepting the loss of the only replica continues from the backup', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  const partition = await site.partitionOn('c')
+  site.cluster.wipeDisk('c')
+  site.launch('c')
+  await site.expectVoters()
+  await site.cluster.advance(settleMs)
+  expect(await site.call('acceptLoss', { name: 'orders', partition })).toMatchObject({
+    endOffset: 1,
+  })
+  await site.expectRecords('first')
+})
