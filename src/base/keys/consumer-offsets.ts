@@ -12,6 +12,8 @@ export interface StoredValue extends StoredTopic {
   /** Identifies the consumer that wrote it. */
   readonly owner: string
   readonly offsets: Readonly<Record<string, number>>
+  /** By partition, an offset and the CRC-32 of the record before it. Applies only while that is the stored offset. Absent before 0.9.0. */
+  readonly checksums?: Readonly<Record<string, readonly [offset: number, checksum: number]>>
   /** Set by the cluster when it clears the offsets of a deleted topic. */
   readonly isDeleted?: boolean
 }

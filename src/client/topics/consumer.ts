@@ -1,6 +1,7 @@
 import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
 import { Mutex } from '../../base/async/mutex.js'
 import { Semaphore } from '../../base/async/semaphore.js'
+import { crc32 } from '../../base/encoding/crc32.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { StoredTopic } from '../../base/keys/consumer-offsets.js'
@@ -76,7 +77,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   #lateStarts = new Map<number, Promise<number>>()
   #processed = new Map<number, number>()
   /** The record that the loop is handling. */
-  #current: RecordPosition | undefined
+  #current: (RecordPosition & { readonly checksum: number | undefined }) | undefined
   #storedTopic: StoredTopic = { topicId: 0 }
   #starting: Promise<void> | undefined
   readonly #saving = new Mutex()
@@ -189,9 +190,10 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
           const decoded = this.#decode(position, records[index] as Buffer)
           const record = isPromise(decoded) ? await decoded : decoded
           if (this.#stop.aborted && record !== undefined) break
-          this.#current = position
+          const checksum = this.#stored && crc32(records[index] as Buffer)
+          this.#current = { partition, offset: position.offset, checksum }
           if (record !== undefined) {
-            this.#deliveries?.add(record)
+            this.#deliveries?.add(record, checksum)
             yield record
           }
           this.#finishCurrent()
@@ -226,6 +228,9 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     this.#storedTopic = { topicId, partitionCount }
     const positions = await this.#startingOffsets(reader, partitionCount)
     this.#processed = new Map(positions)
+    // A restore may have given these offsets to other records since they were read.
+    for (const [partition, [, checksum]] of this.#stored?.checksums ?? [])
+      reader.expectLast(partition, checksum)
     await this.#retried({ clock }, async () =>
       this.#stored?.save(this.#storedTopic, this.#processed),
     )
@@ -403,26 +408,28 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   #commitDelivered(deliveries: Deliveries, records: readonly unknown[] | undefined): void {
     this.#finishCurrent()
     const offsets = records ? deliveries.offsetsAfter(records) : deliveries.nextOffsets
-    for (const [partition, offset] of offsets) {
-      if (offset > (this.#processed.get(partition) ?? 0)) this.#advance(partition, offset)
+    for (const [partition, { offset, checksum }] of offsets) {
+      if (offset > (this.#processed.get(partition) ?? 0)) this.#advance(partition, offset, checksum)
     }
   }
 
   #finishCurrent(): void {
     if (this.#current === undefined) return
-    this.#pass(this.#current.partition, this.#current.offset + 1)
+    this.#pass(this.#current.partition, this.#current.offset + 1, this.#current.checksum)
     this.#current = undefined
   }
 
   /** Notes that the loop has moved on to `offset`. */
-  #pass(partition: number, offset: number): void {
-    if (this.#deliveries === undefined) this.#advance(partition, offset)
-    else this.#deliveries.nextOffsets.set(partition, offset)
+  #pass(partition: number, offset: number, checksum?: number): void {
+    if (this.#deliveries === undefined) this.#advance(partition, offset, checksum)
+    else this.#deliveries.nextOffsets.set(partition, { offset, checksum })
   }
 
-  #advance(partition: number, offset: number): void {
+  #advance(partition: number, offset: number, checksum?: number): void {
     if (this.#stored === undefined) return
     this.#processed.set(partition, offset)
+    if (checksum === undefined) this.#stored.checksums.delete(partition)
+    else this.#stored.checksums.set(partition, [offset, checksum])
     this.#isDirty = true
     this.#saveSoon()
   }

@@ -1,6 +1,12 @@
 import type { RecordPosition } from './partition-writer.js'
 
-interface Delivery extends RecordPosition {
+/** An offset, and the checksum of the record before it if that is known. */
+interface NextOffset {
+  readonly offset: number
+  readonly checksum: number | undefined
+}
+
+interface Delivery extends RecordPosition, Pick<NextOffset, 'checksum'> {
   /** How often the partition had been rewound. */
   readonly rewinds: number
 }
@@ -11,11 +17,11 @@ export class Deliveries {
   readonly #records = new WeakMap<object, Delivery>()
   readonly #rewinds = new Map<number, number>()
   /** By partition, the offset after everything that was yielded or skipped. */
-  readonly nextOffsets: Map<number, number> = new Map()
+  readonly nextOffsets: Map<number, NextOffset> = new Map()
 
-  add(record: RecordPosition): void {
+  add(record: RecordPosition, checksum: number | undefined): void {
     const { partition, offset } = record
-    this.#records.set(record, { partition, offset, rewinds: this.#rewindsOf(partition) })
+    this.#records.set(record, { partition, offset, checksum, rewinds: this.#rewindsOf(partition) })
   }
 
   /** New records will reuse the offsets of those yielded so far, which then commit nothing. */
@@ -24,7 +30,7 @@ export class Deliveries {
   }
 
   /** @throws TypeError unless all of `records` were added */
-  offsetsAfter(records: readonly unknown[]): [partition: number, offset: number][] {
+  offsetsAfter(records: readonly unknown[]): [partition: number, next: NextOffset][] {
     return records.flatMap((record) => {
       const delivery = this.#records.get(record as object)
       if (delivery === undefined) {
@@ -32,8 +38,10 @@ export class Deliveries {
           'commit() requires records that this consumer yielded: pass the same objects, not copies',
         )
       }
-      const { partition, offset, rewinds } = delivery
-      return rewinds === this.#rewindsOf(partition) ? [[partition, offset + 1]] : []
+      const { partition, offset, checksum, rewinds } = delivery
+      return rewinds === this.#rewindsOf(partition)
+        ? [[partition, { offset: offset + 1, checksum }]]
+        : []
     })
   }
 

@@ -102,6 +102,11 @@ export class PartitionReader {
     if (isFruitless) await pause(this.#clock, fruitlessReadDelayMs, signal)
   }
 
+  /** Call before the first read, with the checksum that the record before its offset must have. */
+  expectLast(partition: number, checksum: number): void {
+    this.#last.set(partition, { checksum, length: 0 })
+  }
+
   /** Like {@link poll} until the end of the partition, but neither waits nor retries. */
   async readToEnd(
     partition: number,
@@ -200,8 +205,9 @@ export class PartitionReader {
     const [first, ...records] = found.records
     const hasExpired = found.nextOffset - found.records.length >= from
     if (hasExpired || first === undefined) return found
-    if (last === undefined) this.#last.set(partition, lastRecordOf(first))
-    else if (last.checksum !== crc32(first)) return undefined
+    const overlap = lastRecordOf(first)
+    if (last !== undefined && last.checksum !== overlap.checksum) return undefined
+    this.#last.set(partition, overlap)
     const isCrowdedOut = records.length === 0 && found.endOffset > from
     return isCrowdedOut ? this.#readAt(partition, from, maxRecords, signal) : { ...found, records }
   }

@@ -21,6 +21,8 @@ interface LoadedOffsets extends Pick<StoredTopic, 'partitionCount'> {
 
 /** A named consumer's key. The consumer that started last owns it. Calls must not overlap. */
 export class StoredOffsets {
+  /** The checksum of the record before each offset, as loaded or to be saved. */
+  readonly checksums = new Map<number, readonly [offset: number, checksum: number]>()
   readonly #calls: StoreCalls
   readonly #key: Buffer
   readonly #name: string
@@ -50,6 +52,10 @@ export class StoredOffsets {
     if (stored.topicId !== topicId) return { offsets: new Map() }
     const entries = Object.entries(stored.offsets)
     const offsets = new Map(entries.map(([partition, offset]) => [Number(partition), offset]))
+    for (const [partition, offset] of offsets) {
+      const known = stored.checksums?.[partition]
+      if (known?.[0] === offset) this.checksums.set(partition, known)
+    }
     return { offsets, partitionCount: stored.partitionCount }
   }
 
@@ -59,10 +65,12 @@ export class StoredOffsets {
    */
   async save(topic: StoredTopic, offsets: Offsets): Promise<void> {
     const key = this.#key
+    const checksums = [...this.checksums].filter(([each, [offset]]) => offsets.get(each) === offset)
     const stored: StoredValue = {
       ...topic,
       owner: this.#owner,
       offsets: Object.fromEntries(offsets),
+      ...(checksums.length > 0 && { checksums: Object.fromEntries(checksums) }),
     }
     const success = [putOp({ key, value: Buffer.from(JSON.stringify(stored)) })]
     const failure = [rangeOp({ key })]
