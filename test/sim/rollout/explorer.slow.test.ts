@@ -40,6 +40,7 @@ const scenarios = [
   '2 ready slow eager young restricted: set a good, sleep 1, prepare, sleep 13, migrate',
   '2 eager restricted: set y soon, set ax good, set ab good',
   '1 ready min-ready slow eager brutal young: set y hang, kill last, scale 4',
+  '3 ready eager young: set x hang, sleep 3, replace 2, sleep 5, crash 2',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {

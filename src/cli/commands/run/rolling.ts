@@ -276,7 +276,11 @@ export class Rolling implements RollingPolicy {
     const { sourceOf, report, onRejected, onLifted } = this.#options
     const wasHeld = this.#held?.change === change
     this.#held = verdict && { change, wake }
-    if (verdict === undefined) onLifted()
+    if (verdict === undefined) {
+      // The stored values now come in a turn, which records the attempt.
+      this.#skipped = undefined
+      onLifted()
+    }
     if (verdict === undefined || wasHeld) return
     report(`keeping the current environment: the change is rejected (${verdict.reason})`)
     // The instances of those attempts are gone, and have left no report of it.
