@@ -7,7 +7,12 @@ import { differsAt, hasSamePrefixes } from './fleets.js'
 import { type InstanceReport, parseReport, type SettingsState } from './instance-report.js'
 import type { Rejected } from './rejections.js'
 import { advance, isSameState } from './rollout-machine.js'
-import { firstFailureOf, type RolloutRecord, ranWellOf } from './rollout-record.js'
+import {
+  firstFailureOf,
+  isFirstFailureLate,
+  type RolloutRecord,
+  ranWellOf,
+} from './rollout-record.js'
 import {
   type PastEntry,
   type ReadPast,
@@ -110,11 +115,12 @@ async function recordedTrials(inquiry: Inquiry): Promise<Trials | undefined> {
   const record = rejectingRecord(inquiry)
   if (record === undefined) return undefined
   const failed = firstFailureOf(record) ?? rejection
-  // Having been ready does not clear a state of a late crash, unless instances still serve with it.
   const isLate = record.candidate?.verdict?.kind === 'crashed'
-  const recorded = isLate ? (record.good ?? record.worked.at(-1)) : ranWellOf(record)
   const serving = siblings.filter(({ state }) => state !== 'rejecting').map(reportOf)
-  const good = newestBefore(failed, [recorded ?? [], runningStates(serving)].flat())
+  // Only a minute of running clears a state of a late crash. Instances that serve may have yet to exit.
+  const proven = (isLate || isFirstFailureLate(record)) && (record.good ?? record.worked.at(-1))
+  const cleared = proven ? [proven] : [ranWellOf(record) ?? [], runningStates(serving)].flat()
+  const good = newestBefore(failed, cleared)
   if (good === undefined) return undefined
   const latest = record.candidate?.state ?? rejection
   if (failed.revision < latest.revision) {

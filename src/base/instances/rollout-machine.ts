@@ -7,6 +7,7 @@ import {
   type Attempt,
   type Candidate,
   firstFailureOf,
+  isFirstFailureLate,
   type RolloutRecord,
   ranWellOf,
   recordLimits,
@@ -224,10 +225,13 @@ function stopped(
 function failed(before: RolloutRecord, state: SettingsState, verdict: Verdict): RolloutRecord {
   const record = { ...before, worked: before.worked.filter((each) => !isSameState(each, state)) }
   const first = firstFailureOf(record)
-  const failure = first && first.revision <= state.revision ? first : state
+  const next =
+    first && first.revision <= state.revision
+      ? { ...record, failure: first, isFailureLate: isFirstFailureLate(record) }
+      : { ...record, failure: state, isFailureLate: verdict.kind === 'crashed' }
   const candidate = candidateAt(record, state)
-  if (candidate === undefined || candidate.verdict) return { ...record, failure }
-  return { ...record, failure, candidate: { ...candidate, verdict } }
+  if (candidate === undefined || candidate.verdict) return next
+  return { ...next, candidate: { ...candidate, verdict } }
 }
 
 function succeeded(

@@ -63,6 +63,8 @@ export interface RolloutRecord {
   readonly worked: readonly SettingsState[]
   /** Read it through {@link firstFailureOf}. */
   readonly failure?: SettingsState | undefined
+  /** Whether `failure` came after readiness. It outlasts the verdict, which a new candidate replaces. */
+  readonly isFailureLate?: boolean | undefined
   readonly candidate?: Candidate | undefined
 }
 
@@ -82,6 +84,14 @@ export function firstFailureOf(record: RolloutRecord): SettingsState | undefined
   // If the first failure has run well after all, a later rejection takes its place.
   const failures = [failure, candidate?.verdict && candidate.state]
   return failures.find((state) => state && state.revision > ranWellAt)
+}
+
+/** Whether {@link firstFailureOf} came after the program was ready. */
+export function isFirstFailureLate(record: RolloutRecord): boolean {
+  const first = firstFailureOf(record)
+  if (first === undefined) return false
+  if (first === record.failure) return record.isFailureLate === true
+  return record.candidate?.verdict?.kind === 'crashed'
 }
 
 /** Equal records have equal text. */
@@ -107,7 +117,8 @@ export function parseRecord(text: string, writtenAt: number): ParsedRecord {
 }
 
 /** Keeps the known fields, in a fixed order and within their limits. */
-function normalized({ prefixes, good, worked, failure, candidate }: RolloutRecord): RolloutRecord {
+function normalized(record: RolloutRecord): RolloutRecord {
+  const { prefixes, good, worked, failure, isFailureLate, candidate } = record
   const state = ({ revision, marks }: SettingsState): SettingsState => ({
     revision,
     marks: marks.map(({ keys, modRevision }) => ({ keys, modRevision })),
@@ -118,6 +129,7 @@ function normalized({ prefixes, good, worked, failure, candidate }: RolloutRecor
     good: good && state(good),
     worked: worked.map(state),
     failure: failure && state(failure),
+    isFailureLate: isFailureLate === true || undefined,
     candidate: candidate && {
       state: state(candidate.state),
       attempts: candidate.attempts.slice(-recordLimits.attempts).map(({ id, host, pid, phase }) => {

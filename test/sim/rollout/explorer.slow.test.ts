@@ -41,6 +41,7 @@ const scenarios = [
   '2 eager restricted: set y soon, set ax good, set ab good',
   '1 ready min-ready slow eager brutal young: set y hang, kill last, scale 4',
   '3 ready eager young: set x hang, sleep 3, replace 2, sleep 5, crash 2',
+  '3 ready eager: set ab late, sleep 3, set x good, sleep 70, set y crash, wait',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {
