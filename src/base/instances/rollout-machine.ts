@@ -250,7 +250,8 @@ function succeeded(
   const isKnown = record.worked.some((each) => isSameState(each, state))
   if (candidate === undefined) {
     const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
-    const isDoubted = event.type === 'ready' && state.revision >= failedAt
+    const hasFailed = state.revision >= failedAt || isSameState(state, record.failure)
+    const isDoubted = event.type === 'ready' && hasFailed
     if (!isKnown && (isDoubted || isSameState(state, record.good))) return record
   } else if (event.type === 'ready' && candidate.verdict === undefined) {
     const readyMs = candidate.readyMs ?? Math.round(event.afterMs)
