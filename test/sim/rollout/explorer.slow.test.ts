@@ -42,6 +42,7 @@ const scenarios = [
   '1 ready min-ready slow eager brutal young: set y hang, kill last, scale 4',
   '3 ready eager young: set x hang, sleep 3, replace 2, sleep 5, crash 2',
   '3 ready eager: set ab late, sleep 3, set x good, sleep 70, set y crash, wait',
+  '4 ready eager young restricted: set a soon, sleep 3, prepare, upgrade',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {

@@ -42,8 +42,17 @@ function failuresBefore(ledger: Ledger, run: Run): Run[] {
       each !== run &&
       each.startMs > sinceMs &&
       hasFailed(each) &&
-      each.pod.version !== brokenVersion,
+      each.pod.version !== brokenVersion &&
+      !looksBroken(ledger, each),
   )
+}
+
+/** If its fallback was killed before it was ready, `run` sees what it would of a broken version. */
+function looksBroken({ setup }: Ledger, { pod, life, startMs }: Run): boolean {
+  const last = pod.runs.findLast((each) => each.life === life && each.startMs < startMs)
+  if (last?.ending !== 'killed') return false
+  const readyMs = setup.has('ready') ? last.readyMs : last.startMs + 3000
+  return last.endMs < readyMs + setup.minReadyMs + 500
 }
 
 /** In a fleet that was stopped, a start joins one that is under way, or whose lease is. */
@@ -78,9 +87,10 @@ function checkAttempt(ledger: Ledger, run: Run): void {
   if (recent.some((each) => each.ending === 'killed' || lacksN(each))) return
   if (lacksN(run) && !ledger.hasFallback(pod, run.life.fromMs)) return
   if (ledger.hasFallback(pod, startMs)) {
-    const needless = failures.filter(
-      (each) => ledger.hasFallback(each.pod, each.startMs) && !seemsToJoin(ledger, each),
-    )
+    // Another version may become ready with the same values, which is a success until it exits.
+    const needless = failures
+      .filter(({ readyMs, endMs }) => readyMs + ledger.setup.minReadyMs > endMs || endMs <= startMs)
+      .filter((each) => ledger.hasFallback(each.pod, each.startMs) && !seemsToJoin(ledger, each))
     if (isEarly && needless.length >= 2 && !seemsToJoin(ledger, run))
       ledger.violate('rule 1, a bad change is tried a third time', describe(run))
     if (!isEarly && knownExit) {
