@@ -93,6 +93,17 @@ describe('a bad change', () => {
       expect([t.serving(), t.starts('hang-9')]).toEqual([[old], 2])
     }))
 
+  test('is not tried out of turn by a new instance whose program is killed', () =>
+    play(2, ['ready'], async (t) => {
+      await t.set('hang-9')
+      await t.pass(3)
+      const added = t.fleet.add()
+      await t.pass(5)
+      added.program.end('killed', 137)
+      await t.pass(60)
+      expect([t.serving(), t.starts('hang-9')]).toEqual([all(3, old), 1])
+    }))
+
   test('is tried by one of many instances that start beside a serving one', () =>
     play(1, ['ready'], async (t) => {
       await t.set('crash-9')
