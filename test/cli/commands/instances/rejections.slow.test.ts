@@ -171,7 +171,7 @@ describe('the blame', () => {
     expect([err, await values()]).toEqual([expect.stringContaining('not undone'), ['four', 'new']])
   })
 
-  test('suspects of a late crash a change that no instance serves with', async () => {
+  test('suspects of a late crash every change that has yet to last a minute', async () => {
     const { deploy, rotate, read, block, report, run } = await openService()
     await deploy({ workers: 5 })
     const worked = [await read()]
@@ -179,6 +179,8 @@ describe('the blame', () => {
     await block({ worked }, 'crashed')
     expect((await run('instances live/')).out).toContain('candidates:')
     await report('b', { running: worked[0] })
+    expect((await run('instances live/')).out).toContain('candidates:')
+    await block({ good: worked[0] }, 'crashed')
     expect((await run('instances live/')).out).toContain(`undo ${rotated}\n`)
   })
 
