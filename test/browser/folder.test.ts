@@ -235,6 +235,29 @@ test('a blocked rollout shows its cause without the rejecting instance', async (
   expect(await notice.textContent()).toContain(`Held up too: revision ${rotated.revision}`)
 })
 
+test('a blocked rollout shows without any report', async () => {
+  await using served = await serveKeys({})
+  await using client = connect(served.url)
+  const deploy = async (value) => {
+    const revision = await client.put('app/workers', value)
+    return stateOf({ revision, layers: [[{ modRevision: revision }]] })
+  }
+  const [good, state] = [await deploy('4'), await deploy('four')]
+  const candidate = { state, attempts: [], verdict: { kind: 'failed', reason: 'it exited' } }
+  const fleet = 'live/.rollout/0123456789abcdef/'
+  const record = encodeRecord({ prefixes: ['app/'], good, worked: [], candidate })
+  await client.put(`${fleet}record`, record)
+  const expectUndo = async (path) => {
+    await using visitor = await visitWithClock(browser, `${served.url}/#/keys/${path}`)
+    const notice = visitor.page.getByRole('region', { name: 'Instances' }).getByRole('alert')
+    await passTimeUntil(notice.getByRole('button', { name: `Undo revision ${state.revision}` }))
+    expect(await notice.textContent()).toContain('metastore instances live/ --retry')
+  }
+  await expectUndo('live/')
+  await client.put(`${fleet}verdict`, '{}', { lease: await client.lease({ ttlSeconds: 600 }) })
+  await expectUndo('app/workers')
+})
+
 test("a key's page counts only readable reports, and says when it may miss some", async () => {
   await using served = await serveKeys({ 'app/port': '80' }, '--bcrypt-cost=4')
   const { store } = served.member

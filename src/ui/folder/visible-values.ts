@@ -1,4 +1,5 @@
 import { useEffect, useMemo } from 'preact/hooks'
+import { isRecordKey } from '../../base/instances/rollout-keys.js'
 import { type Bytes, toBase64 } from '../base/bytes.js'
 import { useRedraw, useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
@@ -42,7 +43,7 @@ export class VisibleValues {
     return this.#error
   }
 
-  /** Whether an instance report has been in view. */
+  /** Whether an instance report or a rollout record has been in view. */
   get hasReports(): boolean {
     return this.#hasReports
   }
@@ -82,7 +83,7 @@ export class VisibleValues {
     const readOne = async ({ name, modRevision: listedAt }: Entry) => {
       const { value, modRevision, lease } = await readKey(this.#server, name)
       const isLeased = lease !== '0'
-      this.#hasReports ||= isLeased && isReport(value)
+      this.#hasReports ||= isRecordKey(name) || (isLeased && isReport(value))
       const preview = modRevision === '0' ? undefined : previewOf(name, value)
       return { name, listedAt, modRevision, preview, isLeased }
     }
