@@ -225,10 +225,13 @@ function stopped(
 function failed(before: RolloutRecord, state: SettingsState, verdict: Verdict): RolloutRecord {
   const record = { ...before, worked: before.worked.filter((each) => !isSameState(each, state)) }
   const first = firstFailureOf(record)
+  const wasLate = isFirstFailureLate(record)
+  const isLate = verdict.kind === 'crashed'
+  // A program that was ready has got past whatever failed an earlier start.
   const next =
-    first && first.revision <= state.revision
-      ? { ...record, failure: first, isFailureLate: isFirstFailureLate(record) }
-      : { ...record, failure: state, isFailureLate: verdict.kind === 'crashed' }
+    first && first.revision <= state.revision && (wasLate || !isLate)
+      ? { ...record, failure: first, isFailureLate: wasLate }
+      : { ...record, failure: state, isFailureLate: isLate }
   const candidate = candidateAt(record, state)
   if (candidate === undefined || candidate.verdict) return next
   return { ...next, candidate: { ...candidate, verdict } }

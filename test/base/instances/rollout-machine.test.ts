@@ -20,6 +20,7 @@ test.each([
   ['crashed 2, settled 2', [2, 2, undefined, undefined]],
   ['crashed 2, ready 3, crashed 3', [1, 1, 2, 'crashed']],
   ['ready 2, crashed 2, ready 3, ready 2, crashed 3', [1, 1, 2, 'crashed']],
+  ['failed 2, ready 3, crashed 3', [1, 1, 3, 'crashed']],
   ['failed 2, ready 3, failed 4', [1, 3, 4, 'failed']],
   ['failed 2, failed 3, ready 2', [1, 1, 2, 'failed']],
   ['failed 2, failed 3, settled 2', [2, 2, 3, 'failed']],
