@@ -68,6 +68,16 @@ function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
   return runs.some((each) => each.id === id && looksAlive(each)) && !runs.some(isServing)
 }
 
+/** Whether another version is ready with the same values, which is a success until its exit is known. */
+function seemsToWork({ runs, setup }: Ledger, { id, startMs }: Run): boolean {
+  return runs.some(
+    (each) =>
+      each.id === id &&
+      each.readyMs + setup.minReadyMs < Math.min(startMs, each.endMs) &&
+      startMs < each.endMs + newsMs,
+  )
+}
+
 function checkAttempt(ledger: Ledger, run: Run): void {
   const { pod, startMs, behaviour } = run
   const failures = failuresBefore(ledger, run)
@@ -87,11 +97,10 @@ function checkAttempt(ledger: Ledger, run: Run): void {
   if (recent.some((each) => each.ending === 'killed' || lacksN(each))) return
   if (lacksN(run) && !ledger.hasFallback(pod, run.life.fromMs)) return
   if (ledger.hasFallback(pod, startMs)) {
-    // Another version may become ready with the same values, which is a success until it exits.
-    const needless = failures
-      .filter(({ readyMs, endMs }) => readyMs + ledger.setup.minReadyMs > endMs || endMs <= startMs)
-      .filter((each) => ledger.hasFallback(each.pod, each.startMs) && !seemsToJoin(ledger, each))
-    if (isEarly && needless.length >= 2 && !seemsToJoin(ledger, run))
+    const needless = failures.filter(
+      (each) => ledger.hasFallback(each.pod, each.startMs) && !seemsToJoin(ledger, each),
+    )
+    if (isEarly && needless.length >= 2 && !seemsToJoin(ledger, run) && !seemsToWork(ledger, run))
       ledger.violate('rule 1, a bad change is tried a third time', describe(run))
     if (!isEarly && knownExit) {
       const detail = `${describe(run)}, after ${knownExit.pod.name} exited at ${seconds(knownExit.endMs)}`
