@@ -30,7 +30,13 @@ export type RolloutEvent =
   /** The program was not started after all. */
   | { readonly type: 'withdrawn'; readonly id: string }
   | { readonly type: 'stopped'; readonly attempt: Attempt; readonly afterMs: number }
-  | { readonly type: 'ready'; readonly afterMs: number; readonly isRetrial: boolean }
+  | {
+      readonly type: 'ready'
+      readonly afterMs: number
+      readonly isRetrial: boolean
+      /** It has been ready before, and may have crashed since. */
+      readonly isFallback?: boolean
+    }
   /** The program is ready, and has run for a minute. */
   | { readonly type: 'settled' }
   /** The last good values have failed on this host. Without one, that host has had its retrial. */
@@ -254,7 +260,7 @@ function succeeded(
   if (candidate === undefined) {
     const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
     const hasFailed = state.revision >= failedAt || isSameState(state, record.failure)
-    const isDoubted = event.type === 'ready' && hasFailed
+    const isDoubted = event.type === 'ready' && (hasFailed || event.isFallback)
     if (!isKnown && (isDoubted || isSameState(state, record.good))) return record
   } else if (event.type === 'ready' && candidate.verdict === undefined) {
     const readyMs = candidate.readyMs ?? Math.round(event.afterMs)

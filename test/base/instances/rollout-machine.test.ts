@@ -5,6 +5,7 @@ import { firstFailureOf, ranWellOf } from '../../../src/base/instances/rollout-r
 const events = {
   ready: { type: 'ready', afterMs: 1, isRetrial: false },
   retrial: { type: 'ready', afterMs: 1, isRetrial: true },
+  fallback: { type: 'ready', afterMs: 1, isRetrial: false, isFallback: true },
   settled: { type: 'settled' },
   failed: { type: 'failed', verdict: { kind: 'failed', reason: '' } },
   crashed: { type: 'failed', verdict: { kind: 'crashed', reason: '' } },
@@ -21,6 +22,7 @@ test.each([
   ['crashed 2, ready 3, crashed 3', [1, 1, 2, 'crashed']],
   ['ready 2, crashed 2, ready 3, ready 2, crashed 3', [1, 1, 2, 'crashed']],
   ['failed 2, ready 3, crashed 3', [1, 1, 3, 'crashed']],
+  ['crashed 2, ready 3, crashed 4, fallback 2, crashed 3', [1, 1, 3, 'crashed']],
   ['failed 2, ready 3, failed 4', [1, 3, 4, 'failed']],
   ['failed 2, failed 3, ready 2', [1, 1, 2, 'failed']],
   ['failed 2, failed 3, settled 2', [2, 2, 3, 'failed']],

@@ -168,10 +168,11 @@ export class Rolling implements RollingPolicy {
     const { rollout, sourceOf } = this.#options
     const run = this.#run
     if (run.hasEnded) return
+    const isFallback = !run.isTrial && environment === run.environment
     run.environment = environment
     run.readyAfterMs ??= this.#ageMs()
     const { readyAfterMs: afterMs, isRetrial } = run
-    rollout.note(sourceOf(environment), { type: 'ready', afterMs, isRetrial })
+    rollout.note(sourceOf(environment), { type: 'ready', afterMs, isRetrial, isFallback })
     if (this.#isStranded && this.#skipped)
       rollout.note(sourceOf(this.#skipped.environment), { type: 'stranded', host: undefined })
     this.#isStranded = false
@@ -205,14 +206,15 @@ export class Rolling implements RollingPolicy {
     if (isTrial || (hasCrashed && fallback)) {
       report(`rejecting revision ${source.revision}: ${reason}`)
       onRejected(source, reason, fallback && sourceOf(fallback))
-      const { host, pid } = identity
-      const verdict = { kind: hasCrashed ? 'crashed' : 'failed', reason, host, pid } as const
-      // A start that fails with the only or the proven values is no news about them.
-      const isSuspect = this.#hasTakenTurn || !isSame(environment, this.#good)
-      if ((fallback || this.#hasLostFallback) && isSuspect)
-        rollout.note(source, { type: 'failed', verdict })
       if (hasCrashed) this.#keep()
     } else report(`the last good environment fails too: ${reason}`)
+    // A start that fails with the only or the proven values is no news about them.
+    const isSuspect = (isTrial && this.#hasTakenTurn) || !isSame(environment, this.#good)
+    if ((isTrial || hasCrashed) && (fallback || this.#hasLostFallback) && isSuspect) {
+      const { host, pid } = identity
+      const verdict = { kind: hasCrashed ? 'crashed' : 'failed', reason, host, pid } as const
+      rollout.note(source, { type: 'failed', verdict })
+    }
     const skipped = this.#skipped
     if (skipped && !(fallback && hasCrashed)) {
       // The supervisor may not allow the time for a second start.

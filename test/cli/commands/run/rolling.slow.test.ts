@@ -104,6 +104,21 @@ describe('a bad change', () => {
       expect([t.serving(), t.starts('hang-9')]).toEqual([all(3, old), 1])
     }))
 
+  test('is taken back if it exits late as the last fallback of an instance', () =>
+    play(1, ['ready'], async (t) => {
+      await t.set('late-9')
+      await t.pass(3)
+      await t.fleet.compact()
+      t.fleet.remove(t.fleet.pods[0])
+      t.fleet.add()
+      await t.pass(3)
+      await t.set('crash-10')
+      await t.pass(40)
+      expect((await t.record()).worked).toHaveLength(1)
+      await t.pass(10)
+      expect((await t.record()).worked).toEqual([])
+    }))
+
   test('is tried by one of many instances that start beside a serving one', () =>
     play(1, ['ready'], async (t) => {
       await t.set('crash-9')
