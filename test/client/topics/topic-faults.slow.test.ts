@@ -1,5 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { withOffsetsUpTo } from '../../../src/base/keys/consumer-offsets.js'
 import { pause } from '../../../src/base/time/clock.js'
 import { ProcessRef } from '../../../src/base/time/process-ref.js'
 import { nextTurn } from '../../../src/base/time/timers.js'
@@ -545,4 +546,38 @@ test('commits that outlast timeoutMs warn once, and keep waiting', async () => {
   const text = expect.stringMatching(/to commit .* 10000 ms \(etcdserver: no leader\)/)
   expect(warning.mock.calls).toEqual([[text, 'MetastoreWarning']])
   expect(JSON.parse(topic.stored.value).offsets).toEqual({ 0: 1 })
+})
+
+describe.each([true, false])('with autoCommit: %s, the next run after a restore', (autoCommit) => {
+  async function afterCommit(restored: string[]) {
+    const topic = new FakeTopic(['a', 'b'])
+    const consume = (more = {}) =>
+      topic.client.topics.consumer('orders', { name: 'reader', autoCommit, ...more })
+    const first = consume()
+    await first.next()
+    await first.commit((await first.next()).value)
+    await first.close()
+    topic.logs[0] = restored.map((text) => Buffer.from(text))
+    const next = async (more = {}) => {
+      await using consumer = consume(more)
+      return (await consumer.next()).value.value
+    }
+    return { topic, next }
+  }
+
+  test('is told if its offset now follows another record', async () => {
+    const { next } = await afterCommit(['a', 'x', 'y'])
+    await expect(next()).rejects.toThrow('was rewound to before offset 2: pass onGap')
+    expect(await next({ onGap: () => {} })).toBe('a')
+  })
+
+  test('continues if its records came back', async () => {
+    expect(await (await afterCommit(['a', 'b', 'y'])).next()).toBe('y')
+  })
+
+  test('continues from an offset that the restore has set back', async () => {
+    const { topic, next } = await afterCommit(['a', 'x', 'y'])
+    topic.stored = { value: Buffer.from(withOffsetsUpTo(String(topic.stored.value), () => 1)) }
+    expect(await next()).toBe('x')
+  })
 })

@@ -16,7 +16,7 @@ export interface Cluster {
   readonly peerCa: Identity
   /** The text of the key file, if backups are encrypted. */
   readonly backupKey?: string | undefined
-  /** Whether snapshots include topic records. Default: true. */
+  /** Whether backups include topic records. Default: true. */
   readonly includesRecords?: boolean
 }
 
@@ -102,8 +102,7 @@ export function configFileText(
 backup-directory: ${JSON.stringify(plan.backupUrl)}
 backup-continuous: true
 restore-if-empty: true
-# If true, each snapshot also saves the topic records. A restore loses those appended since the
-# last snapshot, which is taken daily unless you set backup-every.
+# If true, the backup includes topic records.
 backup-include-records: ${includesRecords}
 ${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
   return `# Start this member with: metastore --config-file ${configFileName}

@@ -154,7 +154,7 @@ export const settings = {
   }),
   'backup-include-records': backups.boolean(
     false,
-    'Also save topic records, in a file beside each backup',
+    'Also save topic records, in a file beside each snapshot and in the continuous backup',
   ),
   'backup-continuous': backups.boolean(
     false,
