@@ -8,4 +8,5 @@ export {
 } from './continuous-backup.js'
 export { CurrentKeeper } from './current-keeper.js'
 export { findOwnEnd, hasMovedOn, type MovingCluster } from './left-archive.js'
+export { TargetCalls } from './target-calls.js'
 export { writesBackup } from './writer-choice.js'

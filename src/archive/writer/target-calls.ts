@@ -1,6 +1,7 @@
 import { abortable, type CancelSignal, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
+import type { Target } from '../target/index.js'
 
 /**
  * A call to a hung file system cannot be canceled, and occupies one of the threads that also write
@@ -11,23 +12,53 @@ const maxUnfinished = 2
 /** Puts a deadline on calls to a target, even if they ignore their signal. */
 export class TargetCalls {
   readonly #clock: Clock
-  readonly #closing: CancelSignal
+  readonly #closing: CancelSignal | undefined
+  readonly #limit: number
   readonly #unfinished = new Set<Promise<unknown>>()
 
-  constructor(clock: Clock, closing: CancelSignal) {
+  constructor(clock: Clock, closing: CancelSignal | undefined, limit = maxUnfinished) {
+    this.#limit = limit
     this.#clock = clock
     this.#closing = closing
   }
 
+  /** Returns a view of `target` in which each read, and each chunk of a stream, has a deadline. */
+  limitReads(target: Target, timeoutMs: number, signal: CancelSignal): Target {
+    const run = <Result>(call: () => Promise<Result>) => this.run(timeoutMs, call, signal)
+    return {
+      locate: (name) => target.locate(name),
+      put: (...args) => target.put(...args),
+      delete: (...args) => target.delete(...args),
+      close: () => target.close(),
+      get: (...args) => run(() => target.get(...args)),
+      size: (...args) => run(() => target.size(...args)),
+      list: (...args) => run(() => target.list(...args)),
+      async *stream(...args) {
+        const chunks = target.stream(...args)[Symbol.asyncIterator]()
+        const next = () => run(() => chunks.next())
+        try {
+          for (let chunk = await next(); !chunk.done; chunk = await next()) yield chunk.value
+        } finally {
+          // This queues behind a read that hangs.
+          chunks.return?.().catch(() => {})
+        }
+      },
+    }
+  }
+
   /** @throws MetastoreError `backup-unreachable` after `timeoutMs`; any error of `call` */
-  run<Result>(timeoutMs: number, call: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+  run<Result>(
+    timeoutMs: number,
+    call: (signal: AbortSignal) => Promise<Result>,
+    signal = this.#closing,
+  ): Promise<Result> {
     const timeoutError = () => {
       const message = `the backup target did not respond within ${Math.round(timeoutMs / 1000)} s`
       return new MetastoreError('backup-unreachable', message)
     }
-    const deadline = { clock: this.#clock, timeoutMs, signal: this.#closing, timeoutError }
+    const deadline = { clock: this.#clock, timeoutMs, signal, timeoutError }
     return withDeadline(deadline, async (source) => {
-      if (this.#unfinished.size >= maxUnfinished) {
+      if (this.#unfinished.size >= this.#limit) {
         await abortable(Promise.race(this.#unfinished), source)
       }
       if (source.aborted) throw source.reason

@@ -1,5 +1,6 @@
 import { decodeAncestry } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
+import { TargetCalls } from '../../archive/writer/index.js'
 import { type CancelSignal, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { toHexId } from '../../base/ids.js'
 import { randomPositiveId } from '../../base/random.js'
@@ -9,6 +10,8 @@ import { directoryOf } from '../decide/read-disk.js'
 import type { OpenedData } from '../open/open-data.js'
 import { originOf, timelinesOf } from '../peers/peer-history.js'
 import { loadRecovery } from '../recover/load-steps.js'
+
+const readTimeoutMs = 60_000
 
 export function recoverySourcesOf(data: OpenedData): RecoverySources {
   const { environment, store, recovery, backupTarget: target } = data
@@ -41,8 +44,10 @@ function backupSourceOf(
   target: Target,
 ): RecoverySources['backup'] {
   const origins = () => timelinesOf(identity.clusterId, store.recorded.bootstrap)
+  // The backup's writer may have hung calls of its own.
+  const calls = new TargetCalls(environment.clock, undefined, 1)
   const shared = (signal: CancelSignal) => ({
-    target,
+    target: calls.limitReads(target, readTimeoutMs, signal),
     owner: peers.directory,
     dateMs: environment.clock.dateMs,
     signal: toAbortSignal(signal),

@@ -12,6 +12,7 @@ import {
   epochsOf,
   folders,
   groupIdOf,
+  holdAt,
   idIn,
   leaderKey,
   lineageKey,
@@ -21,7 +22,6 @@ import {
   topicKey,
   withReplicas,
 } from '../controller/index.js'
-import type { RecordsSummary } from './saved-records.js'
 import type { SavedTopics } from './saved-topics.js'
 
 interface InitialMember {
@@ -31,7 +31,9 @@ interface InitialMember {
 
 /** How the restore goes into the partitions' lineages. */
 export interface Resumption {
-  readonly spans: RecordsSummary['spans'] | undefined
+  readonly spans:
+    | ReadonlyMap<bigint, { readonly endOffset: number; readonly term?: number }>
+    | undefined
   readonly epochId: string
   /** Names the first epoch. Undefined for a new cluster, in which no old copy counts. */
   readonly origin: string | undefined
@@ -104,7 +106,12 @@ export class RestorePlan {
     const isHeld = holds === 'all' || (holds === 'held' && lineage?.hold !== undefined)
     // An earlier hold is of an earlier moment.
     const untilMs = lineage?.hold?.untilMs ?? resumption.untilMs
-    const hold = { ...placement, untilMs, isRestored: true, isAccepted: undefined }
+    const hold = {
+      ...holdAt(placement),
+      untilMs,
+      isRestored: true,
+      restoredTerm: spans?.get(groupId)?.term,
+    }
     const epoch = { id, offset: spans?.get(groupId)?.endOffset ?? 0, term: 1 }
     if (isHeld) this.held.add(groupId)
     this.#put(

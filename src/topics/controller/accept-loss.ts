@@ -15,7 +15,7 @@ import { groupIdOf, hostsOf, type TopicMetadata } from './metadata/metadata-sche
 import type { PartitionCalls } from './routing/partition-calls.js'
 import { within } from './within.js'
 
-/** How long the restarted partition may take to elect a leader. */
+/** How long the restarted partition may take to get its records, and to elect a leader. */
 const timeoutMs = 30_000
 const retryDelayMs = 100
 
@@ -45,19 +45,19 @@ export async function acceptLoss(
   const hosts = hostsOf(topic, partition)
   await broker.metadata.until(() => broker.metadata.revision >= topic.modRevision, signal)
   const groupId = groupIdOf(topic.id, partition)
-  const { held, stranded, metadata } = broker
+  const { held } = broker
   const lost = held.has(groupId) ? [] : await broker.health.lostReplicas(topic, partition, signal)
   // The backup, or data that a recovery has set aside, may have more than the survivors.
   const isOnlyRemoval =
     lost.length > 0 && lost.every(({ brokerId }) => parts.store.wasRemoved(brokerId))
   if (isOnlyRemoval && held.mayHaveCopies(groupId))
     await held.hold(await held.standingsOf([groupId], signal), signal)
-  const isHeld = held.has(groupId)
-  if (isHeld) await held.accept(groupId, signal)
-  const current = metadata.topicWithId(topic.id) ?? topic
-  if (!isHeld) await restart(topic, partition, lost, parts, what, signal)
-  else if (stranded.needsOperator(current, partition))
-    await restart(current, partition, lost, parts, what, signal)
+  const accept = (limited: CancelSignal) => held.accept(groupId, limited)
+  if (!held.has(groupId)) await restart(topic, partition, lost, parts, what, signal)
+  else if (!(await within(parts.clock, timeoutMs, signal, accept))) {
+    const message = `the loss was accepted, but ${what} is still waiting for its remaining records: see \`metastore status\`; if the backup can no longer be read, repeat this command to do without it`
+    throw new MetastoreError('partition-leaderless', message)
+  }
   const found = await readWhenLed(topic.name, partition, parts, signal)
   if (found === undefined) {
     const message = `the loss was accepted, but ${what} has no leader yet`

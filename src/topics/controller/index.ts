@@ -6,6 +6,7 @@ export {
   encodeLineage,
   epochIdOf,
   epochsOf,
+  holdAt,
   type Lineage,
   lineageKey,
   offsetOfEpoch,

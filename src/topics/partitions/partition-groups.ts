@@ -189,7 +189,13 @@ export class PartitionGroups {
     invariant(storage instanceof DiskStorage, 'only a member with a disk has copies')
     if (this.#closing !== undefined) throw new MetastoreError('server-stopped')
     const cleared = Promise.all(replicas.map(({ id }) => this.remove(id, 'unexplained')))
-    const filled = cleared.then(() => fillReplicas(storage, replicas, source))
+    const filled = cleared.then(() =>
+      fillReplicas(storage, replicas, source).catch(async (error: unknown) => {
+        // Otherwise, each attempt would set another partial copy aside.
+        for (const { id } of replicas) await storage.remove(id, 'moved')
+        throw error
+      }),
+    )
     await Promise.all([filled, ...replicas.map(({ id }) => this.#change(id, () => filled))])
   }
 

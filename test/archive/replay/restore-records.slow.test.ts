@@ -72,7 +72,9 @@ test('the newest usable records are restored, and no consumer is left ahead of t
   expect(printed).toContain(`used older topic records: ${archive}/${older}`)
 
   await rm((await openTarget(archive)).locate('owners'), { recursive: true })
-  expect(await restore('damaged')).toEqual([1, expect.stringContaining(`${older}.records`)])
+  expect(await restore('damaged')).toEqual([0, expect.stringContaining(`${older}.records`)])
+  for (const name of manifests.filter((each) => each.includes('-records-')))
+    await rm(`${archive}/continuous/${name}`, { recursive: true })
   await rm(`${archive}/${older}.records`)
   expect((await restore('unowned'))[1]).toContain(`${oldest} has topic records, but is not known`)
 })

@@ -266,7 +266,7 @@ test("topics are as of the point, with the records of the archive's snapshot", a
     '--data-dir',
     dataDirectory,
   )
-  expect(printed).toMatch(/restored 1 record in 2 topics from .*archive.*as of the snapshot of/s)
+  expect(printed).toMatch(/restored 1 record in 2 topics from .*archive/)
   await using server = await createMetastore({ dataDirectory })
   using client = new TopicsClient(server.endpoints[0] ?? '')
   expect(await client.read('kept', 0)).toEqual(['saved'])

@@ -45,13 +45,13 @@ export async function recoverEach(
   if (isPreparedFirst) for (const name of others) await join(site, name)
   site.names.add(first)
   await site.ready(first)
-  await workload.restartLostPartitions()
   for (const name of others) {
     if (!isPreparedFirst) await join(site, name)
     site.names.add(name)
     site.risk()
     await site.ready(name)
   }
+  await workload.restartLostPartitions()
 }
 
 /** Returns what must survive: everything in either source, unless the operator had to name one. */
@@ -59,10 +59,7 @@ async function seed(site: Site, workload: Workload, name: string, local?: Kept):
   const backup = await readArchived(site, workload)
   const plan = await runRecover(site, name)
   // Until a recovered cluster has a snapshot, the backup has another history and awaits that cluster.
-  const needsSource = backup.isPrevious
-    ? ['choose', 'join'].includes(plan.action)
-    : plan.action === 'choose' && local && workload.hasTopic
-  if (needsSource) {
+  if (backup.isPrevious && ['choose', 'join'].includes(plan.action)) {
     const from = local && site.below(2) === 0 ? 'local' : 'backup'
     expectAction(name, await runRecover(site, name, { from }), 'seed')
     return from === 'local' ? local : backup

@@ -1,9 +1,11 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { readCatalogue } from '../../../src/archive/format/index.js'
 import { verifyArchive } from '../../../src/archive/replay/index.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { describeArchive, summarizeArchive } from '../../../src/base/problems/archive-summary.js'
 import { checkStoredRecords } from '../../../src/member/install/stored-records.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
+import { RecordsBuilder } from '../../../src/topics/partitions/records/records-builder.js'
 import * as wire from '../../../src/wire/index.js'
 import { put, read } from '../scenarios/requests.js'
 import { readerOf } from '../world/bucket.js'
@@ -24,6 +26,14 @@ async function archive(site: TopicSite, ...records: string[]) {
     await site.append(record)
     await site.cluster.advance(2000)
   }
+}
+
+const momentAgo = ({ cluster }: TopicSite) =>
+  Date.UTC(2030, 0, 1) + Math.floor(cluster.clock.nowMs()) - 1000
+
+function retain(site: TopicSite, ms: number) {
+  const config = [{ name: 'retention.ms', value: String(ms) }]
+  return site.call('alterConfig', wire.AlterTopicConfigRequest.create({ name: 'orders', config }))
 }
 
 function statusOf({ cluster }: TopicSite): string {
@@ -102,7 +112,7 @@ test('the backup outranks a witness on an old disk', async () => {
 
 test('going back in time brings a deleted topic back, with the records up to that moment', async () => {
   const site = await archived(['first'])
-  const timeMs = Date.UTC(2030, 0, 1) + Math.floor(site.cluster.clock.nowMs()) - 1000
+  const timeMs = momentAgo(site)
   await archive(site, 'second')
   await site.delete()
   await site.create()
@@ -152,8 +162,7 @@ test('the status says if the backup omits records, without a problem', async () 
 
 test('records that expire during an outage leave a reported gap', async () => {
   const site = await archived(['first'])
-  const config = [{ name: 'retention.ms', value: '20000' }]
-  await site.call('alterConfig', wire.AlterTopicConfigRequest.create({ name: 'orders', config }))
+  await retain(site, 20_000)
   site.cluster.bucket.isUnreachable = () => true
   await site.append('second')
   await site.cluster.advance(40_000)
@@ -223,32 +232,101 @@ test('small segments are merged, and deleted only once the result is intact', as
   await site.expectRecords('first', 'second')
 })
 
-test('a partition that restarts empty replaces its archived records', async () => {
-  const site = await archived(['first'], { names: 'abc' })
-  const { cluster } = site
-  const partition = await site.partitionOn('c')
-  cluster.wipeDisk('c')
-  site.launch('c')
-  await site.expectVoters()
-  await cluster.advance(settleMs)
-  cluster.bucket.isUnreachable = () => true
-  await site.call('acceptLoss', { name: 'orders', partition })
-  await archive(site, 'again', 'later')
-  cluster.bucket.isUnreachable = () => false
-  await cluster.advance(30_000)
-  await site.loseAll()
-  expect(await site.read(partition)).toEqual(['again', 'later'])
-})
-
-test('accepting the loss of the only replica continues from the backup', async () => {
-  const site = await archived(['first'], { names: 'abc' })
+/** The only replica of the returned partition is gone. */
+async function withLostReplica() {
+  const site = await archived(['first', 'second'], { names: 'abc' })
   const partition = await site.partitionOn('c')
   site.cluster.wipeDisk('c')
   site.launch('c')
   await site.expectVoters()
   await site.cluster.advance(settleMs)
-  expect(await site.call('acceptLoss', { name: 'orders', partition })).toMatchObject({
-    endOffset: 1,
-  })
+  return { site, partition, accept: () => site.call('acceptLoss', { name: 'orders', partition }) }
+}
+
+test.for([true, false])(
+  'records that were given up never return (later ones archived: %s)',
+  async (isArchived) => {
+    const { site, partition, accept } = await withLostReplica()
+    const { bucket } = site.cluster
+    bucket.isUnreachable = () => true
+    await expect(accept()).rejects.toThrow('repeat this command')
+    expect(await accept()).toMatchObject({ endOffset: 0 })
+    await archive(site, 'again')
+    bucket.rejects = (_, name) => !isArchived && name.includes('records')
+    bucket.isUnreachable = () => false
+    await site.cluster.advance(30_000)
+    site.killAll()
+    bucket.rejects = () => false
+    if (isArchived) await site.loseAll()
+    else {
+      await site.seed('a', 'backup')
+      await site.serve('a')
+      await site.bringBack('bc')
+    }
+    expect(await site.read(partition)).toEqual(['again'])
+  },
+)
+
+test('accepting the loss of the only replica continues from the backup, despite a failed read', async () => {
+  const { site, accept } = await withLostReplica()
+  const errors = ['backup-unreachable']
+  site.cluster.bucket.readError = (name) =>
+    /-records-.*run$/.test(name) ? errors.pop() : undefined
+  expect(await accept()).toMatchObject({ endOffset: 2 })
+  expect(errors).toEqual([])
+  await site.expectRecords('first', 'second')
+})
+
+test('going back in time finds records that have since expired on the disk', async () => {
+  const site = await archived(['first', 'second'])
+  const timeMs = momentAgo(site)
+  await site.append('third')
+  await retain(site, 5000)
+  await site.cluster.advance(90_000)
+  await site.cluster.stop('a')
+  await site.recover('a', { to: { kind: 'time', timeMs } })
+  await site.serve('a')
+  await site.expectRecords('first', 'second')
+})
+
+test('an unreadable segment does not keep the keys from being restored', async () => {
+  const site = await archived(['first', 'second'])
+  const [key] = filesWith(site, 'second')
+  site.cluster.bucket.readError = (name) => (name === key ? 'backup-failed' : undefined)
+  await site.loseAll()
+  expect(await read(site.cluster, 'a', 'key')).toBe('value')
   await site.expectRecords('first')
+  expect(warningsOf(site)).toContainEqual(expect.stringContaining('skipped damaged topic records'))
+})
+
+test('a restore fails if a verified segment then disappears, and can be repeated', async () => {
+  const site = await archived(['first', 'second', 'third'])
+  site.cluster.wipeDisk('a')
+  const [key] = filesWith(site, 'second')
+  let reads = 0
+  site.cluster.bucket.readError = (name) =>
+    name === key && ++reads > 1 ? 'backup-not-found' : undefined
+  await expect(site.seed('a', 'backup')).rejects.toThrow('try again')
+  site.cluster.bucket.readError = () => undefined
+  await site.bringBack('a')
+  await site.expectRecords('first', 'second', 'third')
+})
+
+test('a copy that fails is reported, and repeated after a pause', async () => {
+  const site = await archived(['first'])
+  site.cluster.bucket.isUnreachable = () => true
+  await site.append('second')
+  site.killAll()
+  site.cluster.bucket.isUnreachable = () => false
+  await site.seed('a', 'backup')
+  using finish = vi
+    .spyOn(RecordsBuilder.prototype, 'finish')
+    .mockRejectedValue(new MetastoreError('no-space'))
+  await site.serve('a')
+  await site.cluster.advance(15_000)
+  expect(finish).toHaveBeenCalledTimes(2)
+  expect(await site.problems()).toContain('partitions-waiting')
+  finish.mockRestore()
+  await site.cluster.advance(15_000)
+  await site.expectRecords('first', 'second')
 })

@@ -51,6 +51,11 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       reason:
         'It calls the private Rollout class with its old arguments. upgrade/rollout.rare.test.ts runs both releases in one fleet.',
     })),
+    ...[false, true].map((isEncrypted) => ({
+      file: 'cli/commands/setup/setup-records.slow.test.ts',
+      test: `a total loss keeps the saved records, and names the rest (encrypted: ${isEncrypted})`,
+      reason: 'It expects the loss of the records that were appended after the last snapshot.',
+    })),
   ],
 }
 

@@ -1,5 +1,5 @@
 import type { RecordChunk } from '../../../archive/format/index.js'
-import { type Cut, SpanMeter } from '../../../topics/partitions/index.js'
+import { type Cut, hasAllExpired, SpanMeter } from '../../../topics/partitions/index.js'
 
 /** One version of a partition in a timeline: the base's, a chain of chunks, or the two joined. */
 export interface Copy extends Pick<RecordChunk, 'epoch' | 'term'> {
@@ -71,7 +71,9 @@ export class Chains {
 
   /** Newest first. */
   copiesOf(groupId: bigint): Copy[] {
-    const chains = (this.#chains.get(groupId) ?? []).toSorted((a, b) => b.sinceMs - a.sinceMs)
+    const chains = (this.#chains.get(groupId) ?? [])
+      .filter(({ isLate, meter }) => !(isLate && hasAllExpired(meter.span)))
+      .toSorted((a, b) => b.sinceMs - a.sinceMs)
     const base = this.#bases?.get(groupId)
     return base ? [...chains, base] : chains
   }

@@ -43,6 +43,8 @@ export interface SavedHistory {
 
 export interface RecordsQuery {
   readonly target: Target
+  /** Replaces `target` for segments. */
+  readonly segments?: Target
   /** Newest first. A later one is read only for partitions that a recovery has left out of those before. */
   readonly histories: readonly SavedHistory[]
   readonly wanted: Standings
@@ -73,7 +75,7 @@ export interface RecordsPlan extends SavedCopies {
 }
 
 export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
-  const reader = new RecordReader(query.target, query.signal)
+  const reader = new RecordReader(query.segments ?? query.target, query.signal)
   const [failures, damagedSegments]: [MetastoreError[], MetastoreError[]] = [[], []]
   const open = new Map(query.wanted)
   const chosen = new Map<bigint, Copy & { readonly history: SavedHistory }>()
@@ -132,9 +134,34 @@ export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
     incomplete: [...chosen].flatMap(([id, { meter, isComplete, hasExpired }]) =>
       meter.span.missing > 0 || hasExpired || !isComplete ? id : [],
     ),
-    async source(add) {
-      for (const source of sources) await source(add)
-    },
+    source: checkedAgainst(spans, sources),
+  }
+}
+
+/** A source that fails if it finds fewer records than the first pass did. */
+function checkedAgainst(
+  spans: SavedCopies['spans'],
+  sources: readonly RecordSource[],
+): RecordSource {
+  return async (add) => {
+    const meters = new Map<bigint, SpanMeter>()
+    for (const [id, { firstOffset, endOffset }] of spans) {
+      const meter = new SpanMeter({ offset: endOffset })
+      meter.expire(firstOffset)
+      meters.set(id, meter)
+    }
+    for (const source of sources) {
+      await source((run) => {
+        meters.get(run.groupId)?.add(run.offset, run.batches)
+        return add(run)
+      })
+    }
+    for (const [id, { endOffset, missing }] of spans) {
+      const { span } = meters.get(id) as SpanMeter
+      if (span.endOffset - span.missing >= endOffset - missing) continue
+      const message = 'some topic records in the backup could not be read a second time: try again'
+      throw new MetastoreError('backup-failed', message)
+    }
   }
 }
 

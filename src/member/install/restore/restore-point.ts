@@ -9,6 +9,7 @@ import {
   RecordReader,
   type RestoredStart,
   readCatalogue,
+  skippingUnreadable,
   type Timeline,
   unforkedId,
 } from '../../../archive/format/index.js'
@@ -73,8 +74,8 @@ export async function planPoint(
     request: JSON.stringify([toHexId(identity.clusterId), relativeText ?? point, timeline]),
     member: toHexId(identity.memberId),
     choose: async () => {
-      const { lastMs: throughMs } = await new RecordReader(target, signal).tip(
-        unforkedId(ownPlan().timeline),
+      const { lastMs: throughMs } = await skippingUnreadable(target, (skipping) =>
+        new RecordReader(skipping, signal).tip(unforkedId(ownPlan().timeline)),
       )
       own = {
         ...choiceOf(ownPlan(), identity.name, clock.dateMs()),

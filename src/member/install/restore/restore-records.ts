@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import {
   type Catalogue,
   RecordReader,
+  skippingUnreadable,
   snapshotDateMs,
   type Timeline,
   unforkedId,
@@ -56,7 +57,9 @@ export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRec
   const throughMs = choice && (choice.records?.throughMs ?? 0)
   const histories = [{ ...own, snapshots: candidates(request), throughMs }, ...earlier]
   const wanted = topics.standings()
-  const plan = await planRecords({ target, histories, wanted, untilMs, opened, signal })
+  const plan = await skippingUnreadable(target, (segments) =>
+    planRecords({ target, segments, histories, wanted, untilMs, opened, signal }),
+  )
   const { base, failures, source, spans, isOfSnapshot } = plan
   // Permissions can be corrected, but damage must not keep the keys from being restored.
   const unread = failures.find(({ code }) => code !== 'data-corrupt')

@@ -33,8 +33,17 @@ export interface Hold extends Placement {
   readonly untilMs?: number | undefined
   /** Whether a restore has already made a replica of the backup's records. */
   readonly isRestored?: boolean | undefined
-  /** Whether the operator has chosen to wait no longer. */
+  /** A term of the history that those records belong to. */
+  readonly restoredTerm?: number | undefined
+  /** Whether the operator has chosen to wait no longer for machines. */
   readonly isAccepted?: boolean | undefined
+  /** Whether the operator has chosen to do without a backup that cannot be read. */
+  readonly skipsBackup?: boolean | undefined
+}
+
+/** Drops a loss that was accepted in an earlier recovery. */
+export function holdAt(placement: Placement): Hold {
+  return { ...placement, isAccepted: undefined, skipsBackup: undefined }
 }
 
 export interface Lineage {
@@ -65,7 +74,9 @@ const schema = v.object({
       revision: v.number(),
       untilMs: v.optional(v.number()),
       isRestored: flag,
+      restoredTerm: v.optional(v.number()),
       isAccepted: flag,
+      skipsBackup: flag,
     }),
   ),
 })

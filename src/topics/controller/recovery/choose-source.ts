@@ -9,7 +9,7 @@ import type { Standing } from '../metadata/standings.js'
 import type { StoppedDisk } from './sources.js'
 
 /** A new or restored replica stays in this term until it has had a leader. */
-const leaderlessTerm = 1
+export const leaderlessTerm = 1
 
 export interface Usable {
   /** The copy's records are the partition's up to here. */

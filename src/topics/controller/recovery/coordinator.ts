@@ -1,9 +1,14 @@
-import { abortable, type CancelSignal } from '../../../base/async/cancel-signal.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import type { Job } from '../../../base/async/jobs.js'
-import { hasCode } from '../../../base/errors/errors.js'
+import { hasCode, messageOf } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { withDeadline } from '../../../base/time/clock.js'
-import { type BrokerRequest, CopiesResponse, PartitionCopy } from '../../../wire/index.js'
+import {
+  type BrokerRequest,
+  CopiesResponse,
+  PartitionCopy,
+  type ResumeRequest,
+} from '../../../wire/index.js'
 import { firstTermOf } from '../../partitions/recovery/rebuild-plan.js'
 import { logTopicError, startBrokerJob } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
@@ -23,6 +28,8 @@ const backupTimeoutMs = 120_000
 /** For partitions that can do without the backup. */
 const optionalBackupMs = 10_000
 const resumeTimeoutMs = 60_000
+/** A failed copy, as onto a full disk, is too costly to repeat immediately. */
+const copyRetryMs = 10_000
 /** Keeps a response far below the peers' message limit. */
 const maxAsked = 4096
 const backupName = 'the backup'
@@ -41,7 +48,7 @@ interface CoordinatorOptions extends BrokerContext {
   readonly onSeeded: () => void
 }
 
-/** `brokerId` is 0 for a copy in the backup. */
+/** `brokerId` is 0 for a copy that the leader installs: the backup's, or an empty one. */
 type Offered = PartitionCopy & { readonly brokerId: bigint }
 
 interface Survey {
@@ -68,6 +75,7 @@ export class Coordinator {
   readonly #options: CoordinatorOptions
   readonly #job: Job
   readonly #waits = new Map<bigint, readonly string[]>()
+  readonly #retryAtMs = new Map<bigint, number>()
 
   /** Starts immediately. */
   constructor(options: CoordinatorOptions) {
@@ -95,7 +103,7 @@ export class Coordinator {
   }
 
   async #run(signal: CancelSignal): Promise<void> {
-    const { metadata, held, store } = this.#options
+    const { metadata, held, store, clock } = this.#options
     await metadata.until(() => true, signal)
     if (held.isSeeding) {
       if (!(await held.hold(await readStandings(store, signal), signal))) return
@@ -104,7 +112,8 @@ export class Coordinator {
     }
     const holds = [...metadata.holds.keys()].filter((id) => metadata.topicWithId(topicIdOf(id)))
     if (holds.length === 0) this.#waits.clear()
-    const ids = [...holds, ...this.#strandedGroups()]
+    for (const [id, atMs] of this.#retryAtMs) if (atMs <= clock.nowMs()) this.#retryAtMs.delete(id)
+    const ids = [...holds.filter((id) => !this.#retryAtMs.has(id)), ...this.#strandedGroups()]
     for (let first = 0; first < ids.length; first += maxAsked)
       await this.#decide(ids.slice(first, first + maxAsked), signal)
   }
@@ -147,7 +156,7 @@ export class Coordinator {
     await held.hold(brought, signal)
     // A restore has made the backup's records a replica already.
     const isRestored = ({ hold, copies }: Due) =>
-      hold.isRestored && copies.some(({ source }) => source === '')
+      hold.isRestored && copies.some(({ source, endOffset }) => source === '' && endOffset > 0)
     await this.#resume(due.filter(isRestored), undefined, revision, signal)
     await this.#compareWithBackup(
       due.filter((each) => !isRestored(each)),
@@ -174,11 +183,10 @@ export class Coordinator {
       if (signal.aborted) throw error
       logTopicError(warnings, 'reading partitions from the backup', error)
     }
-    const canSkip = due.some(({ isComplete, hold }) => isComplete || hold.isAccepted)
+    const canSkip = due.some(({ isComplete, hold }) => isComplete || hold.skipsBackup)
     const timeoutMs = canSkip ? optionalBackupMs : backupTimeoutMs
-    // A call to a hung file system cannot be canceled, so it is left behind.
     const ends = await withDeadline({ clock, timeoutMs, signal }, (limited) =>
-      abortable(backup.ends(wanted(due), limited), limited),
+      backup.ends(wanted(due), limited),
     ).catch(unread)
     // Witnesses on old disks can vouch for less than the backup has.
     const isUnsure = ({ groupId, copies, isComplete }: Due) =>
@@ -192,10 +200,9 @@ export class Coordinator {
     const unsure = due.filter(isUnsure)
     if (unsure.length === 0) return
     for (const { groupId } of unsure) this.#waits.set(groupId, [backupName])
-    const saved =
-      ends && (await abortable(backup.read(wanted(unsure), signal), signal).catch(unread))
+    const saved = ends && (await backup.read(wanted(unsure), signal).catch(unread))
     await this.#resume(
-      unsure.filter(({ hold }) => saved || hold.isAccepted),
+      unsure.filter(({ hold }) => saved || hold.skipsBackup),
       saved,
       revision,
       signal,
@@ -247,7 +254,6 @@ export class Coordinator {
     revision: number,
     signal: CancelSignal,
   ): Promise<void> {
-    const { held, clock, ask } = this.#options
     const chosen = due.map(({ groupId, standing: before, hold, copies, isComplete }) => {
       this.#waits.delete(groupId)
       const span = saved?.spans.get(groupId)
@@ -259,23 +265,46 @@ export class Coordinator {
       }
       const all = fields ? [...copies, { ...PartitionCopy.create(fields), brokerId: 0n }] : copies
       const term = firstTermOf(0n, [], Math.max(hold.term, ...all.map(({ term }) => term)))
-      return { groupId, before, copy: bestCopy(all), term, isComplete }
+      const empty = { ...PartitionCopy.create({ groupId, source: 'none' }), brokerId: 0n }
+      const copy = bestCopy(all) ?? (hold.isAccepted || hold.isRestored ? empty : undefined)
+      return { groupId, before, copy, term, isComplete }
     })
     // Without any copy, the partition is lost, and only the operator restarts it.
     const lost = chosen.flatMap(({ groupId, before, copy }) =>
       copy ? [] : { groupId, before, lineage: { epochs: before.lineage?.epochs ?? [] } },
     )
     await writeLineages(this.#options, lost, signal)
-    for (const brokerId of new Set(chosen.flatMap(({ copy }) => copy?.brokerId ?? []))) {
-      const resume = { revision, choices: chosen.filter(({ copy }) => copy?.brokerId === brokerId) }
+    // Replicas that are in place go first, so that a slow or failing copy does not hold them up.
+    for (const isInPlace of [true, false]) {
+      const some = chosen.filter(({ copy }) => (copy?.source === '') === isInPlace)
+      for (const brokerId of new Set(some.flatMap(({ copy }) => copy?.brokerId ?? []))) {
+        const choices = some.filter(({ copy }) => copy?.brokerId === brokerId)
+        await this.#resumeOn(brokerId, { revision, choices }, saved, signal)
+      }
+    }
+  }
+
+  async #resumeOn(
+    brokerId: bigint,
+    resume: ResumeRequest,
+    saved: SavedCopies | undefined,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { held, clock, ask, warnings } = this.#options
+    try {
       await within(clock, resumeTimeoutMs, signal, async (limited) => {
         await (brokerId === 0n
-          ? held.resume(resume, limited, saved?.source)
+          ? held.resume(resume, limited, async (add) => saved?.source(add))
           : ask(brokerId, { resume }, limited))
-      }).catch((error: unknown) => {
-        if (signal.aborted) throw error
-        logTopicError(this.#options.warnings, 'recovering partitions', error)
       })
+    } catch (error) {
+      if (signal.aborted) throw error
+      logTopicError(warnings, 'recovering partitions', error)
+      for (const { copy } of resume.choices) {
+        if (!copy?.source) continue
+        this.#waits.set(copy.groupId, [`a copy that has failed (${messageOf(error)})`])
+        this.#retryAtMs.set(copy.groupId, clock.nowMs() + copyRetryMs)
+      }
     }
   }
 }

@@ -6,7 +6,7 @@ import type { CopiesRequest, PartitionCopy, ResumeRequest } from '../../../wire/
 import type { RecordSource } from '../../partitions/index.js'
 import type { BrokerContext } from '../context.js'
 import { Brokers } from '../metadata/brokers.js'
-import { epochsOf } from '../metadata/lineage.js'
+import { epochsOf, holdAt } from '../metadata/lineage.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { partitionOf } from '../metadata/metadata-schema.js'
 import { readStandings, type Standings } from '../metadata/standings.js'
@@ -68,20 +68,20 @@ export class HeldPartitions {
     const origin = this.#options.sources.origin()
     if (origin === undefined) return standings.size === 0
     const changes = [...standings].map(([groupId, before]) => {
-      // An accepted loss was about the machines of an earlier recovery.
-      const hold = { ...before.placement, isAccepted: undefined }
+      const hold = holdAt(before.placement)
       return { groupId, before, lineage: { epochs: epochsOf(before.lineage, origin), hold } }
     })
     return writeLineages(this.#options, changes, signal)
   }
 
-  /** Ends the wait for other copies, and returns once the hold is gone. */
+  /** Ends the wait for machines or, when repeated, for a failing backup. Returns once the hold is gone. */
   async accept(groupId: bigint, signal: CancelSignal): Promise<void> {
     const { metadata } = this.#options
     for (;;) {
       const before = (await this.standingsOf([groupId], signal)).get(groupId)
       if (before?.lineage?.hold === undefined) break
-      const lineage = { ...before.lineage, hold: { ...before.lineage.hold, isAccepted: true } }
+      const { epochs, hold } = before.lineage
+      const lineage = { epochs, hold: { ...hold, isAccepted: true, skipsBackup: hold.isAccepted } }
       if (await writeLineages(this.#options, [{ groupId, before, lineage }], signal)) break
     }
     await metadata.until(() => !metadata.holds.has(groupId), signal)

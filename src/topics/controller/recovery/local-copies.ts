@@ -1,10 +1,10 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { Broker, PartitionCopy } from '../../../wire/index.js'
-import type { RecordSource, ReplicaCopy } from '../../partitions/index.js'
+import { hasAllExpired, type RecordSource, type ReplicaCopy } from '../../partitions/index.js'
 import type { BrokerContext } from '../context.js'
 import type { Standing, Standings } from '../metadata/standings.js'
-import { judgeCopy } from './choose-source.js'
+import { judgeCopy, leaderlessTerm } from './choose-source.js'
 import type { RecoverySources, StoppedDisk } from './sources.js'
 
 /** The copies on this machine: its own replicas, and those in data that was set aside. Calls must not overlap. */
@@ -86,14 +86,16 @@ export class LocalCopies {
       const usable = copy && judgeCopy(copy, disk, groupId, standing, origin)
       if (copy === undefined || usable === undefined) continue
       const { offset, isWitness } = usable
-      const { span, isCut } = await copy.measure(
-        { offset, untilMs: standing.lineage?.hold?.untilMs },
-        signal,
-      )
+      const { untilMs, restoredTerm } = standing.lineage?.hold ?? {}
+      const { span, isCut } = await copy.measure({ offset, untilMs }, signal)
       // A replica continues in place only as a whole.
       if ((isCut && source === '') || (copy.last.index === 0 && span.endOffset === 0)) continue
+      if (untilMs !== undefined && source !== '' && hasAllExpired(span)) continue
+      const ownTerm =
+        (copy.last.term === leaderlessTerm ? restoredTerm : undefined) ??
+        Math.max(copy.last.term, standing.placement.term)
       // Any witness outranks a copy from another epoch.
-      const term = Number.isFinite(offset) ? 0 : Math.max(copy.last.term, standing.placement.term)
+      const term = Number.isFinite(offset) ? 0 : ownTerm
       described.push(
         PartitionCopy.create({
           ...span,

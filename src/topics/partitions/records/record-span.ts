@@ -17,6 +17,11 @@ export interface RecordSpan {
   readonly lastMs: number
 }
 
+/** Such a copy does not show where the partition ended at an earlier moment. */
+export function hasAllExpired({ firstOffset, lastMs }: RecordSpan): boolean {
+  return firstOffset > 0 && lastMs === 0
+}
+
 /** Measures a copy from its batches, which come in offset order but may repeat. */
 export class SpanMeter {
   /** Whether the copy goes on beyond the cut. */

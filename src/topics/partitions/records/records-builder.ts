@@ -10,14 +10,14 @@ const chunkBytes = 4 * 1024 * 1024
 
 /** Writes batches in offset order, skipping duplicates and filling holes with gaps. */
 export class RecordsBuilder {
-  /** The last batch that was added. */
-  last: Buffer | undefined
   readonly #store: RecordFiles
   #firstOffset: number
   #endOffset: number
   #sizeBytes = 0
   #pending: RecordBatch[] = []
   #writtenBytes = 0
+  /** The time of the last batch. The batch itself may share its buffer with a whole segment. */
+  #lastMs: number | undefined
 
   constructor(store: RecordFiles, firstOffset: number) {
     this.#store = store
@@ -25,12 +25,14 @@ export class RecordsBuilder {
     this.#endOffset = firstOffset
   }
 
-  async add(batch: RecordBatch): Promise<void> {
-    if (batch.baseOffset < this.#endOffset) return
+  /** Returns false for a duplicate. */
+  async add(batch: RecordBatch): Promise<boolean> {
+    if (batch.baseOffset < this.#endOffset) return false
     this.#skipTo(batch.baseOffset)
     this.#push(batch)
-    this.last = batch.data
+    this.#lastMs = headerOf(batch.data).dateMs
     if (this.#sizeBytes - this.#writtenBytes >= chunkBytes) await this.flush()
+    return true
   }
 
   async finish(endOffset: number, producers: Producers): Promise<Records> {
@@ -45,15 +47,15 @@ export class RecordsBuilder {
   }
 
   #skipTo(offset: number): void {
-    if (this.last === undefined) {
+    if (this.#lastMs === undefined) {
       this.#firstOffset = offset
       this.#endOffset = offset
       this.#store.skipTo(offset)
+      return
     }
     while (this.#endOffset < offset) {
       const count = Math.min(offset - this.#endOffset, 0xffff_ffff)
-      const { dateMs } = headerOf(this.last as Buffer)
-      this.#push({ baseOffset: this.#endOffset, data: encodeGap(count, dateMs) })
+      this.#push({ baseOffset: this.#endOffset, data: encodeGap(count, this.#lastMs) })
     }
   }
 

@@ -67,11 +67,12 @@ export async function salvageRecords(
   const names = (await namesIn(fileSystem, folder)).filter((name) => asideNumberOf(name) > 0)
   const sources = [...copiesAmong(fileSystem, folder, names), ...(extras?.remains ?? [])]
   let knownEnd = replayed.endOffset
+  let last: Buffer | undefined
   for await (const batch of merged([extras?.batches ?? [].values(), ...sources, placed.values()])) {
     knownEnd = Math.max(knownEnd, endOffsetOf(batch))
-    if (!isGap(batch.data)) await copy.add(batch)
+    if (!isGap(batch.data) && (await copy.add(batch))) last = batch.data
   }
-  for (const batch of place(unplaced, knownEnd, copy.last)) {
+  for (const batch of place(unplaced, knownEnd, last)) {
     await copy.add(batch)
     knownEnd = endOffsetOf(batch)
   }

@@ -6,7 +6,7 @@ import { runLine } from '../../../support/run-command.js'
 import { waitFor } from '../../../support/wait-for.js'
 
 test.each([false, true])(
-  'a total loss keeps the saved records, and names the rest (encrypted: %s)',
+  'a total loss keeps every record, and the offsets of consumers (encrypted: %s)',
   async (isEncrypted) => {
     const cluster = await createCluster(['a'], { isEncrypted })
     const run = (line: string) => cluster.as('admin', line)
@@ -33,9 +33,9 @@ test.each([false, true])(
     await waitFor('a snapshot with the records', () => log().includes('"records":2'))
     await cluster.stop('a')
     await cluster.start('a')
-    await run('topic append orders lost')
+    await run('topic append orders newer')
     await run('topic create later')
-    expect(await consume(3)).toEqual(['one', 'two', 'lost'])
+    expect(await consume(3)).toEqual(['one', 'two', 'newer'])
     await run('put __consumers/note 1')
     expect(await run('rollback __consumers/ --to 1 --yes')).toContain(
       '1 consumer offset key skipped',
@@ -43,26 +43,28 @@ test.each([false, true])(
     await waitFor('the backup', async () => /up to date/.test(await run('status')))
     await cluster.stop('a')
 
-    const notice = /came back empty[^:]*: later.*came back older[^:]*: orders/s
+    const notice = /came back/
     expect(
       await run(`snapshot restore --from ${cluster.backupUrl} --data-dir ${cluster.path('copy')}`),
-    ).toMatch(notice)
+    ).toContain('restored 3 records in 2 topics')
     cluster.wipe('a')
     await cluster.start('a')
-    expect(log()).toMatch(notice)
+    expect(log()).not.toMatch(notice)
     await run('topic append orders three four')
     expect(await consume(2)).toEqual(['three', 'four'])
     await run('del __consumers/orders/billing')
-    expect(await consume(3)).toEqual(['one', 'two', 'three'])
+    expect(await consume(4)).toEqual(['one', 'two', 'newer', 'three'])
 
     await waitFor('a snapshot', () => /restored the cluster.*saved backup/.test(log()))
     await run('topic create last')
     await waitFor('the backup', async () => /up to date/.test(await run('status')))
     await cluster.stop('a')
     cluster.wipe('a')
-    expect(await run(`recover --config-file ${cluster.path('a/metastore.yaml')} --yes`)).toMatch(
-      /came back older.*orders/,
-    )
+    expect(
+      await run(`recover --config-file ${cluster.path('a/metastore.yaml')} --yes`),
+    ).not.toMatch(notice)
+    await cluster.start('a')
+    expect(await consume(1)).toEqual(['four'])
   },
   60_000,
 )
