@@ -101,7 +101,7 @@ function restoreEffects({ keptAccess }: SeedPlan): string[] {
     ...(keptAccess
       ? []
       : ['users that were removed after the restored moment return, with working certificates']),
-    'topics keep only the records that were saved with a snapshot',
+    'topics keep only the records that the backup or a recovered machine has',
   ])
 }
 
