@@ -25,12 +25,16 @@ export class Operator {
   }
 
   /** Follows "Go to production". The members run until the test finishes. */
-  static async start(program = entryPoint, backup: BackupSetup = {}): Promise<Operator> {
-    const operator = new Operator(await createCluster(names, backup))
+  static async start(
+    program = entryPoint,
+    backup: BackupSetup = {},
+    members = names,
+  ): Promise<Operator> {
+    const operator = new Operator(await createCluster(members, backup))
     onTestFinished(async () => {
       await Promise.all([...operator.#members.values()].map((member) => member.kill()))
     })
-    await Promise.all(names.map((name) => operator.startMember(name, [], program)))
+    await Promise.all(members.map((name) => operator.startMember(name, [], program)))
     await operator.untilPasses('status --check')
     await operator.run(`user add shop --cert-only --write ${prefix}`)
     await operator.folders.setUp('cert client shop')
