@@ -472,6 +472,16 @@ describe('the benchmark', () => {
     longTestMs,
   )
 
+  test(
+    'fills the rows for the lag and the restore of archived records',
+    async () => {
+      const { markdown, failures } = await smallBench('level', 'record lag|record restore', 10_000)
+      expect(failures).toEqual([])
+      expect(figures(markdown)).toEqual(Array(6).fill(expect.stringMatching(/^-?[\d,.]+/)))
+    },
+    longTestMs,
+  )
+
   test('fills the topic creation rows', async () => {
     const { markdown, failures } = await smallBench('level', 'topics: create', 0)
     expect(failures).toEqual([])

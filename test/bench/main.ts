@@ -25,11 +25,12 @@ const usage = `Usage: npm run bench -- [options]
   --warm-up N         seconds of unmeasured load at the start of each measurement (default 0.5)
   --keys N            number of 256-byte values in the data set and in the growing store, which is
                       also measured at 1% and 10% of that; the jobs of "CPU cost" grow with it too;
-                      so do the stores of "encrypted backup"; 0 skips all four (default 1000000)
+                      so do the stores of "encrypted backup" and "record backup"; 0 skips all five
+                      (default 1000000)
   --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "everyday load",
                       "empty server", "TLS and users", "I/O threads", "noisy neighbour", "data set",
                       "growing store", "CPU cost", "three members", "request cost", "Go clients",
-                      "topics", "continuous backup" and "encrypted backup" select a section;
+                      "topics", "continuous backup", "encrypted backup" and "record backup" select a section;
                       "Go clients" needs etcd's benchmark program on the PATH, and "request cost" needs perf
   --missed N          puts that a member misses in the catch-up benchmark (default 100000)
   --kills N           leader kills per round (default 3)

@@ -15,6 +15,7 @@ import { growthGroup } from './rows/growth-rows.js'
 import { ioThreadGroup } from './rows/io-thread-rows.js'
 import { migrationGroup } from './rows/migration-rows.js'
 import { neighbourSteps } from './rows/neighbour-rows.js'
+import { recordBackupGroups } from './rows/record-backup-rows.js'
 import { requestCostGroup } from './rows/request-cost-rows.js'
 import { topicGroup } from './rows/topic-rows.js'
 
@@ -50,6 +51,9 @@ export function allSections(
     { name: 'continuous backup', groups: [backupGroup(time)] },
     ...(keys === 0
       ? []
-      : [{ name: 'encrypted backup', groups: [encryptionGroup(keys, everyday)] }]),
+      : [
+          { name: 'encrypted backup', groups: [encryptionGroup(keys, everyday)] },
+          { name: 'record backup', groups: recordBackupGroups(keys) },
+        ]),
   ]
 }

@@ -12,12 +12,17 @@ export interface Seaweed extends AsyncDisposable {
   readonly endpoint: string
 }
 
+const command =
+  process.env.METASTORE_TEST_WEED ?? join(import.meta.dirname, '../../.runtimes/seaweedfs/bin/weed')
+
+export function seaweedObstacle(): string | undefined {
+  return existsSync(command) ? undefined : 'SeaweedFS is missing: run ".ci/install-runtimes s3"'
+}
+
 /** Starts SeaweedFS on loopback, without telemetry, with one bucket and {@link testCredentials}. */
 export async function startSeaweed(): Promise<Seaweed> {
-  const command =
-    process.env.METASTORE_TEST_WEED ??
-    join(import.meta.dirname, '../../.runtimes/seaweedfs/bin/weed')
-  if (!existsSync(command)) throw new Error('SeaweedFS is missing: run ".ci/install-runtimes s3"')
+  const obstacle = seaweedObstacle()
+  if (obstacle !== undefined) throw new Error(obstacle)
   const folder = await temporaryFolder('seaweed')
   const { accessKeyId: accessKey, secretAccessKey: secretKey } = testCredentials
   const identity = { name: 'test', credentials: [{ accessKey, secretKey }], actions: ['Admin'] }

@@ -30,7 +30,7 @@ const createStep: TopicStep = {
   rows: [{ name: 'create, 12 partitions, until all have leaders', unit: 'ms' }],
   async measure(members, time) {
     let topics = 0
-    const createNext = () => create(members, `topic-${topics++}`, 12)
+    const createNext = () => createTopic(members, `topic-${topics++}`, 12)
     return [await withCpuTime(members.pids, () => repeated(createNext, time))]
   },
 }
@@ -40,7 +40,7 @@ const createRateStep: TopicStep = {
   rows: [{ name: 'create, 1 partition, 10 at a time', unit: 'topics/s' }],
   async measure(members, time) {
     let topics = 0
-    const creator = () => repeated(() => create(members, `topic-${topics++}`, 1), time)
+    const creator = () => repeated(() => createTopic(members, `topic-${topics++}`, 1), time)
     const { figure: tookMs, cpuMs = Number.NaN } = await timed(members.pids, () =>
       Promise.all(Array.from({ length: 10 }, creator)),
     )
@@ -60,7 +60,7 @@ const manyTopicsStep: TopicStep = {
     let topics = 0
     for (const count of [200, 2000]) {
       const creator = async () => {
-        while (topics < count) await create(members, `topic-${topics++}`, 1)
+        while (topics < count) await createTopic(members, `topic-${topics++}`, 1)
       }
       await Promise.all(Array.from({ length: 10 }, creator))
       figures.push({ figure: (cpuTimeMs(pid) - beforeMs) / count })
@@ -78,7 +78,7 @@ const manyPartitionsStep: TopicStep = {
   ],
   async measure(members, { measureSeconds }) {
     const pid = members.pidOf(await members.leader())
-    const creation = await timed(members.pids, () => create(members, name, 1000))
+    const creation = await timed(members.pids, () => createTopic(members, name, 1000))
     await pause(settlingMs)
     const beforeMs = cpuTimeMs(pid)
     await pause(measureSeconds * 1000)
@@ -96,7 +96,7 @@ const manyPartitionsStep: TopicStep = {
 const failoverStep: TopicStep = {
   rows: [{ name: 'member killed, time until its 100 partitions have new leaders', unit: 'ms' }],
   async measure(members) {
-    await create(members, name, 300)
+    await createTopic(members, name, 300)
     const spec = await members.leader()
     const { leader: killedId } = await members.status(spec)
     const haveLeaders = async () => {
@@ -109,20 +109,17 @@ const failoverStep: TopicStep = {
   },
 }
 
-const appendSteps: TopicStep[] = [
+export const appendSteps: TopicStep[] = [
   { records: 1, connections: 1, streams: 1, label: 'one record, 1 connection' },
   { records: 1, connections: 100, streams: 1, label: 'one record, 100 connections' },
   { records: 100, connections: 1, streams: 16, label: '100 records, 1 connection x 16 streams' },
 ].map(({ records, label, ...shape }) => ({
   rows: [{ name: `append, ${label}`, unit: 'records/s' }],
   async measure(members, time) {
-    const [partition] = await create(members, name, 1)
-    const leader = partition?.replicas.find(({ brokerId }) => brokerId === partition.leaderId)
-    const spec = members.running.find((each) => each.name === leader?.name)
-    if (spec === undefined) throw new Error('the partition has no leader')
+    const [partition] = await createTopic(members, name, 1)
     const call = { path: TopicsService.append.path, message: appendMessage(name, records) }
     const measured = await h2load({
-      port: portOf(spec),
+      port: portOf(leaderOf(members, partition)),
       pids: members.pids,
       ...call,
       ...shape,
@@ -148,7 +145,7 @@ export const topicGroup: Group<ThreeMembers> = {
   ],
 }
 
-async function create(
+export async function createTopic(
   members: ThreeMembers,
   name: string,
   partitions: number,
@@ -167,4 +164,11 @@ async function deleteTopic(members: ThreeMembers): Promise<void> {
 
 function anyClient(members: ThreeMembers) {
   return members.clientOf(members.running[0] as MemberSpec)
+}
+
+export function leaderOf(members: ThreeMembers, partition: Partition | undefined): MemberSpec {
+  const leader = partition?.replicas.find(({ brokerId }) => brokerId === partition.leaderId)
+  const spec = members.running.find((each) => each.name === leader?.name)
+  if (spec === undefined) throw new Error('the partition has no leader')
+  return spec
 }
