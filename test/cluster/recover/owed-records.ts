@@ -1,5 +1,5 @@
 import { readdirSync, rmSync } from 'node:fs'
-import { expect, vi } from 'vitest'
+import { expect } from 'vitest'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { archivedRecords } from '../../support/archived-records.js'
 import { sourced } from '../../support/init-cluster.js'
@@ -74,8 +74,13 @@ export class OwedRecords {
   /** A partition may be unavailable for a while, but the first read that succeeds must be complete. */
   async expectKept(): Promise<void> {
     for (const [at, partition] of this.#partitions.entries()) {
-      const read = () => this.#operator.run(`topic read ${partition} --from 0`)
-      const lines = (await vi.waitFor(read, patience)).trim().split('\n')
+      let text = ''
+      const read = async () => {
+        text = await this.#operator.run(`topic read ${partition} --from 0`)
+        return text
+      }
+      await expect.poll(read, patience).toBeDefined()
+      const lines = text.trim().split('\n')
       expect(lines, partition).toEqual(this.#rounds.flatMap((round) => recordsOf(at, round)))
     }
   }

@@ -1,5 +1,5 @@
 // 0.8.0 is the last release that archives records only with snapshots.
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { listBaseSnapshots } from '../../../src/archive/format/index.js'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { prefix } from '../../cluster/bystanders/bystanders.js'
@@ -17,7 +17,8 @@ async function writerOf(operator: Operator): Promise<string | undefined> {
 /** Upgrades a follower that does not write the archive, and returns the writer. */
 async function upgradeOne(operator: Operator): Promise<string> {
   const leader = await operator.leader()
-  const writer = await vi.waitUntil(() => writerOf(operator), patience)
+  await expect.poll(() => writerOf(operator), patience).toBeDefined()
+  const writer = await writerOf(operator)
   const upgraded = names.find((name) => name !== writer && name !== leader)
   await operator.member(upgraded).stop()
   await operator.startMember(upgraded)
