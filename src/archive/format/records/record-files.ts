@@ -4,7 +4,6 @@ import { brotliDecompressSync } from 'node:zlib'
 import * as v from 'valibot'
 import { parseJson } from '../../../base/encoding/parse-json.js'
 import { withHexIds } from '../../../base/ids.js'
-import { ByteReader } from '../../../consensus/wal/format.js'
 import { idSchema } from '../files/ancestry.js'
 import { type ArchiveFile, damaged, openBody, openHeader, seal } from '../files/envelope.js'
 import { archiveFolder, type Origin, padded, runManifestName } from '../files/names.js'
@@ -140,16 +139,25 @@ export function decodeRecordFile(
   isWhole = true,
 ): { index: number; chunks: RecordChunk[] } {
   const { index, chunks } = openHeader('archiveRecords', file, headerSchema)
-  const body = isWhole ? new ByteReader(openBody(file)) : undefined
+  const nextBatch = isWhole ? batchReader(openBody(file)) : undefined
   try {
     const json = brotliDecompressSync(Buffer.from(chunks, 'base64'), {
       maxOutputLength: maxTableBytes,
     })
-    const take = (length: number) =>
-      body ? Array.from({ length }, () => body.bytes(body.uint32())) : []
+    const take = (length: number) => (nextBatch ? Array.from({ length }, nextBatch) : [])
     const rows = v.parse(tableSchema, parseJson(json.toString()))
     return { index, chunks: rows.map((row) => ({ ...row, batches: take(row.batches) })) }
   } catch {
     throw damaged(file.key, 'invalid header')
+  }
+}
+
+function batchReader(body: Buffer): () => Buffer {
+  let end = 0
+  return () => {
+    const start = end + 4
+    end = start + body.readUInt32LE(end)
+    if (end > body.length) throw new RangeError('the batch is truncated')
+    return body.subarray(start, end)
   }
 }
