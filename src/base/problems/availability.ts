@@ -1,4 +1,5 @@
 import { toHexId } from '../ids.js'
+import { majorityOf } from '../majority.js'
 import { archiveOf } from './backups.js'
 import { type Problem, problem, toProblem } from './kinds.js'
 import { nameById, nameOf, type Observation, type ObservedDetails } from './observation.js'
@@ -57,7 +58,7 @@ export function availabilityProblems(observations: readonly Observation[]): Prob
 
 export function quorumProblems(observations: readonly Observation[]): Problem[] {
   const voters = observations.filter(({ member }) => !member.isLearner)
-  const majority = (voters.length >> 1) + 1
+  const majority = majorityOf(voters.length)
   // A member that only its peers can reach still votes.
   const working = voters.filter(({ status, details }) => (status ?? details?.status)?.leader)
   if (!observations.some(({ status }) => status?.leader)) {

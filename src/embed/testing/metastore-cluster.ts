@@ -1,5 +1,6 @@
 import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { initialMemberId } from '../../base/ids.js'
+import { isMajority } from '../../base/majority.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { monotonicMs, sleep } from '../../base/time/timers.js'
 import { system } from '../../member/system/index.js'
@@ -263,7 +264,7 @@ export class MetastoreCluster implements AsyncDisposable {
   }
 
   #isMajority(count: number): boolean {
-    return count > this.#slots.length / 2
+    return isMajority(count, this.#slots.length)
   }
 
   #slot(name: string): MemberSlot {

@@ -1,3 +1,4 @@
+import { isMajority } from '../../base/majority.js'
 import type { Introduction } from '../../wire/index.js'
 
 /** Directory IDs by member ID. */
@@ -176,7 +177,7 @@ export function admit(
 function isConfirmed(others: readonly bigint[], supporters: Supporters): boolean {
   const storing = others.flatMap((id) => supporters.get(id) ?? [])
   const intact = storing.filter((peer) => isRunning(peer) || predatesIdentities(peer))
-  return storing.length * 2 > others.length && intact.length * 2 >= others.length
+  return isMajority(storing.length, others.length) && intact.length * 2 >= others.length
 }
 
 /** A quorum of initial members, none of which is admitted yet, starts a bootstrap. */
@@ -194,7 +195,7 @@ function bootstrapped(
   const agreeing = initial.filter(([, peer]) =>
     isEmpty ? !peer.expectsData : canJoin(peer, false, origin),
   )
-  const hasQuorum = (agreeing.length + 1) * 2 > initialIds.length
+  const hasQuorum = isMajority(agreeing.length + 1, initialIds.length)
   if (initialIds.includes(memberId) ? !hasQuorum : !upgraded) return undefined
   const entries = agreeing
     .filter(([, peer]) => !predatesIdentities(peer))
@@ -213,5 +214,5 @@ export function isOutvoted(voters: readonly bigint[], foreign: ReadonlySet<bigin
 }
 
 export function hasQuorumWithout(voters: readonly bigint[], foreign: ReadonlySet<bigint>): boolean {
-  return voters.filter((id) => !foreign.has(id)).length * 2 > voters.length
+  return isMajority(voters.filter((id) => !foreign.has(id)).length, voters.length)
 }

@@ -2,6 +2,7 @@
 
 import { type ArchivedMember, isAt } from '../../archive/format/index.js'
 import { initialMemberId } from '../../base/ids.js'
+import { majorityOf } from '../../base/majority.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
@@ -101,5 +102,5 @@ export function votersOf(members: readonly ArchivedMember[]): ArchivedMember[] {
 }
 
 export function quorumOf({ length }: readonly Addressed[]): number {
-  return Math.floor(length / 2) + 1
+  return majorityOf(length)
 }

@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { WorkCounts } from '../../api/http/index.js'
+import { isMajority } from '../../base/majority.js'
 import { type PeerNetworkOptions, peerTimeouts } from '../../consensus/peers/index.js'
 import {
   connectionOptions,
@@ -67,7 +68,7 @@ export function quorumNeedsOldLinks(
   const voters = members.filter(({ isLearner }) => !isLearner)
   const reachable = voters.filter(({ id }) => isReachable(id))
   const trusted = reachable.filter(({ id }) => !tlsFailures?.has(id))
-  return trusted.length < reachable.length && trusted.length <= voters.length / 2
+  return trusted.length < reachable.length && !isMajority(trusted.length, voters.length)
 }
 
 /** The function returns the same object until the TLS files change. */

@@ -8,6 +8,7 @@ import {
   newUrlOf,
 } from '../../archive/format/index.js'
 import { shellWord } from '../../base/encoding/quoting.js'
+import { isMajority } from '../../base/majority.js'
 import {
   ancestryAfter,
   covers,
@@ -430,7 +431,7 @@ function hasQuorum(
   const found = voters.filter((voter) =>
     present.some(({ url, memberId }) => memberId === voter.id && isAt(voter, [url])),
   )
-  return 2 * found.length > voters.length
+  return isMajority(found.length, voters.length)
 }
 
 function seesRunning({ members, memberId }: RunningPeer, name: string): boolean {

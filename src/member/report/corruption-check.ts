@@ -5,6 +5,7 @@ import { asProgram } from '../../base/caller.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
+import { isMajority } from '../../base/majority.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { AlarmAction, AlarmType, type HashKVResponse } from '../../wire/index.js'
@@ -69,7 +70,7 @@ export function judge(
   const count = (wanted: Comparable) => known.filter(([, hash]) => hash === wanted).length
   const absent = learnerIds.filter((id) => hashes.has(id) && known.every(([each]) => each !== id))
   const counted = hashes.size - absent.length
-  const right = known.find(([, hash]) => hash !== damaged && count(hash) * 2 > counted)
+  const right = known.find(([, hash]) => hash !== damaged && isMajority(count(hash), counted))
   const differ = new Set(known.map(([, hash]) => hash)).size > 1
   const isSettled = !differ && ![...hashes.values()].includes(undefined)
   if (right === undefined) {

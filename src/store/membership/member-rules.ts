@@ -1,6 +1,7 @@
 import { excerpt, quote } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, toHexId } from '../../base/ids.js'
+import { majorityOf } from '../../base/majority.js'
 import { parseSocketUrl } from '../../base/network/socket-url.js'
 import { parseUrl } from '../../base/network/url.js'
 import { ancestryRecordId } from './ancestry-record.js'
@@ -45,7 +46,7 @@ export function requireAddable(
   const voters = members.filter(({ isLearner }) => !isLearner)
   // Learners do not count toward quorum, so one can be added to replace a member that is down.
   if (strict && !added.isLearner && voters.length > 1) {
-    const quorum = quorumOf(voters.length + 1)
+    const quorum = majorityOf(voters.length + 1)
     if (voters.filter(isStarted).length < quorum) throw tooFewStarted()
     if (countActive(voters, active) < quorum) throw new MetastoreError('unhealthy-cluster')
   }
@@ -155,7 +156,7 @@ export function requireRemovable(
   const left = members.filter((member) => !member.isLearner && member.id !== id)
   if (left.length === 0) throw tooFewStarted()
   if (!strict) return
-  const quorum = quorumOf(left.length)
+  const quorum = majorityOf(left.length)
   if (left.filter(isStarted).length < quorum) throw tooFewStarted()
   if (active.has(id) && countActive(left, active) < quorum) {
     throw new MetastoreError('unhealthy-cluster')
@@ -185,7 +186,7 @@ export function requirePromotable(
   if (!inSync.has(id)) throw new MetastoreError('learner-not-ready')
   const voters = members.filter(({ isLearner }) => !isLearner)
   const started = voters.filter(isStarted).length + 1
-  if (strict && started < quorumOf(voters.length + 1)) throw tooFewStarted()
+  if (strict && started < majorityOf(voters.length + 1)) throw tooFewStarted()
 }
 
 /**
@@ -217,7 +218,7 @@ export function planHealing(
 export function isDispensable({ members, active }: ClusterCondition, id: bigint): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner)
   const others = voters.filter((voter) => voter.id !== id)
-  return countActive(others, active) >= quorumOf(voters.length)
+  return countActive(others, active) >= majorityOf(voters.length)
 }
 
 function isPromotable(...check: Parameters<typeof requirePromotable>): boolean {
@@ -266,10 +267,6 @@ function isStarted({ name }: MemberInfo): boolean {
 
 function countActive(members: readonly MemberInfo[], active: ReadonlySet<bigint>): number {
   return members.filter(({ id }) => active.has(id)).length
-}
-
-function quorumOf(voters: number): number {
-  return Math.floor(voters / 2) + 1
 }
 
 function tooFewStarted(): MetastoreError {

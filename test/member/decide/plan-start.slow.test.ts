@@ -10,6 +10,7 @@ import {
   selfAt,
 } from '../../../src/member/decide/find-members.js'
 import { listProblems } from '../../../src/member/decide/list-problems.js'
+import { planRecovered } from '../../../src/member/decide/plan-recovered.js'
 import { mayRestore, ownOffer } from '../../../src/member/decide/plan-seeding.js'
 import { findLostIds, planStart } from '../../../src/member/decide/plan-start.js'
 import { SeedOffer } from '../../../src/wire/index.js'
@@ -160,6 +161,12 @@ const fresh = withData('abc', false, { restoredRevision: 0 })
 const plan = (given: object) => planStart(factsOf(given))
 
 describe('joining', () => {
+  test('a recovered member joins only the cluster that the recovery chose', () => {
+    const recovery = { kind: 'join', clusterId, peerUrls: [peerUrlOf('b')] }
+    const kindWith = (b: object) => planRecovered(factsOf({ recovery, at: { b } })).kind
+    expect([kindWith(withData('bxy', true)), kindWith(foreign)]).toEqual(['replace', 'wait'])
+  })
+
   test.each([
     ['a peer that never saw the member run', fresh, 'reject'],
     ['an earlier release', withData('abc', undefined), 'reject'],

@@ -201,7 +201,7 @@ const dimensions = {
 type Case = { [Name in keyof typeof dimensions]?: keyof (typeof dimensions)[Name] }
 
 /** Each dimension defaults to its first value. */
-function decide(given: Case) {
+function decide(given: Case, more = {}) {
   const values = Object.fromEntries(
     Object.entries(dimensions).map(([name, all]) => [
       name,
@@ -219,8 +219,21 @@ function decide(given: Case) {
         ? { kind: 'snapshot', point: { kind: 'latest' }, position: at(0, 0, 5) }
         : undefined,
   }
-  return { values, plan: planRecovery(facts as RecoveryFacts) }
+  return { values, plan: planRecovery({ ...facts, ...more } as RecoveryFacts) }
 }
+
+test('two running clusters are rejected, also without --from', () => {
+  const rival = { ...seed(), name: 'c', url: urlOf('c'), memberId: 3n, members: [members[2]] }
+  expect(decide({}, { peers: [seed(), rival] }).plan).toMatchObject({
+    action: 'reject',
+    reason: 'members b and c run as separate clusters',
+  })
+})
+
+test('half of the voters need a recovery, not just a start', () => {
+  const local = own('o', history(), { members: members.slice(0, 2) })
+  expect(decide({}, { local }).plan.action).toBe('seed')
+})
 
 test.each<[Case, string]>([
   [{}, 'seed local'],

@@ -273,3 +273,15 @@ test.for([
   const started = cluster.logs('b').filter(({ message }) => message.includes('same timeline'))
   expect(started).toEqual([])
 })
+
+test('a new role counts as a write that the backup lacks', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  await cluster.advance(settleMs)
+  cluster.bucket.isUnreachable = () => true
+  await cluster.complete(cluster.store('a').auth.change({ roleAdd: { name: 'reader' } }, {}))
+  await cluster.advance(1000)
+  site.killAll()
+  cluster.bucket.isUnreachable = () => false
+  expect((await site.recover('a', { from: 'backup' })).givesUp).toHaveLength(1)
+})

@@ -2,6 +2,7 @@ import { quote, shellWord } from '../../../base/encoding/quoting.js'
 import { isUnavailable } from '../../../base/errors/error-kinds.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
+import { isMajority } from '../../../base/majority.js'
 import { redactUrl } from '../../../base/network/redact-url.js'
 import { pause, systemClock } from '../../../base/time/clock.js'
 import { type RemoteStore, readStatus } from '../../../client/index.js'
@@ -187,7 +188,7 @@ async function requireQuorum(
   const isDown = ({ id }: Member) =>
     status.members.some((each) => each.id === toHexId(id) && each.role === 'unreachable')
   const down = voters.filter(isDown)
-  if (isDown(removed) || down.length < voters.length / 2) return
+  if (isDown(removed) || isMajority(voters.length - down.length, voters.length)) return
   throw new Error(
     `removing ${describe(removed)} would cost the quorum, because these do not respond: ${down.map(describe).join(', ')}\n` +
       'start or remove them first; if they are running but not reachable from here, add --force',

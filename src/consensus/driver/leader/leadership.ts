@@ -1,5 +1,6 @@
 import { type CancelSignal, readCanceledError } from '../../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { isMajority } from '../../../base/majority.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import {
   type BasicStatus,
@@ -165,7 +166,7 @@ export class Elections {
 
   #reachesMajority(voters: readonly MemberId[]): boolean {
     const reached = voters.filter((voter) => this.#reached.has(voter)).length
-    return voters.length === 0 || reached > voters.length / 2
+    return voters.length === 0 || isMajority(reached, voters.length)
   }
 }
 

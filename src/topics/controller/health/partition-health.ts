@@ -1,6 +1,7 @@
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { acceptLossCommand } from '../../../base/errors/accept-loss-command.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { isMajority } from '../../../base/majority.js'
 import type { ImpairedReplica } from '../../../wire/index.js'
 
 /** The states that need an operator's attention, most serious first. They overlap. */
@@ -35,7 +36,7 @@ export function assess(
   const working = replicas.filter(works).length
   return {
     lost: impaired.some(isLost),
-    offline: !works(leaderId) || working * 2 <= replicas.length,
+    offline: !works(leaderId) || !isMajority(working, replicas.length),
     underReplicated: working < replicas.length,
     rebuilding: impaired.some(({ condition }) => condition === 'rebuilding'),
   }

@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { topicController } from '../../../base/caller.js'
+import { isMajority } from '../../../base/majority.js'
 import type { BrokerContext } from '../context.js'
 import type { LocalBroker } from '../local-broker.js'
 import type { Brokers } from '../metadata/brokers.js'
@@ -100,12 +101,12 @@ export class Readiness {
     for (const topic of losses.topics) {
       const { moves } = healTopic(topic, losses.lost, room, metadata.online) ?? topic
       for (const [partition, replicas] of topic.partitions.entries()) {
-        if (hostsOf(topic, partition).every(isKept) || !isMajority(replicas, isKept)) continue
+        if (hostsOf(topic, partition).every(isKept) || !holdsForMajority(replicas, isKept)) continue
         mayMove = true
         // A broker that is merely down counts: its copy may be one of the last two.
         const isIntact = (id: bigint) => this.#isIntact(id, topic, partition)
         const canReceive = (id: bigint) => (replicas.includes(id) ? isKept(id) : isIntact(id))
-        if (isMajority(replicas, isIntact) && moves.get(partition)?.every(canReceive)) count++
+        if (holdsForMajority(replicas, isIntact) && moves.get(partition)?.every(canReceive)) count++
       }
     }
     this.#mayAwaitMoves &&= mayMove
@@ -162,7 +163,8 @@ export class Readiness {
       const isUp = (id: bigint) => metadata.online.has(id) || broker.reaches(id)
       const isMissing = (id: bigint) =>
         id === memberId || !isUp(id) || !this.#isIntact(id, topic, partition)
-      if (!status.isRetired && !isMajority(topic.partitions[partition] ?? [], isMissing)) count++
+      if (!status.isRetired && !holdsForMajority(topic.partitions[partition] ?? [], isMissing))
+        count++
     }
     return count
   }
@@ -174,6 +176,6 @@ export class Readiness {
   }
 }
 
-function isMajority(replicas: readonly bigint[], counts: (id: bigint) => boolean): boolean {
-  return replicas.filter(counts).length * 2 > replicas.length
+function holdsForMajority(replicas: readonly bigint[], counts: (id: bigint) => boolean): boolean {
+  return isMajority(replicas.filter(counts).length, replicas.length)
 }

@@ -1,6 +1,7 @@
 import type { Job } from '../../../base/async/jobs.js'
 import { topicController } from '../../../base/caller.js'
 import { invariant } from '../../../base/errors/errors.js'
+import { isMajority } from '../../../base/majority.js'
 import type { CallerOptions, MemberInfo, ReplicatedStore } from '../../../store/index.js'
 import type { Broker } from '../../../wire/index.js'
 import { logTopicError, startBrokerJob } from '../broker-jobs.js'
@@ -173,7 +174,7 @@ export function healTopic(
       // A partition that was restored from another cluster has no records here, so any broker can take it.
       if (after.length > 0) placed.set(partition, after)
     } else if (after.length === before.length && before.some((id) => lost.has(id))) {
-      const hasMajority = replicas.filter((id) => !lost.has(id)).length * 2 > replicas.length
+      const hasMajority = isMajority(replicas.filter((id) => !lost.has(id)).length, replicas.length)
       if (hasMajority || topic.moves.has(partition)) targets.set(partition, after)
     }
     if (!placed.has(partition) && !targets.has(partition)) continue

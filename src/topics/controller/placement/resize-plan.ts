@@ -1,4 +1,5 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { isMajority } from '../../../base/majority.js'
 import { hostsOf, type TopicMetadata } from '../metadata/metadata-schema.js'
 
 /** The cluster as it is without the member that leaves, if any. */
@@ -36,7 +37,7 @@ export function planDrain(
       return { targets, pending, obstacle: `partition ${partition} of topic ${topic.name} ${why}` }
     }
     const hasQuorum = (ids: readonly bigint[], size = ids.length) =>
-      ids.filter((id) => works(partition, id)).length * 2 > size
+      isMajority(ids.filter((id) => works(partition, id)).length, size)
     const before = topic.moves.get(partition) ?? replicas
     const kept = before.filter((id) => members.includes(id))
     const isUnderWay = kept.length === before.length
@@ -103,7 +104,10 @@ export function planReplicaCount(
     const hosts = [...new Set([...complete, ...before, ...hostsOf(topic, partition)])]
     const target = filled(hosts.filter(isWorking).slice(0, count), count, room)
     // Without a majority, the newest records may be only on the replicas that would be dropped.
-    if (replicas.filter(isWorking).length * 2 <= replicas.length || !target.every(isWorking)) {
+    if (
+      !isMajority(replicas.filter(isWorking).length, replicas.length) ||
+      !target.every(isWorking)
+    ) {
       const message = `partition ${partition} of topic ${name} has too few working replicas to change their number (see "metastore topic describe ${name}"): start or repair them first`
       throw new MetastoreError('too-few-brokers', message)
     }

@@ -3,6 +3,7 @@ import type { Job } from '../../../base/async/jobs.js'
 import { essentialTopicController, program } from '../../../base/caller.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { Logger } from '../../../base/logging/logger.js'
+import { isMajority } from '../../../base/majority.js'
 import { isInEveryQuorum, isStranded, type Seed } from '../../partitions/recovery/stranded.js'
 import { startBrokerJob } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
@@ -70,7 +71,7 @@ export class StrandedPartitions {
     const leaderId =
       topic.moves.has(partition) && metadata.leaderOf(topic.name, partition)?.leaderId
     const isLeaderless =
-      kept.length * 2 <= replicas.length || (leaderId ? store.wasRemoved(leaderId) : false)
+      !isMajority(kept.length, replicas.length) || (leaderId ? store.wasRemoved(leaderId) : false)
     return isLeaderless && this.#heirOf(topic, partition) === undefined
   }
 

@@ -1,3 +1,4 @@
+import { isMajority } from '../../../base/majority.js'
 import type { PeerMessage } from '../../../consensus/driver/index.js'
 import { type MemberId, noMember, type Raft } from '../../../consensus/raft/index.js'
 
@@ -115,7 +116,7 @@ export class Idleness {
   get #hasQuorum(): boolean {
     const { raft, isPresent } = this.#options
     const { voters } = raft.configuration
-    return voters.filter(isPresent).length * 2 > voters.length
+    return isMajority(voters.filter(isPresent).length, voters.length)
   }
 
   #rest(): void {

@@ -1,6 +1,7 @@
 import { maxWaitingRequests } from '../../../base/budgets/fair-budget.js'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { isMajority } from '../../../base/majority.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { WaitOptions } from '../../../consensus/driver/index.js'
 import {
@@ -102,7 +103,10 @@ export class PartitionLeader {
         .progress()
         .filter(({ id, match }) => wanted.includes(id) && match < commit)
       // Without a majority of the new replicas, the change could neither complete nor be reverted.
-      return lagging.length * 2 < wanted.length && !lagging.some(({ id }) => added.includes(id))
+      return (
+        isMajority(wanted.length - lagging.length, wanted.length) &&
+        !lagging.some(({ id }) => added.includes(id))
+      )
     }
     await this.#until(haveCaughtUp, call)
     const removed = [...voters, ...learners].filter((id) => !wanted.includes(id))

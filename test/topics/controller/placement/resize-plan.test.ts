@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import type { TopicMetadata } from '../../../../src/topics/controller/index.js'
-import { planDrain, planGrowth } from '../../../../src/topics/controller/placement/resize-plan.js'
+import {
+  planDrain,
+  planGrowth,
+  planReplicaCount,
+} from '../../../../src/topics/controller/placement/resize-plan.js'
 
 function topicOn(...partitions: bigint[][]): TopicMetadata {
   const unset = { moves: new Map(), leaving: new Map(), config: new Map() }
@@ -36,4 +40,12 @@ test('a move to the leaving member is redirected', () => {
 test('partitions grow up to the replication factor, unless they have a lost broker', () => {
   const targets = planGrowth(topicOn([1n], [9n], [1n, 2n, 3n]), remaining([1n, 2n, 3n, 4n]))
   expect([...targets]).toEqual([[0, [1n, 2n, 3n]]])
+})
+
+test('no replica is dropped while only half of them work', () => {
+  const topic = { ...topicOn([1n, 2n]), replicationFactor: 1 }
+  const plan = (damaged?: bigint) =>
+    planReplicaCount(topic, remaining([1n, 2n]).room, (_, id) => id !== damaged)
+  expect(plan().get(0)).toEqual([1n])
+  expect(() => plan(2n)).toThrow('too few working replicas')
 })
