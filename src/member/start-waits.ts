@@ -1,6 +1,7 @@
 // The log lines that say what a start waits for. An embedded server without a logger emits them as warnings.
 
-import { hasCode, messageOf } from '../base/errors/errors.js'
+import { isAccessFailure } from '../archive/target/index.js'
+import { messageOf } from '../base/errors/errors.js'
 import { type Logger, silentLogger } from '../base/logging/logger.js'
 import type { MemberEnvironment } from './environment.js'
 
@@ -49,8 +50,7 @@ export function waitLogger(report: (text: string) => void): Logger {
       last = text
     },
     error(_message, { error } = {}) {
-      if (!hasCode(error, 'backup-key', 'backup-denied', 'backup-failed', 'backup-unreachable'))
-        return
+      if (!isAccessFailure(error)) return
       if (!codes.has(error.code)) report(`cannot write its backup: ${error.message}`)
       codes.add(error.code)
     },

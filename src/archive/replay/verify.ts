@@ -13,7 +13,7 @@ import {
   unforkedId,
   verifyBase,
 } from '../format/index.js'
-import { type KeyUsage, openObject, type Target } from '../target/index.js'
+import { isTargetUnavailable, type KeyUsage, openObject, type Target } from '../target/index.js'
 import { replayPlan } from './replay.js'
 import { verifyRecords } from './verify-records.js'
 import type { Workspace } from './workspace.js'
@@ -176,7 +176,7 @@ class Verifier {
       return true
     } catch (error) {
       this.#options.signal?.throwIfAborted()
-      if (hasCode(error, 'backup-unreachable', 'backup-key')) throw error
+      if (isTargetUnavailable(error)) throw error
       report(messageOf(error))
       return false
     }

@@ -1,8 +1,8 @@
-import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { backoffBoundMs } from '../../base/time/backoff.js'
 import { findExpired, listBaseSnapshots, recordsName } from '../format/index.js'
-import { openObject } from '../target/index.js'
+import { isAccessFailure, openObject } from '../target/index.js'
 import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
 import { type Backup, listBackups, type SharedTarget } from './ownership.js'
 
@@ -181,8 +181,7 @@ export class SnapshotRetention {
       .then(readLineage)
       .catch((error: unknown) => {
         signal.throwIfAborted()
-        if (hasCode(error, 'backup-denied', 'backup-unreachable', 'backup-failed', 'backup-key'))
-          throw error
+        if (isAccessFailure(error)) throw error
         return undefined
       })
   }

@@ -3,6 +3,7 @@ export { isEncrypted, openDecrypted } from './encryption/decrypted-file.js'
 export {
   type BackupKeys,
   generateBackupKey,
+  keyFileReader,
   parseBackupKeys,
   readBackupKeys,
 } from './encryption/keys.js'
@@ -19,3 +20,4 @@ export {
 } from './open-target.js'
 export { isS3Url, parseS3Url } from './s3-url.js'
 export type { KeyUsage, ReadOptions, Target, TargetOptions } from './target.js'
+export { damaged, isAccessFailure, isTargetUnavailable } from './target-errors.js'

@@ -1,6 +1,6 @@
 import { abortable, type CancelSignal } from '../../base/async/cancel-signal.js'
 import { Job } from '../../base/async/jobs.js'
-import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { withDeadline } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -13,6 +13,7 @@ import {
   type Origin,
   type Position,
 } from '../format/index.js'
+import { isTargetUnavailable } from '../target/index.js'
 import { ArchiveWriter, type ArchiveWriterOptions } from './archive-writer.js'
 import { MergeTask } from './merge-task.js'
 import type { RecordFeed } from './record-feed.js'
@@ -192,8 +193,7 @@ export class ContinuousBackup implements BaseArchive {
     this.#options.onFailure?.(error)
     this.#merges.onFailure(error)
     const { origin } = this.#writer
-    if (origin !== undefined && !hasCode(error, 'backup-unreachable', 'backup-key'))
-      this.#retainIfDue(origin)
+    if (origin !== undefined && !isTargetUnavailable(error)) this.#retainIfDue(origin)
   }
 
   /** Archives the remaining changes unless another member will, for a bounded time. Idempotent. */

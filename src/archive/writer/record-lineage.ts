@@ -1,4 +1,3 @@
-import { hasCode } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import {
   type Ancestry,
@@ -25,6 +24,7 @@ import {
   writeLineage,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
+import { isTargetUnavailable } from '../target/index.js'
 import type { OwnTimelines } from './starting-point.js'
 import type { Tenure } from './writer-state.js'
 
@@ -63,7 +63,7 @@ export async function recordLineage(
   const mayBeUnforced = (isForced || claimed.length > 0) && !listed.has(next)
   if (!mayBeUnforced && (await target.size(key, { signal })) !== undefined) return
   const warn = (error: unknown) => {
-    if (signal.aborted || hasCode(error, 'backup-unreachable', 'backup-key')) throw error
+    if (signal.aborted || isTargetUnavailable(error)) throw error
     logger.warn('cannot tell which timeline this cluster was restored from', { error })
     return undefined
   }

@@ -4,10 +4,10 @@ import { basename, dirname, join } from 'node:path'
 import {
   isEncrypted,
   isS3Url,
+  keyFileReader,
   openDecrypted,
   openObject,
   openRawTarget,
-  readBackupKeys,
   splitLocation,
   type Target,
 } from '../../archive/target/index.js'
@@ -80,11 +80,11 @@ export async function withSnapshotFiles<T>(
 
 /** Plaintext is read despite a key, but with a warning, because anyone could have written it. */
 function decrypter({ keyFile, progress, stderr }: SnapshotReading): (stored: Files) => Files {
+  const readKeys = keyFile === undefined ? undefined : keyFileReader(files, keyFile)
   const warned = new Set<string>()
   async function decrypt(file: FileHandle, path: string): Promise<FileHandle> {
     if (await isEncrypted(file).catch(nameFile(path))) {
-      const keys = keyFile === undefined ? undefined : await readBackupKeys(files, keyFile)
-      return openDecrypted(file, keys, path)
+      return openDecrypted(file, await readKeys?.(), path)
     }
     if (keyFile !== undefined && !warned.has(path)) {
       warned.add(path)

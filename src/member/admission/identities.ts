@@ -209,7 +209,7 @@ function bootstrapped(
  * Whether a member must give way to its `foreign` peers: they leave it no quorum, or are as many as
  * its voters, as when the first member of a grown cluster starts again without its data.
  */
-export function isOutvoted(voters: readonly bigint[], foreign: ReadonlySet<bigint>): boolean {
+export function isSecondCluster(voters: readonly bigint[], foreign: ReadonlySet<bigint>): boolean {
   return !hasQuorumWithout(voters, foreign) || foreign.size >= voters.length
 }
 

@@ -15,8 +15,8 @@ import {
   hasQuorumWithout,
   type Identities,
   isAdmitted,
-  isOutvoted,
   isRunning,
+  isSecondCluster,
   learnFrom,
   relationTo,
   supports,
@@ -49,9 +49,9 @@ export interface IdentityGateOptions extends Candidate, OwnDirectoryOptions {
   /** Called when a peer knew this member with another directory, and this one is empty. */
   readonly onReplaced: (peer: bigint) => void
   /** Called when a peer has shut this member out, because it has writes that the leader lacks. */
-  readonly onOverruled: () => void
+  readonly onWritesLost: () => void
   /** Called when too many peers belong to another bootstrap for this member to go on. */
-  readonly onOutvoted: (
+  readonly onSecondCluster: (
     own: DataExtent,
     peers: ReadonlyMap<bigint, DataExtent>,
     hasQuorum: boolean,
@@ -144,7 +144,7 @@ export class IdentityGate implements Gate {
     return this.isOpenTo(from)
   }
 
-  /** Closes the gate for good: to a peer that is overruled, which is told so, or to all. */
+  /** Closes the gate for good: to a peer with writes that the majority has lost, which is told so, or to all. */
   shut(peer: bigint | 'all'): void {
     if (peer === 'all') {
       this.#shut = peer
@@ -287,7 +287,7 @@ export class IdentityGate implements Gate {
       this.#isReplaced = true
       this.#options.onReplaced(id)
     }
-    if (relation === 'same' && peer.youAreOverruled) this.#options.onOverruled()
+    if (relation === 'same' && peer.youAreOverruled) this.#options.onWritesLost()
     if (relation === 'foreign') await this.#foundForeign(id, peer)
     else this.#foreign.delete(id)
     const wasAdmitted = this.directory.isAdmitted
@@ -312,8 +312,8 @@ export class IdentityGate implements Gate {
     // A removed member has no say, as after --force-new-cluster.
     const foreign = new Map([...this.#foreign].filter(([each]) => !store.wasRemoved(each)))
     const ids = new Set(foreign.keys())
-    if (!isOutvoted(voters, ids)) return
-    this.#options.onOutvoted(store.recorded, foreign, hasQuorumWithout(voters, ids))
+    if (!isSecondCluster(voters, ids)) return
+    this.#options.onSecondCluster(store.recorded, foreign, hasQuorumWithout(voters, ids))
   }
 
   #introduceAgain(): void {

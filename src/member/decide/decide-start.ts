@@ -1,6 +1,7 @@
 import { WorkCounts } from '../../api/http/index.js'
+import { isTargetUnavailable } from '../../archive/target/index.js'
 import { lazy } from '../../base/async/lazy.js'
-import { hasCode, messageOf } from '../../base/errors/errors.js'
+import { messageOf } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { SeedOffer } from '../../wire/index.js'
 import { checkInitialCluster, type MemberConfiguration } from '../configuration/index.js'
@@ -90,7 +91,7 @@ async function untilInstalled(
       return await decideAndInstall(given, failure, attempt)
     } catch (error) {
       signal?.throwIfAborted()
-      if (!hasCode(error, 'backup-unreachable', 'backup-key')) throw error
+      if (!isTargetUnavailable(error)) throw error
       if (error.code === 'backup-key') logWait(logger, awaitKey(error).reason, { error })
       else logWait(logger, 'cannot reach the backup to restore; retrying', { error })
     } finally {

@@ -37,7 +37,7 @@ export type DiskFacts =
   /** The data has just turned out to be corrupt or incomplete. */
   | { readonly kind: 'damaged'; readonly identity: MemberIdentity; readonly error: Error }
   /** The cluster has rejected the data, as that of a second cluster or of a removed member. */
-  | ({ readonly kind: 'outvoted'; readonly error: Error } & OwnData)
+  | ({ readonly kind: 'second-cluster'; readonly error: Error } & OwnData)
   /** A stopped etcd's files, opened for `--migrate-from-etcd`. */
   | { readonly kind: 'etcd'; readonly identity: MemberIdentity; readonly offer: SeedOffer }
   /** The output of `etcdutl snapshot restore`, which is the same on every member. */

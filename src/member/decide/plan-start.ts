@@ -43,12 +43,12 @@ export function planStart(facts: StartFacts): StartPlan {
   if (recovered !== undefined) return recovered
   switch (disk.kind) {
     case 'data':
-    case 'outvoted': {
+    case 'second-cluster': {
       const { identity } = disk
       if (flags.forceNewCluster && !disk.wasForced) {
         return { kind: 'force', reason: '--force-new-cluster is set', identity }
       }
-      if (disk.kind === 'outvoted') return reject(disk.error)
+      if (disk.kind === 'second-cluster') return reject(disk.error)
       return { kind: 'restart', reason: 'the member has a data directory', identity }
     }
     case 'etcd-restore':

@@ -95,7 +95,7 @@ export async function readDisk(
         : mismatch && recordedMismatchError(configuration, mismatch)
       if (!cause) return { disk: { kind: 'data', ...own } }
       const error = forced && configuration.forceNewCluster ? withSpentForce(cause, forced) : cause
-      return { disk: { kind: 'outvoted', ...own, error } }
+      return { disk: { kind: 'second-cluster', ...own, error } }
     }
   }
 }

@@ -21,7 +21,7 @@ export class LostWrites {
     this.#startup = startup
     this.#peers = peers
     // If the leader finds the proof first, it sends no more Raft messages in which this member could.
-    peers.onOverruled = () => this.#overruled()
+    peers.onWritesLost = () => this.#recordLostWrites()
     startup.cleanup.defer(async () => this.#recording)
   }
 
@@ -38,10 +38,10 @@ export class LostWrites {
   /** Call with each invalid Raft message. */
   onDropped(from: bigint, reason: string): void {
     if (reason === followerAhead) this.#protect(from)
-    if (reason === leaderLacksCommitted) this.#overruled()
+    if (reason === leaderLacksCommitted) this.#recordLostWrites()
   }
 
-  #overruled(): void {
+  #recordLostWrites(): void {
     const { markers, identity, environment } = this.#startup
     this.#protect(identity.memberId)
     this.#recording ??= markers.write('overruled', identity.memberId).catch((error: unknown) => {

@@ -50,7 +50,7 @@ export class PeerHost {
   /** Receives the offer of a member that a recovery has left behind. */
   onReport: ((offer: Offer) => Promise<void>) | undefined
   /** Called when a peer reports that this member has writes that the leader lacks. */
-  onOverruled: (() => void) | undefined
+  onWritesLost: (() => void) | undefined
   readonly #identityGate: IdentityGate
   readonly #network: PeerConnections
   readonly #members: KnownMembers
@@ -84,8 +84,8 @@ export class PeerHost {
       isConnected: (id) => this.isConnected(id),
       ask: (...given) => this.requests.introduce(...given),
       onReplaced: (peer) => rejections.onReplaced(peer),
-      onOverruled: () => this.onOverruled?.(),
-      onOutvoted: (...found) => rejections.onOutvoted(...found),
+      onWritesLost: () => this.onWritesLost?.(),
+      onSecondCluster: (...found) => rejections.onSecondCluster(...found),
     })
     this.#identityGate = identityGate
     this.#network = openPeers(options, options.work, {

@@ -42,7 +42,11 @@ export class PeerRejections {
     this.#report(replacedError(configuration, identity.memberId, peerId), 'data-lost')
   }
 
-  onOutvoted(own: DataExtent, peers: ReadonlyMap<bigint, DataExtent>, hasQuorum: boolean): void {
+  onSecondCluster(
+    own: DataExtent,
+    peers: ReadonlyMap<bigint, DataExtent>,
+    hasQuorum: boolean,
+  ): void {
     // A survivor records nothing, so that it carries on if the others get their volumes back.
     const isSurvivor =
       !hasQuorum && [...peers.values()].every(({ revision = 0 }) => revision <= (own.revision ?? 0))

@@ -20,7 +20,7 @@ import {
 const maxUrls = 256
 
 /** Asks everyone whom the configuration, the data, the backup or another peer names. */
-export async function lookAtPeers(
+export async function queryPeers(
   { initialCluster }: MemberConfiguration,
   stored: Pick<
     RecoveryFacts,

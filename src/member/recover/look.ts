@@ -10,7 +10,7 @@ import { peerConnectionOptions } from '../peers/peer-connections.js'
 import { type RecoveryFacts, storedClusterIds } from './facts.js'
 import { lookAtBackup, lookAtPoint, lookAtSnapshot } from './look-backup.js'
 import { lookAtLocal } from './look-local.js'
-import { lookAtPeers } from './look-peers.js'
+import { queryPeers } from './look-peers.js'
 import type { Register } from './register.js'
 
 export type RestoreSource =
@@ -63,7 +63,7 @@ export async function look(run: Run, known: Known = {}): Promise<RecoveryFacts> 
   const open = (url: string) =>
     environment.network.openDescriber(url, () => peerConnectionOptions({ configuration, tls }))
   const stored = { ...own, backup, named }
-  return { ...stored, peers: await lookAtPeers(configuration, stored, open, environment.signal) }
+  return { ...stored, peers: await queryPeers(configuration, stored, open, environment.signal) }
 }
 
 export async function lookAtConfigured(

@@ -6,7 +6,7 @@ import {
   writeOffer,
 } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
-import { hasCode } from '../../base/errors/errors.js'
+import { isAccessFailure } from '../../archive/target/index.js'
 import type { Machine } from '../ancestry/offers.js'
 import type { SeedRecord } from '../data-directory/recovery-record.js'
 import type { MemberEnvironment } from '../environment.js'
@@ -72,8 +72,7 @@ export class Register {
     try {
       return await write(this.#target, this.#environment.signal)
     } catch (error) {
-      if (!hasCode(error, 'backup-unreachable', 'backup-denied', 'backup-failed', 'backup-key'))
-        throw error
+      if (!isAccessFailure(error)) throw error
       this.problem = error.message
       return undefined
     }

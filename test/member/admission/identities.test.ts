@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import {
   admit,
-  isOutvoted,
+  isSecondCluster,
   learnFrom,
   newIdentities,
   relationTo,
@@ -218,5 +218,5 @@ test.each([
   [[1n, 2n], [2n], true],
   [[1n], [2n], true],
 ])('the voters %s are outvoted by %s: %s', (voters, foreign, expected) => {
-  expect(isOutvoted(voters, new Set(foreign))).toBe(expected)
+  expect(isSecondCluster(voters, new Set(foreign))).toBe(expected)
 })

@@ -35,7 +35,7 @@ const disks = {
   lost: { error },
   data: { identity },
   damaged: { identity, error },
-  outvoted: { identity, error },
+  'second-cluster': { identity, error },
   etcd: { identity, offer: etcdOffer },
   'etcd-restore': { identity },
 }
@@ -108,12 +108,12 @@ const switches = [
 function expectedStart(disk: string, flags, pair: string[], archive: string) {
   const all = (...kinds: string[]) => pair.every((each) => kinds.includes(each))
   const some = (...kinds: string[]) => pair.some((each) => kinds.includes(each))
-  if (flags.forceNewCluster && (disk === 'data' || disk === 'outvoted')) return 'force'
+  if (flags.forceNewCluster && (disk === 'data' || disk === 'second-cluster')) return 'force'
   if (disk === 'data') return 'restart'
   if (disk === 'etcd-restore') return 'migrate'
   if (disk === 'etcd' && some('expects', 'remembers', 'without')) return 'join'
   if (disk === 'etcd') return all('etcd') ? 'migrate' : undefined
-  if (disk === 'outvoted' || (disk === 'damaged' && !flags.autoReplace)) return undefined
+  if (disk === 'second-cluster' || (disk === 'damaged' && !flags.autoReplace)) return undefined
   const restores = flags.restoreIfEmpty && archive !== 'none' && disk !== 'damaged'
   if (some('expects', 'remembers')) {
     const isRestored = restores && all('expects', 'without', 'empty', 'archived', 'etcd')

@@ -34,7 +34,7 @@ export const volumeBugs: readonly VolumeBug[] = [
         () => openGate((identityGate) => !identityGate.isEmpty),
         // The introduction fails, and the member carries on.
         () =>
-          patch(PeerRejections.prototype, 'onOutvoted', () => () => {
+          patch(PeerRejections.prototype, 'onSecondCluster', () => () => {
             throw new Error('no mismatch')
           }),
       ),

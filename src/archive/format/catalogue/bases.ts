@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
-import { damaged } from '../files/envelope.js'
+import { damaged } from '../../target/index.js'
 import { type BaseManifest, decodeApplyState } from '../files/manifests.js'
 import { archiveFolder, baseKey, parseBaseName } from '../files/names.js'
 

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { hasCode, invariant, messageOf } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
+import { isTargetUnavailable } from '../../target/index.js'
 import { fewestSegments, holds, stretchesOf } from '../catalogue/survey.js'
 import { covers, parseSegmentKey, type SegmentId, segmentKey } from '../files/names.js'
 import { isSamePosition } from '../files/position.js'
@@ -146,7 +147,7 @@ export class RunMerge {
       const bytes = await get(key)
       return bytes && decodeParts(key, bytes)
     } catch (error) {
-      if (signal?.aborted || hasCode(error, 'backup-unreachable', 'backup-key')) throw error
+      if (signal?.aborted || isTargetUnavailable(error)) throw error
       this.#unusable.add(key)
       // Retention or another member's merge may have deleted it.
       if (!hasCode(error, 'backup-not-found')) onProblem(messageOf(error))

@@ -6,6 +6,7 @@ import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
 import { withHexIds } from '../../../base/ids.js'
 import type { Target } from '../../target/index.js'
+import { damaged } from '../../target/index.js'
 
 export interface ArchiveFile {
   /** The object's name in the target. */
@@ -40,10 +41,6 @@ const at = {
   bodyBytes: 24,
   bodyCrc: 28,
   header: 32,
-}
-
-export function damaged(key: string, reason: string): MetastoreError {
-  return new MetastoreError('data-corrupt', `${key} is damaged (${reason})`)
 }
 
 /** The header includes `key`, so that the file is valid under no other name. */

@@ -2,7 +2,8 @@ import { promisify } from 'node:util'
 import { brotliCompress, brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib'
 import * as v from 'valibot'
 import { invariant, messageOf } from '../../../base/errors/errors.js'
-import { type ArchiveFile, damaged, openBody, openHeader, seal } from './envelope.js'
+import { damaged } from '../../target/index.js'
+import { type ArchiveFile, openBody, openHeader, seal } from './envelope.js'
 import { parseSegmentKey, type RunId, segmentKey } from './names.js'
 import {
   countSchema,

@@ -1,7 +1,8 @@
 // The start of an age file (https://c2sp.org/age): the header, and the nonce of the payload.
 
 import { hkdfSync, randomBytes } from 'node:crypto'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import type { MetastoreError } from '../../../base/errors/errors.js'
+import { damaged } from '../target-errors.js'
 import { type BackupKeys, keyError, loadAge } from './keys.js'
 
 export const magic = Buffer.from('age-encryption.org/v1\n')
@@ -27,10 +28,6 @@ const lastOpened = new WeakMap<BackupKeys, Header>()
 
 export function isCiphertext(start: Uint8Array): boolean {
   return magic.equals(start.subarray(0, magic.length))
-}
-
-export function damaged(label: string, reason: string): MetastoreError {
-  return new MetastoreError('data-corrupt', `${label} is damaged (${reason})`)
 }
 
 export function missingKey(label: string): MetastoreError {

@@ -4,7 +4,8 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { concatenate } from '../target.js'
-import { createHeader, damaged, type Header, maxHeaderBytes, openHeader } from './header.js'
+import { damaged } from '../target-errors.js'
+import { createHeader, type Header, maxHeaderBytes, openHeader } from './header.js'
 import { algorithm, type BackupKeys } from './keys.js'
 
 const chunkBytes = 64 * 1024

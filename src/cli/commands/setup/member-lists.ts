@@ -5,6 +5,7 @@ import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import * as v from 'valibot'
 import { publishFile } from '../../../base/disk/publish-file.js'
 import { decodeText } from '../../../base/encoding/text-decoding.js'
 import { messageOf } from '../../../base/errors/errors.js'
@@ -13,6 +14,7 @@ import {
   readConfigText,
   type SettingName,
 } from '../../../member/configuration/index.js'
+import { booleanValue } from '../../../member/configuration/syntax/values.js'
 import { initialClusterOf, urlOf } from './cluster-plan.js'
 import { type Cluster, configFileName } from './folder-contents.js'
 import { readCertificates, visibleEntries } from './issued-files.js'
@@ -49,7 +51,9 @@ export async function updateMemberLists(
  */
 export function siblingsIncludeRecords(directory: string, cluster: Cluster): boolean {
   const choices = readSiblings(directory, (folder) => isCurrentMember(folder, cluster)).map(
-    ({ values }) => /^\s*(1|t|true)\s*$/i.test(values.get('backup-include-records')?.text ?? ''),
+    ({ values }) =>
+      v.safeParse(booleanValue(), values.get('backup-include-records')?.text.trim()).output ===
+      true,
   )
   return choices.length === 0 || choices.includes(true)
 }

@@ -4,7 +4,8 @@ import {
   timelineAncestryKey,
   unforkedId,
 } from '../../../archive/format/index.js'
-import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { isTargetUnavailable } from '../../../archive/target/index.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
 import type { ArchiveSeed, ArchiveSeedOptions } from '../../environment.js'
 import { withManualRestore } from '../../errors.js'
 import { defaultRaise } from './restore.js'
@@ -36,8 +37,7 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
       logger.info('restore in progress', { step, percent: Math.floor((100 * done) / total) })
     },
   }).catch((error: unknown) => {
-    if (!(error instanceof MetastoreError) || hasCode(error, 'backup-unreachable', 'backup-key'))
-      throw error
+    if (!(error instanceof MetastoreError) || isTargetUnavailable(error)) throw error
     throw withManualRestore(error, options.configuration)
   })
   const { replayed, recordsMs } = restored
