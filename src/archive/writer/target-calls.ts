@@ -12,19 +12,17 @@ const maxUnfinished = 2
 /** Puts a deadline on calls to a target, even if they ignore their signal. */
 export class TargetCalls {
   readonly #clock: Clock
-  readonly #closing: CancelSignal | undefined
-  readonly #limit: number
+  readonly #closing: CancelSignal
   readonly #unfinished = new Set<Promise<unknown>>()
 
-  constructor(clock: Clock, closing: CancelSignal | undefined, limit = maxUnfinished) {
-    this.#limit = limit
+  constructor(clock: Clock, closing: CancelSignal) {
     this.#clock = clock
     this.#closing = closing
   }
 
   /** Returns a view of `target` in which each read, and each chunk of a stream, has a deadline. */
-  limitReads(target: Target, timeoutMs: number, signal: CancelSignal): Target {
-    const run = <Result>(call: () => Promise<Result>) => this.run(timeoutMs, call, signal)
+  limitReads(target: Target, timeoutMs: number): Target {
+    const run = <Result>(call: () => Promise<Result>) => this.run(timeoutMs, call)
     return {
       locate: (name) => target.locate(name),
       put: (...args) => target.put(...args),
@@ -47,18 +45,14 @@ export class TargetCalls {
   }
 
   /** @throws MetastoreError `backup-unreachable` after `timeoutMs`; any error of `call` */
-  run<Result>(
-    timeoutMs: number,
-    call: (signal: AbortSignal) => Promise<Result>,
-    signal = this.#closing,
-  ): Promise<Result> {
+  run<Result>(timeoutMs: number, call: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const timeoutError = () => {
       const message = `the backup target did not respond within ${Math.round(timeoutMs / 1000)} s`
       return new MetastoreError('backup-unreachable', message)
     }
-    const deadline = { clock: this.#clock, timeoutMs, signal, timeoutError }
+    const deadline = { clock: this.#clock, timeoutMs, signal: this.#closing, timeoutError }
     return withDeadline(deadline, async (source) => {
-      if (this.#unfinished.size >= this.#limit) {
+      if (this.#unfinished.size >= maxUnfinished) {
         await abortable(Promise.race(this.#unfinished), source)
       }
       if (source.aborted) throw source.reason

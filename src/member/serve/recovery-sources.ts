@@ -44,10 +44,8 @@ function backupSourceOf(
   target: Target,
 ): RecoverySources['backup'] {
   const origins = () => timelinesOf(identity.clusterId, store.recorded.bootstrap)
-  // The backup's writer may have hung calls of its own.
-  const calls = new TargetCalls(environment.clock, undefined, 1)
   const shared = (signal: CancelSignal) => ({
-    target: calls.limitReads(target, readTimeoutMs, signal),
+    target: new TargetCalls(environment.clock, signal).limitReads(target, readTimeoutMs),
     owner: peers.directory,
     dateMs: environment.clock.dateMs,
     signal: toAbortSignal(signal),

@@ -1,18 +1,18 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { TargetCalls } from '../../../src/archive/writer/index.js'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { FakeClock } from '../../support/fake-clock.js'
 
-test('a stream that hangs times out, and later reads occupy no further thread', async () => {
+test('a read that hangs times out, even in the middle of a stream', async () => {
   const clock = new FakeClock()
   const hung = {
-    get: vi.fn(),
+    get: () => new Promise(() => {}),
     async *stream() {
       yield 'first'
       await new Promise(() => {})
     },
   }
-  const target = new TargetCalls(clock, undefined, 1).limitReads(hung, 1000, new CancelSource())
+  const target = new TargetCalls(clock, new CancelSource()).limitReads(hung, 1000)
   const chunks = target.stream('name')
   expect(await chunks.next()).toMatchObject({ value: 'first' })
   for (const read of [() => chunks.next(), () => target.get('name')]) {
@@ -21,5 +21,4 @@ test('a stream that hangs times out, and later reads occupy no further thread', 
     await clock.advance(1000)
     expect(await failure).toBe('backup-unreachable')
   }
-  expect(hung.get).not.toHaveBeenCalled()
 })
