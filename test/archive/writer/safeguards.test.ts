@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { segmentKey } from '../../../src/archive/format/files/names.js'
+import { recordRunKey } from '../../../src/archive/format/index.js'
 import { DirectoryTarget } from '../../../src/archive/target/directory-target.js'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { backupFiles } from '../../../src/archive/writer/backup-files.js'
@@ -83,4 +84,16 @@ test("backups leave inodes on the member's own disk, except to merge segments", 
   await expect(put(3, 3)).rejects.toThrow('last 16384 inodes')
   await expect(files.makeDirectory('/backup/run')).rejects.toThrow('last 16384 inodes')
   await put(1, 2)
+})
+
+test("topic records leave room for keys on the backup's disk", async () => {
+  let freeBytes = 2 ** 30
+  const space = async () => ({ totalBytes: 2 ** 34, freeBytes })
+  const files = backupFiles(Object.assign(new MemoryFiles(), { space }), ['/data'])
+  const target = new DirectoryTarget('/backup', files, seededRandom(1))
+  const run = { timeline: id('1'), writer: id('a'), afterIndex: 0, startMs: 1 }
+  await expect(target.put(recordRunKey(run), Buffer.of(1))).rejects.toThrow('kept for keys')
+  await target.put(segmentKey({ run, firstIndex: 1, last: position(1) }), Buffer.of(1))
+  freeBytes *= 2
+  await target.put(recordRunKey(run), Buffer.of(1))
 })

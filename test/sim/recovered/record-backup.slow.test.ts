@@ -243,27 +243,27 @@ async function withLostReplica() {
   return { site, partition, accept: () => site.call('acceptLoss', { name: 'orders', partition }) }
 }
 
-test.for([true, false])(
-  'records that were given up never return (later ones archived: %s)',
-  async (isArchived) => {
+test.for(['the backup', 'a disk', 'nowhere'])(
+  'records that were given up never return (later ones: %s)',
+  async (later) => {
     const { site, partition, accept } = await withLostReplica()
     const { bucket } = site.cluster
     bucket.isUnreachable = () => true
     await expect(accept()).rejects.toThrow('repeat this command')
     expect(await accept()).toMatchObject({ endOffset: 0 })
     await archive(site, 'again')
-    bucket.rejects = (_, name) => !isArchived && name.includes('records')
+    bucket.rejects = (_, name) => later !== 'the backup' && name.includes('records')
     bucket.isUnreachable = () => false
     await site.cluster.advance(30_000)
     site.killAll()
     bucket.rejects = () => false
-    if (isArchived) await site.loseAll()
+    if (later !== 'a disk') await site.loseAll()
     else {
       await site.seed('a', 'backup')
       await site.serve('a')
       await site.bringBack('bc')
     }
-    expect(await site.read(partition)).toEqual(['again'])
+    expect(await site.read(partition)).toEqual(later === 'nowhere' ? [] : ['again'])
   },
 )
 

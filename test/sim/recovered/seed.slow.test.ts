@@ -283,5 +283,8 @@ test('a new role counts as a write that the backup lacks', async () => {
   await cluster.advance(1000)
   site.killAll()
   cluster.bucket.isUnreachable = () => false
-  expect((await site.recover('a', { from: 'backup' })).givesUp).toHaveLength(1)
+  cluster.wipeDisk('b')
+  await site.recover('b')
+  await site.serve('b')
+  expect((await site.recover('a')).action).toBe('choose')
 })

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest'
+import { judgeCopy } from '../../../../src/topics/controller/recovery/choose-source.js'
+
+const hosts = [{ id: 1n, name: 'a' }]
+const standing = { topic: 'orders', placement: { hosts, term: 2, revision: 5 } }
+
+/** Judges member 1's copy, given how the partition has changed since. */
+function judge(now: object) {
+  const disk = { memberId: 1n, origins: ['x'], standings: new Map([[9n, standing]]) }
+  return judgeCopy(
+    { last: { index: 7, term: 2 }, isIntact: true },
+    disk,
+    9n,
+    { ...standing, ...now },
+    'x',
+  )
+}
+
+test('an intact copy of an unchanged partition is a witness', () => {
+  expect(judge({})).toEqual({ offset: Infinity, isWitness: true })
+})
+
+test.each([
+  ['another topic has its ID', { topic: 'other' }],
+  ['the partition has left its broker', { placement: { hosts: [], term: 2, revision: 6 } }],
+  ['a loss was accepted', { placement: { hosts, term: 2 ** 40, revision: 5 } }],
+  [
+    'the partition is of another cluster',
+    { lineage: { epochs: [{ id: 'y', offset: 0, term: 0 }] } },
+  ],
+])('a copy does not count if %s', (_, now) => {
+  expect(judge(now)).toBeUndefined()
+})
