@@ -55,7 +55,7 @@ export function planAccess(
     const notes = [
       keepsAccess
         ? 'nothing newer than the source was found, so its users, roles and passwords are kept'
-        : 'nothing newer than the source could be read, so any later changes to access are undone unseen',
+        : 'nothing newer than the source could be read, so later changes to users and roles may be undone, and cannot be listed',
       ...(source?.auth.isEnabled === false ? ['the source has authentication off'] : []),
       ...unknown,
     ]

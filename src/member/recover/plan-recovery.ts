@@ -14,6 +14,7 @@ import {
   covers,
   hasWritesOf,
   isGivenUp,
+  isReplaced,
   isSameHistory,
 } from '../ancestry/compare.js'
 import { mayBeRecoveredSince } from '../ancestry/infer.js'
@@ -107,7 +108,10 @@ export function rejectIfRunning(facts: RecoveryFacts): RecoveryPlan | undefined 
 /** The peers that serve, or will after an election. */
 export function liveMembers(facts: RecoveryFacts): RunningPeer[] {
   const running = runningPeers(facts)
-  return running.filter((peer) => peer.isServing || hasQuorum(peer.members, running))
+  // A seed keeps its member ID, but no longer votes in the cluster that it has replaced.
+  const alliesOf = ({ history }: RunningPeer) =>
+    running.filter((other) => !(history && isReplaced(history, other.history?.ancestry ?? [])))
+  return running.filter((peer) => peer.isServing || hasQuorum(peer.members, alliesOf(peer)))
 }
 
 function planWithoutCluster(facts: RecoveryFacts): RecoveryPlan {

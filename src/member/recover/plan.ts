@@ -84,18 +84,29 @@ export function fallbackCommand({ local, backup, command }: RecoveryFacts): stri
 
 export function choices(facts: RecoveryFacts): string[] {
   const { command, backup } = facts
-  const lines = copiesOf(facts).map(({ kind, label }) =>
-    kind === 'peer' || kind === 'offer'
-      ? `to keep the data of ${label}, stop it and run there, with its settings: metastore recover --from local`
-      : `to keep ${label}: ${command} --from ${kind}`,
-  )
+  const copies = copiesOf(facts)
+  // This member has since moved, so its name no longer leads to that data.
+  const former = copies.filter(({ offer }) => offer?.name === facts.name)
+  const lines = copies
+    .filter((copy) => !former.includes(copy))
+    .map(({ kind, label }) =>
+      kind === 'peer' || kind === 'offer'
+        ? `to keep the data of ${label}, stop it and run there, with its settings: metastore recover --from local`
+        : `to keep ${label}: ${command} --from ${kind}`,
+    )
   if (backup?.snapshot)
     lines.push(
       `to restore the newest snapshot: ${command} --from ${shellWord(backup.snapshot.location)}`,
     )
-  return lines.length > 0
-    ? lines
-    : ['to restore a snapshot file or another backup, name it with --from']
+  if (lines.length === 0)
+    lines.push('to restore a snapshot file or another backup, name it with --from')
+  return [
+    ...lines,
+    ...former.map(
+      ({ offer }) =>
+        `if this member's data from ${offer?.peerUrls.join(', ')} still exists, run where it is: metastore recover --from local`,
+    ),
+  ]
 }
 
 export function keyFlag({ keyFile }: RecoveryFacts): string {

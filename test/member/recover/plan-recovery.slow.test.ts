@@ -230,6 +230,21 @@ test('two running clusters are rejected, also without --from', () => {
   })
 })
 
+test('a member of the replaced cluster has no quorum with the seed', () => {
+  const old = peer('o', history(), { name: 'c', url: urlOf('c'), memberId: 3n })
+  expect(decide({}, { peers: [seed(), old] }).plan.action).toBe('join')
+})
+
+test('a member that has moved and lost its data is not sent to itself', () => {
+  const offers = [{ name: 'a', peerUrls: [urlOf('a')], history: history(at(20)) }]
+  const backup = { ...own('o', history()), offers }
+  const { plan } = decide({ local: 'empty', from: 'local', peerUrls: 'moved' }, { backup })
+  expect(plan.next).toEqual([
+    'to keep the backup: metastore recover --from backup',
+    expect.stringContaining('from http://a:2380 still exists'),
+  ])
+})
+
 test('half of the voters need a recovery, not just a start', () => {
   const local = own('o', history(), { members: members.slice(0, 2) })
   expect(decide({}, { local }).plan.action).toBe('seed')

@@ -282,6 +282,8 @@ test('a new role counts as a write that the backup lacks', async () => {
   await cluster.complete(cluster.store('a').auth.change({ roleAdd: { name: 'reader' } }, {}))
   await cluster.advance(1000)
   site.killAll()
+  // An upload may be in flight.
+  await cluster.advance(100)
   cluster.bucket.isUnreachable = () => false
   cluster.wipeDisk('b')
   await site.recover('b')

@@ -18,6 +18,7 @@ export interface Era {
     readonly traceless: readonly Era[]
     /** A time by which the revision that the operator has returned to was over. */
     readonly untilMs: number | undefined
+    readonly sourceRevision: number | undefined
   }
   /** Whether the backup has no record of its start: it was read-only then, or an earlier copy has replaced it. */
   isErased?: boolean
@@ -48,6 +49,7 @@ export interface DiskRecord {
     hadBackup: boolean
     isIdle?: boolean
     untilMs?: number
+    sourceRevision?: number
   }
   /** The backup's losses when `recover` ran here, and could write to it. */
   offered?: number
@@ -143,6 +145,7 @@ export class Ledger {
     // A run that failed or was killed may have taken effect.
     if (plan && !isDone) return
     disk.prepared = { hadBackup: hadBackup && isDone === true, isIdle: !site.hasOpenRecord(name) }
+    if (plan?.action === 'seed') disk.prepared.sourceRevision = plan.position.revision
     if (from === 'cluster') disk.isWaived = true
     if (from === 'cluster' || (!from && !to)) return
     const last = to?.kind === 'revision' ? to.revision : Infinity
@@ -194,14 +197,17 @@ export class Ledger {
       if (!isWaived && (isReachable || (isReadable && offered === backup.losses)))
         findable.set(other, keys)
     }
-    const { promised, hadBackup, untilMs } = disk.prepared
+    const { promised, hadBackup, untilMs, sourceRevision } = disk.prepared
     const published =
       hadBackup && isSteady && backup.access === 'working' ? backup.losses : undefined
     const traced = [...disk.keys, ...[...findable.values()].flat()]
       .flatMap((key) => this.writes.get(key)?.era ?? [])
       .flatMap((era) => [era, ...era.ancestors])
     const traceless = this.eras.filter((era) => era.isErased && !traced.includes(era))
-    disk.era = { beganMs: nowMs, recovery: { findable, promised, published, traceless, untilMs } }
+    disk.era = {
+      beganMs: nowMs,
+      recovery: { findable, promised, published, traceless, untilMs, sourceRevision },
+    }
     disk.prepared = undefined
     this.eras.push(disk.era)
   }

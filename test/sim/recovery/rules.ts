@@ -123,12 +123,13 @@ async function raisesRevision({ site, ledger, groups, report }: Evidence): Promi
     if (revisions[0] <= lost.revision)
       report('the revision goes back', `from ${lost.revision} to ${revisions[0]}`)
     // A quorum of old disks has reused this revision before the recovery, and left no trace of that.
-    if (
-      keys.some(
-        (key) => !written.includes(key) && ledger.writes.get(key)?.revision >= lost.revision,
-      )
+    const kept = keys.flatMap((key) =>
+      written.includes(key) ? [] : (ledger.writes.get(key) ?? []),
     )
-      continue
+    const wentBack = kept.some((each) => each.era === lost.era && each.atMs > lost.atMs)
+    // The write that reused it may be one of topic metadata.
+    if (wentBack && era.recovery.sourceRevision >= lost.revision) continue
+    if (kept.some(({ revision }) => revision >= lost.revision)) continue
     let isCanceled = false
     const stream = site.store(names[0])?.watch({
       send: ({ canceled }) => {
