@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { TopicPreview } from '../../src/cli/commands/topic-preview.js'
+import { DescribeTopicRequest } from '../../src/wire/index.js'
 import { TopicSite } from '../sim/recovered/topic-site.js'
 import { put } from '../sim/scenarios/requests.js'
 import { remedyIn } from './printed.js'
@@ -58,6 +60,11 @@ test('accepting the loss continues one partition', async () => {
   const { site, printed } = await withLaggingSeed()
   const command = remedyIn(printed, 'To continue one partition').command('topic')
   expect(command).toBe('topic accept-loss TOPIC --partition NUMBER')
+  const preview = await TopicPreview.read(
+    (_, request) => site.call('describe', DescribeTopicRequest.create(request)),
+    'orders',
+  )
+  expect(preview.acceptLoss(0).action).toBe('accept data loss in partition 0 of topic orders')
   expect(await site.call('acceptLoss', { name: 'orders', partition: 0 })).toMatchObject({
     endOffset: 1,
   })

@@ -11,12 +11,13 @@ export async function verifyRecords(
 ): Promise<void> {
   const reader = new RecordReader(target, signal)
   const ends = new Map<string, number>()
+  const problems: string[] = []
   let [missing, expired] = [0, 0]
   const runs = await reader.runs(timeline)
   for (const run of runs) {
     for await (const chunk of reader.chunks(run)) {
       if (chunk instanceof MetastoreError) {
-        report(chunk.message)
+        problems.push(chunk.message)
         continue
       }
       const chain = `${chunk.groupId} ${chunk.sinceMs}`
@@ -28,8 +29,12 @@ export async function verifyRecords(
     }
   }
   // Retention may have deleted the first runs meanwhile.
-  if (missing > 0 && (await reader.runs(timeline))[0]?.startMs !== runs[0]?.startMs)
+  if (
+    missing + problems.length > 0 &&
+    (await reader.runs(timeline))[0]?.startMs !== runs[0]?.startMs
+  )
     return verifyRecords(target, timeline, report, signal)
+  for (const problem of problems) report(problem)
   if (missing > 0) report(`gap in the topic records: ${missing} are in no intact segment`)
   if (expired > 0) report(`gap in the topic records: ${expired} expired before they were archived`)
 }

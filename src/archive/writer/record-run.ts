@@ -27,7 +27,9 @@ export class RecordRuns {
   lastKey: string | undefined
   pendingBytes = 0
   readonly #options: RecordRunOptions
-  #pending: Omit<RecordChunk, 'savedMs'>[] = []
+  #pending: Omit<RecordChunk, 'savedMs' | 'afterMs'>[] = []
+  /** The partitions that changed in the last segment. */
+  #changed = new Set<bigint>()
   #stampMs: number
   #run: RecordRunId | undefined
   #segments = 0
@@ -44,19 +46,27 @@ export class RecordRuns {
     return this.#segments > 0 ? this.#run : undefined
   }
 
-  /** Returns how many records expired before they could be read. */
-  async add(groupId: bigint, { isRestart, isLast, ...page }: FedPage): Promise<number> {
+  /**
+   * Returns how many records expired before they could be read.
+   * @param isNew is true if the partition was created while the backup ran
+   */
+  async add(
+    groupId: bigint,
+    { isRestart, isLast, ...page }: FedPage,
+    isNew: boolean,
+  ): Promise<number> {
     const before = this.cursors.get(groupId)
     const continued = isRestart ? undefined : before
     if (continued?.isComplete && continued.endOffset === page.endOffset) return 0
     if (this.#run === undefined || this.#segments >= maxRunSegments) await this.beginRun()
+    const dueOffset = continued?.endOffset ?? (isNew && before === undefined ? 0 : page.offset)
     const chunk = {
       ...page,
       groupId,
       sinceMs: continued?.sinceMs ?? Math.max(this.#nextStamp(), (before?.sinceMs ?? 0) + 1),
       isRewind: continued?.isRewind ?? (before?.epoch === page.epoch && before.term === page.term),
       isComplete: isLast || continued?.isComplete === true,
-      expired: continued ? page.offset - continued.endOffset : 0,
+      expired: page.offset - dueOffset,
     }
     const { batches, ...cursor } = chunk
     this.cursors.set(groupId, cursor)
@@ -68,9 +78,18 @@ export class RecordRuns {
   async flush(): Promise<void> {
     if (this.#run === undefined || this.#pending.length === 0) return
     const savedMs = this.#nextStamp()
+    const afterMs = this.#segments > 0 ? this.#stampMs : 0
+    const changed = new Set(this.#pending.map(({ groupId }) => groupId))
+    // If the last segment is lost, its cursors here show which offsets it held.
+    for (const id of this.#changed) {
+      const cursor = this.cursors.get(id)
+      if (cursor && !changed.has(id))
+        this.#pending.push({ ...cursor, offset: cursor.endOffset, expired: 0, batches: [] })
+    }
+    this.#changed = changed
     const { key, bytes } = encodeRecordSegment(
       this.#run,
-      this.#pending.map((chunk) => ({ ...chunk, savedMs })),
+      this.#pending.map((chunk) => ({ ...chunk, savedMs, afterMs })),
     )
     this.#pending = []
     this.pendingBytes = 0

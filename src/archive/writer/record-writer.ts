@@ -52,6 +52,8 @@ export class RecordWriter {
   readonly #warnings: RateLimitedLogger
   readonly #job: Job
   #runs: RecordRuns | undefined
+  /** The partitions in this writer's last round. */
+  #known: ReadonlySet<bigint> | undefined
   /** No record that is missing from the archive is older. */
   #behindMs: number | undefined
   #roundMs = Number.NEGATIVE_INFINITY
@@ -114,9 +116,10 @@ export class RecordWriter {
     for (let isLast = false; !isLast; ) {
       const feed = isWriter() ? this.#options.feed() : undefined
       if (feed === undefined) {
-        this.#runs = this.#behindMs = undefined
+        this.#runs = this.#known = this.#behindMs = undefined
         return
       }
+      this.#noteDeletions(feed)
       if (this.#runs === undefined && feed.partitions().length === 0) return
       if (this.lagMs === 0) {
         const hasChanged = await feed
@@ -194,18 +197,38 @@ export class RecordWriter {
       })
       for (const { each, page } of await Promise.all(reading)) {
         isWhole &&= page !== undefined
-        if (page) this.#noteGap(each, await runs.add(each.groupId, page))
+        if (page)
+          this.#noteGap(
+            each,
+            await runs.add(each.groupId, page, this.#known?.has(each.groupId) === false),
+          )
         if (page?.isLast === false) queue.push(each)
       }
       if (runs.pendingBytes >= segmentBytes) await runs.flush()
     }
     await runs.flush()
+    this.#known = ids
     if (due.length > 0) this.#unmergedMs ??= runs.open?.startMs
     if (!isWhole || queue.length > 0) return
     // Records that arrived during the round are as old as its start, at most.
     this.#behindMs = startMs
     const ends = this.#ends(feed.partitions())
     if ((await feed.findChanged(ends, this.#closing)).length === 0) this.#behindMs = undefined
+  }
+
+  #noteDeletions(feed: RecordFeed): void {
+    const { clock, intervalMs } = this.#options
+    const lagMs = Math.round(clock.nowMs() - (this.#behindMs ?? clock.nowMs()))
+    if (this.#known === undefined) return
+    const kept = feed
+      .partitions()
+      .flatMap(({ groupId }) => (this.#known?.has(groupId) ? groupId : []))
+    if (kept.length < this.#known.size && lagMs > 2 * intervalMs)
+      this.#warnings.warn(
+        'a topic was deleted while the backup was behind; its newest records may be missing there',
+        { lagMs },
+      )
+    this.#known = new Set(kept)
   }
 
   #noteGap({ name: partition }: FedPartition, records: number): void {

@@ -465,5 +465,6 @@ function healthOf({ isOffline, isUnderReplicated }: Partition): string {
 }
 
 function describeImpairment({ condition, file, reason }: ImpairedReplica): string {
+  if (condition === 'waiting') return `${condition} (${reason})`
   return file === '' ? condition : `${condition} (${file}: ${reason})`
 }

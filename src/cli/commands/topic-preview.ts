@@ -6,7 +6,7 @@ import { TopicsService } from '../../wire/generated/services.js'
 import type { Partition, Topic, TopicConfig } from '../../wire/index.js'
 import type { Preview } from '../output/dry-run.js'
 import { counted } from '../output/printing.js'
-import { isLost } from './topic-reader.js'
+import { isLost, isWaiting } from './topic-reader.js'
 
 /**
  * Describes what the topic commands would do. It only reads, because an older server would ignore
@@ -89,7 +89,8 @@ export class TopicPreview {
   }
 
   acceptLoss(partition: number): Preview {
-    if (!isLost(this.#partition(partition)))
+    const found = this.#partition(partition)
+    if (!isLost(found) && !isWaiting(found))
       throw this.#invalid(`partition ${partition} is not lost`)
     return this.#about(partition, 'accept data loss in', {})
   }

@@ -75,6 +75,11 @@ export class TopicReader {
     const partitions = offlineLast(await this.#partitions())
     let lost = 0
     for (const each of partitions) {
+      if (isWaiting(each))
+        printProblem(
+          process.stderr,
+          `partition ${each.partition} is waiting for a recovery: see "metastore status"`,
+        )
       try {
         await this.#readAll(reader, each.partition, partitions.length)
       } catch (error) {
@@ -172,6 +177,10 @@ export class TopicReader {
 
 export function isLost({ impaired }: Partition): boolean {
   return impaired.some(({ condition }) => condition === 'lost')
+}
+
+export function isWaiting({ impaired }: Partition): boolean {
+  return impaired.some(({ condition }) => condition === 'waiting')
 }
 
 /** A partition that is offline but not lost ends the command after a timeout. */

@@ -70,8 +70,8 @@ async function problemsOf({ cluster }: TopicSite): Promise<string[]> {
   return problems
 }
 
-const warningsOf = ({ cluster }: TopicSite) =>
-  cluster.logs('a').flatMap(({ fields }) => fields.warning ?? [])
+const warningsOf = ({ cluster }: TopicSite, name = 'a') =>
+  cluster.logs(name).flatMap(({ fields }) => fields.warning ?? [])
 
 test('records and producers outlast two total losses in a row', async () => {
   const site = await archived(['first'], { names: 'abc' })
@@ -329,4 +329,37 @@ test('a copy that fails is reported, and repeated after a pause', async () => {
   finish.mockRestore()
   await site.cluster.advance(15_000)
   await site.expectRecords('first', 'second')
+})
+
+test.for([1, 2])(
+  '%i missing segments are noticed, though their partitions have no later record',
+  async (count) => {
+    const site = await archived(['first'], { names: 'abc' })
+    for (const [partition, text] of ['lost', 'lost', 'kept'].entries()) {
+      await site.append(text, [partition])
+      await site.cluster.advance(2000)
+    }
+    for (const key of filesWith(site, 'lost').slice(-count)) site.cluster.bucket.objects.delete(key)
+    expect((await problemsOf(site))[0]).toMatch(/the segment with stamp \d+ is missing/)
+    await site.loseAll()
+    const warnings = site.names.flatMap((name) => warningsOf(site, name))
+    expect(warnings).toContain('partitions that came back with records missing: orders/1')
+  },
+)
+
+test('a topic that is replaced during an outage is reported, as are the expired records of the new one', async () => {
+  const site = await archived(['first'])
+  site.cluster.bucket.isUnreachable = () => true
+  await archive(site, 'second', 'third')
+  await site.delete()
+  await site.create()
+  await retain(site, 5000)
+  await site.append('expired')
+  await site.cluster.advance(40_000)
+  site.cluster.bucket.isUnreachable = () => false
+  await site.cluster.advance(30_000)
+  expect(await site.problems()).toContain('backup-gap')
+  expect(site.cluster.logs('a').map(({ message }) => message)).toContainEqual(
+    expect.stringContaining('a topic was deleted while'),
+  )
 })

@@ -256,7 +256,7 @@ groups:
           problem: partitions-offline
         annotations:
           summary: Topic partitions are unavailable
-          description: Start the members that are down. `metastore topic describe TOPIC` shows the replicas.
+          description: Start the members that are down, or finish the recovery if one is under way. `metastore topic describe TOPIC` shows the replicas.
       - alert: MetastorePartitionsUnderReplicated
         expr: |-
           max by (job, namespace) (metastore_problem{problem="partitions-under-replicated"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)

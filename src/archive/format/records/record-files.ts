@@ -36,6 +36,8 @@ export interface RecordCursor {
 export interface RecordChunk extends RecordCursor {
   /** The stamp of the file that first held it. */
   readonly savedMs: number
+  /** The stamp of the segment before that one in its run, or 0. */
+  readonly afterMs: number
   readonly offset: number
   /** How many records before `offset` expired before they could be archived. */
   readonly expired: number
@@ -72,6 +74,7 @@ const tableSchema = v.array(
     last: v.optional(v.object({ offset: countSchema, checksum: countSchema, dateMs: v.number() })),
     isComplete: v.boolean(),
     savedMs: countSchema,
+    afterMs: countSchema,
     offset: countSchema,
     expired: countSchema,
     batches: countSchema,
@@ -106,7 +109,7 @@ export function encodeRecordRun(
   index: number,
   cursors: Iterable<RecordCursor>,
 ): ArchiveFile {
-  const empty = { savedMs: run.startMs, expired: 0, batches: [] }
+  const empty = { savedMs: run.startMs, afterMs: 0, expired: 0, batches: [] }
   const chunks = [...cursors].map((cursor) => ({ ...cursor, ...empty, offset: cursor.endOffset }))
   return seal('archiveRecords', recordRunKey(run), { index, chunks: tableOf(chunks) })
 }

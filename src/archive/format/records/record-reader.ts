@@ -1,5 +1,5 @@
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import type { Target } from '../../target/index.js'
+import { damaged, type Target } from '../../target/index.js'
 import { inParallel } from '../catalogue/survey.js'
 import { archiveFolder } from '../files/names.js'
 import {
@@ -73,18 +73,29 @@ export class RecordReader {
     else if (manifest.code === 'data-corrupt') yield manifest
     const failed = new Set<string>()
     let doneMs = 0
+    /** Everything up to this stamp was read or reported. */
+    let seenMs = 0
     let left = await this.segments(run)
     for (let id = left.shift(); id !== undefined && id.firstMs <= throughMs; id = left.shift()) {
       if (id.lastMs <= doneMs || failed.has(id.key)) continue
       const found = await this.read(id.key)
       if (found instanceof MetastoreError) {
         failed.add(id.key)
-        if (found.code === 'data-corrupt') yield found
+        if (found.code === 'data-corrupt') {
+          seenMs = Math.max(seenMs, id.lastMs)
+          yield found
+        }
         // It may have been merged since the listing.
         else left = await this.segments(run)
         continue
       }
-      yield* found.chunks.filter(({ savedMs }) => savedMs > doneMs && savedMs <= throughMs)
+      for (const chunk of found.chunks) {
+        if (chunk.savedMs <= doneMs || chunk.savedMs > throughMs) continue
+        if (chunk.afterMs > seenMs)
+          yield damaged(recordRunFolder(run), `the segment with stamp ${chunk.afterMs} is missing`)
+        seenMs = Math.max(seenMs, chunk.savedMs)
+        yield chunk
+      }
       doneMs = id.lastMs
     }
   }

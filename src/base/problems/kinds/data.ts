@@ -88,7 +88,8 @@ export const dataKinds = {
     scope: 'cluster',
     isTransient: true,
     title: 'Topic partitions are unavailable',
-    remedy: 'Start the members that are down. `metastore topic describe TOPIC` shows the replicas.',
+    remedy:
+      'Start the members that are down, or finish the recovery if one is under way. `metastore topic describe TOPIC` shows the replicas.',
   },
   'partitions-under-replicated': {
     severity: 'warning',

@@ -23,7 +23,7 @@ export function impairmentOf(
 
 export function heldReplica(brokerId: bigint): ImpairedReplica {
   const reason = 'a recovery is looking for the best copy: see metastore status'
-  return ImpairedReplica.create({ brokerId, condition: 'waiting', file: 'partitions', reason })
+  return ImpairedReplica.create({ brokerId, condition: 'waiting', reason })
 }
 
 /** Describes the replica of a broker that is no longer a member. */
